@@ -24,7 +24,7 @@ export function hasCeiling({ needs, maxCostMicro, hasWorkloadLimit }: CostLimits
 }
 
 /**
- * One range per currency, and one for credits. Empty if there are no prices.
+ * One range per currency, and one for credits if any price is in credits. Empty if there are no prices.
  * @param spendable the currency that the job may spend. It gets a range even if no provider charges in it
  */
 export function priceRanges(

@@ -83,7 +83,7 @@ export function afterCutShortJob(record: TrustRecord, costMicro: number): TrustR
   return { ...record, cutShortMicro: record.cutShortMicro + costMicro }
 }
 
-/** Resets the history. This also removes an allowance set by the user, unless it is 0. */
+/** Resets the earned trust, but keeps cleared payments. Also removes an allowance set by the user, unless it is 0. */
 export function afterViolation(
   { clearedMicro, atRiskSince, overrideMicro }: TrustRecord,
   kind: Violation,

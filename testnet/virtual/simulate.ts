@@ -113,7 +113,7 @@ class VirtualRun {
       },
       onStopping: (node) => this.#stateMachines?.stop(node)
     })
-    this.#stateMachines = createStateMachines(scenario, { metrics: this.#metrics, now, placement: placement })
+    this.#stateMachines = createStateMachines(scenario, { metrics: this.#metrics, now, placement })
   }
 
   /** Sets timers for everything that will happen. Nodes start when the clock runs. */

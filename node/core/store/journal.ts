@@ -111,7 +111,7 @@ export class Journal {
     this.#seq = seq
     this.#hash = entry.hash
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#queue.push({ seq, bytes: entry.bytes, changes, resolve: resolve, reject: reject })
+    this.#queue.push({ seq, bytes: entry.bytes, changes, resolve, reject })
     this.#writing ??= this.#write()
     return promise
   }

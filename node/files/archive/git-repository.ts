@@ -80,8 +80,8 @@ function globalIgnoreFile(env: NodeJS.ProcessEnv): string {
 }
 
 /**
- * Lists every path that is read to apply git's ignore rules to a directory. `namedIn` is set for paths that come from
- * the repository's own config.
+ * Lists every path that is read to apply git's ignore rules to a directory. `namedIn` is set for paths that the
+ * repository chooses, in its config or its `.git` file.
  */
 export async function gitFilesOf(folder: string): Promise<Array<{ path: string; namedIn?: string }>> {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return []

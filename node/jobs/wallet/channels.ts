@@ -223,14 +223,14 @@ export function holdsMoney({ role, unclaimedMicro, unusedMicro, withdrawableAt }
 /** Runs `work` on each item, and returns the distinct error messages. One bad channel does not block the others. */
 export async function tryEach<T>(items: Iterable<T>, work: (item: T) => Promise<unknown>): Promise<string[]> {
   const failures = new Set<string>()
-  let timeoutCount = 0
+  let stalledCount = 0
   for (const item of items) {
     await work(item).catch((error: Error & { code?: string }) => {
       failures.add(error.message)
-      if (error.code === ChainErrorCode.unreachable || error.code === ChainErrorCode.pending) timeoutCount += 1
+      if (error.code === ChainErrorCode.unreachable || error.code === ChainErrorCode.pending) stalledCount += 1
     })
-    // The endpoint is not responding, so the remaining items would time out too.
-    if (timeoutCount === 3) break
+    // The endpoint is failing or a transaction is stuck, so the remaining items would wait for their timeouts too.
+    if (stalledCount === 3) break
   }
   return [...failures]
 }

@@ -57,8 +57,8 @@ async function searchSlice(channels: Channels, head: SearchCursor): Promise<Sear
 }
 
 /**
- * Continues the search during periodic maintenance. Then checks all channels, since unrecorded transactions may also
- * have started withdrawals from known ones.
+ * Continues the search during periodic maintenance. If the wallet has unrecorded transactions, also checks all of its
+ * deposits, since those transactions may have started withdrawals from known channels.
  */
 export async function recover(channels: Channels): Promise<void> {
   // Other maintenance steps report a failing endpoint.

@@ -60,8 +60,8 @@ export class StepMaps {
   }
 
   /**
-   * Starts a step's map. If it already exists, only missing or changed pieces are run. @throws WorkloadError,
-   * ArchiveError
+   * Starts a step's map. If it already exists, only missing or changed pieces are run.
+   * @throws WorkloadError, ArchiveError
    */
   async begin(step: SavedStep, { archive, sources, data, from, earlier, results }: StartParameters): Promise<MapView> {
     const { map, env, output = '', name, job, code } = step

@@ -173,8 +173,8 @@ function resetSilenceTimeouts(transition: Transition, lease: string): void {
 }
 
 /**
- * Messages that a requester sends only after it has received Started. Other members confirm the start with the `count`
- * in their heartbeats.
+ * Messages that a requester sends only after it has learned of the start. Other members confirm the start with the
+ * `count` in their heartbeats.
  */
 const AFTER_START: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 'resultAck'])
 

@@ -45,7 +45,7 @@ export interface MarketResult {
 const PROVIDERS = 60
 const REQUESTERS = 40
 const FAMILIES = 26
-/** A requester stops collecting after this many bids (its `enoughBids` setting). */
+/** A requester stops collecting after this many bids (`ENOUGH_BIDS` in protocol/limits.ts). */
 const MAX_BIDS = 10
 /** GPU models. `part` is the fraction of providers that have each. */
 const MODELS = [

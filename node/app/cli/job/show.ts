@@ -119,7 +119,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
     image: plain(view.image ?? ''),
     packages: plain(view.apt ?? ''),
     differences: view.packageChanges?.map(plain).join('\n') ?? '',
-    flags: flags,
+    flags,
     sync: syncLines(view),
     submitted: dateTime(view.submittedAt),
     started:

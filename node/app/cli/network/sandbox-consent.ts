@@ -22,8 +22,8 @@ export async function decideWhetherToOffer(
   const offersByDefault = process.getuid?.() === 0 || config.sandbox !== 'full'
   const isUndecided = config.offer && sources.sandbox === 'default' && !existsSync(join(config.dataDir, 'identity.key'))
   if (!isUndecided || !canAsk(output) || 'yes' in flags) return offersByDefault
-  const { findPrerequisites: findParts } = await import('../../../machine/privileged/capabilities.ts')
-  if ((await findParts()).missing.every((line) => !line.startsWith('root:'))) return offersByDefault
+  const { findPrerequisites } = await import('../../../machine/privileged/capabilities.ts')
+  if ((await findPrerequisites()).missing.every((line) => !line.startsWith('root:'))) return offersByDefault
   const { err } = output
   err.line(err.colors.bold('Also run jobs on this machine? It lacks the privileges for the full sandbox.'))
   for (const line of CONSENT) err.line(`  ${line}`)

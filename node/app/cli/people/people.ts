@@ -117,8 +117,8 @@ async function nodeForInvitation(invitation: string, invocation: Invocation<Join
 }
 
 async function isInTargetNetwork({ socket, dataDir, config }: NodeLocation, target: NetworkTarget): Promise<boolean> {
-  const { isInNetwork: isIn } = await import('../network/enter.ts')
-  if (await isAlive(socket)) return isIn(await responseJson(apiClient(socket).status.$get()), dataDir, target)
+  const { isInNetwork } = await import('../network/enter.ts')
+  if (await isAlive(socket)) return isInNetwork(await responseJson(apiClient(socket).status.$get()), dataDir, target)
   return config.network === target.name && target.closed === undefined
 }
 
@@ -140,8 +140,8 @@ async function confirmNetworkSwitch(
 async function ensureLocalNode(invocation: Invocation<object>) {
   const { ensureNode, waitForAddresses } = await import('../../connection/background.ts')
   const node = await findNode(invocation.flags, invocation.env)
-  const { decideWhetherToOffer: offersMachine } = await import('../network/sandbox-consent.ts')
-  const offers = await offersMachine(node, invocation)
+  const { decideWhetherToOffer } = await import('../network/sandbox-consent.ts')
+  const offers = await decideWhetherToOffer(node, invocation)
   const client = await ensureNode(node, invocation, { offers })
   await waitForAddresses(client, node, invocation.output.err)
   return client

@@ -69,10 +69,10 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   loaded = await withFreePort(loaded, output.err)
   if (!loaded.config.confine)
     return await runNode({ loaded: { ...loaded, config: withSafeLayers(loaded.config) }, socket }, output, flags)
-  const { execMonitor: becomeMonitor, checkConfinable } = await import('../../daemon/confine.ts')
+  const { execMonitor, checkConfinable } = await import('../../daemon/confine.ts')
   // The user has just enabled confinement at a prompt, so it has not been checked yet.
   if (!config.confine) await checkConfinable(loaded.config)
-  return await becomeMonitor(loaded, socket, env)
+  return await execMonitor(loaded, socket, env)
 }
 
 async function runNode({ loaded, ...startOptions }: StartState, output: Output, flags: CommonFlags): Promise<number> {

@@ -34,8 +34,8 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
     return response
   }
   if (pathname.startsWith('/v1/run/')) {
-    const { CLIENT_SIDE_RUN_ROUTES: DESCRIBED, withNotes } = await import('./described.ts')
-    const [path = '', describe] = DESCRIBED[pathname] ?? []
+    const { CLIENT_SIDE_RUN_ROUTES, withNotes } = await import('./described.ts')
+    const [path = '', describe] = CLIENT_SIDE_RUN_ROUTES[pathname] ?? []
     if (describe === undefined) return await send(request)
     const described = await describe(await request.json(), dataDir)
     const submitRequest = new Request(new URL(path, url), { method, signal, body: JSON.stringify(described.body) })

@@ -202,8 +202,8 @@ async function pathsOf({ origin = {}, data = [], image }: SentInputs): Promise<s
 
 /** The whole build context counts, since only the builder knows what ends up in the image. */
 async function filesOfImage(path: string): Promise<string[]> {
-  const { needsImageBuild: isBuilt } = await import('../../../files/images/file/build.ts')
-  if (!(await isBuilt(path))) return [path]
+  const { needsImageBuild } = await import('../../../files/images/file/build.ts')
+  if (!(await needsImageBuild(path))) return [path]
   const { readContext } = await import('../../../files/images/file/build-context.ts')
   return (await readContext(path)).entries.flatMap((entry) => (entry.type === 'file' ? join(path, entry.path) : []))
 }

@@ -12,7 +12,7 @@ import { isWithin } from '../host/within.ts'
 export interface Paths {
   /** Files that the node writes there belong to root on disk. */
   writable: string[]
-  /** Read-only, with the permissions of the files' owner. */
+  /** Read-only, with the permissions of the listed path's owner. */
   readOnly: string[]
   /** Read-only, with the permissions of an unrelated user. */
   public: string[]

@@ -47,8 +47,8 @@ export async function localPackages(request: Request, takes: 'all' | 'imports'):
   const lacksBase = missingImports(all, needs).some((module) => KNOWN_MODULES.has(module))
   const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
   if (takes === 'imports' && lacksBase && distributionsProviding(all, beyondBase).length === 0) return { file: none }
-  const { allInstalledPackages: wholeEnvironment, importedPackages } = await import('./packages.ts')
-  const { file, ...names } = await (takes === 'all' ? wholeEnvironment : importedPackages)({ ...request, all })
+  const { allInstalledPackages, importedPackages } = await import('./packages.ts')
+  const { file, ...names } = await (takes === 'all' ? allInstalledPackages : importedPackages)({ ...request, all })
   return {
     file,
     local: { takes, label: environment.label, python: environment.python, ...names, ...oldRay(all, needs) }
