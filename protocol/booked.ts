@@ -1,4 +1,7 @@
-/** Derives the reputation ledger from the journal. Both parties record each countersigned receipt exactly once. */
+/**
+ * Derives the reputation ledger from the journal. Both parties record ("book") each countersigned receipt exactly once.
+ * In record types, "standing" means reputation.
+ */
 import type { ReceiptSignature, Signed } from './messages/messages.ts'
 import type { ProviderRecord } from './provider/record.ts'
 import type { RequesterRecord } from './requester/records.ts'
@@ -12,7 +15,10 @@ export interface ReputationImported {
   accounts: Ledger['accounts']
 }
 
-/** Every peer with a double-lease proof against it, and when that proof expires. */
+/**
+ * `broken` lists every peer with a double-lease proof (evidence that it leased one unit twice), and when that proof
+ * expires.
+ */
 export interface DoubleLeasesRecorded {
   type: 'standing/broken'
   volatile: true

@@ -14,7 +14,10 @@ export interface Contacts {
   confinedTo?: PeerId
 }
 
-/** In a rule, this name means the attested machines, unless a friend has the same name. */
+/**
+ * In a job's audience rule (such as `--only`), this name means the attested machines, unless a friend has the same
+ * name.
+ */
 export const ATTESTED = 'attested'
 /** Always means the attested machines, since a friend's name cannot begin with `@`. */
 export const ALWAYS_ATTESTED = '@attested'

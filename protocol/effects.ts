@@ -16,7 +16,10 @@ import type {
 import type { PoolAction } from './pool/types.ts'
 import type { ChannelEffect } from './payment/channel.ts'
 
-/** Names a lease on its provider: `${job}/${attempt}`. Effects and reports about a lease also carry its epoch. */
+/**
+ * Identifies a lease on its provider: `${job}/${attempt}`. Effects and reports about a lease also carry its epoch, a
+ * fencing token.
+ */
 export type LeaseKey = string
 
 /** The other end of a tunnel, as the WireGuard device needs it. */
@@ -47,8 +50,8 @@ export type Effect =
   /** Finds matching providers, in the DHT and among remembered peers. The result is a `candidates` report. */
   | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number }
   /**
-   * When a hold is granted: creates the network namespace, keys, tunnel device and sandbox, and downloads the archive,
-   * all in parallel.
+   * When a hold (a short reservation of units before the lease) is granted: creates the network namespace, keys, tunnel
+   * device and sandbox, and downloads the archive, all in parallel.
    */
   | {
       type: 'prepareWork'
@@ -56,10 +59,12 @@ export type Effect =
       epoch: number
       requester: PeerId
       units: UnitOffer[]
-      /** The share reserved for a packed job. `units` is then the unit that it shares with other jobs. */
+      /**
+       * The share reserved for a packed job, which shares a CPU unit with other jobs. `units` is then that shared unit.
+       */
       slot?: UnitOffer
       archive: Blob
-      /** From `Award.groupList`. */
+      /** The digest that verifies an incremental upload of the archive, from `Award.groupList`. */
       groupList?: string
       job: JobId
       attempt: number
@@ -71,7 +76,10 @@ export type Effect =
       /** The minor version of Python that the job asks for. Default: the provider's own. */
       python?: string
     }
-  /** After the Commit: sets this member's address, which follows from its index. The head also gets 100.64.255.1. */
+  /**
+   * After the Commit message: sets this member's address, which follows from its index. The head (the member that runs
+   * Ray's head node) also gets 100.64.255.1.
+   */
   | {
       type: 'joinMesh'
       lease: LeaseKey

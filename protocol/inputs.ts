@@ -35,12 +35,15 @@ export type Input =
   | { type: 'command'; command: Command }
   | { type: 'peerDown'; peer: PeerId }
   | { type: 'report'; report: Report }
-  /** The first input after a journal replay. Restarts timers and idempotent effects, and ends all holds and leases. */
+  /**
+   * The first input after a journal replay. Restarts timers and idempotent effects, and ends all leases and holds
+   * (short reservations of units before a lease).
+   */
   | { type: 'restarted' }
 
 /** A request to this peer from the user or the API. */
 export type Command =
-  /** `job` must be the id that `jobIdOf` gives for this peer and the trace: providers accept no other. */
+  /** `job` must be the id that `jobIdOf` gives for this peer and the trace id: providers accept no other. */
   | { type: 'submitJob'; job: JobId; trace: string; spec: JobSpec }
   /** Creates a job that waits for other jobs. It is not offered before `offerDeferred`. */
   | { type: 'deferJob'; job: JobId; trace: string; spec: JobSpec; waitsFor: AwaitedJob[] }
@@ -64,7 +67,8 @@ export type Command =
   | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[] }
 
 /**
- * What the interpreter reports about effects. Reports about a lease carry its key and epoch; outdated ones are dropped.
+ * What the effect interpreter reports about effects. Reports about a lease carry its key and epoch (a fencing token);
+ * outdated ones are dropped.
  */
 export type Report =
   | PolicyReport
@@ -79,8 +83,8 @@ export type Report =
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
   | { type: 'contacts'; contacts: Contacts }
   /**
-   * Audience rules that apply to a job in addition to `spec.only`. Reported when they are assigned, and right after
-   * `restarted`.
+   * Rules on which providers may learn of a job, in addition to `spec.only`. Reported when they are assigned, and right
+   * after `restarted`.
    */
   | { type: 'jobRules'; job: JobId; rules: AudienceRule[] }
   /** Providers that failed earlier jobs of this peer. They are tried last. */
@@ -89,15 +93,15 @@ export type Report =
   | { type: 'pastRuns'; runs: readonly SeenRun[] }
   /** How well providers were connected in earlier jobs of this peer. */
   | { type: 'pastLinks'; links: PastLinks }
-  /** Per-peer totals of the receipts that predate the ledger. Importing them completes the ledger. */
+  /** Per-peer totals of the receipts that predate the reputation ledger. Importing them completes the ledger. */
   | { type: 'pastReputation'; accounts: Ledger['accounts'] }
-  /** Every peer with a double-lease proof against it, and when that proof expires. */
+  /** Every peer with a double-lease proof (evidence that it leased one unit twice), and when that proof expires. */
   | { type: 'brokenPromises'; broken: NonNullable<Ledger['broken']> }
-  /** Requesters' speed notes about this provider, loaded at startup. */
+  /** Requesters' signed measurements of this provider's speed, loaded at startup. */
   | { type: 'speedNotes'; notes: ReadonlyArray<Signed<SpeedNote>> }
   /**
    * The DHT has a newer advert of this node, so its clock was set back or its key was copied. `ended` means that the
-   * advert is a tombstone.
+   * advert is a tombstone, which withdraws the provider.
    */
   | { type: 'advertSeen'; seq: number; ended: boolean }
   /** The result of a `lookup`. If too few providers match, `unfit` says why the others do not. */

@@ -10,7 +10,10 @@ const ID_BYTES = 8
 /** A one-entry cache: in a simulation, all providers compute the same id in quick succession. */
 let cached: { hash: Hash; requester: PeerId; trace: string; id: JobId } | undefined
 
-/** The id of a requester's job. The trace is random, drawn once for each job, and part of all its offers and Awards. */
+/**
+ * The id of a requester's job. The trace id is random, drawn once for each job, and part of all its offers and Award
+ * messages.
+ */
 export function jobIdOf(hash: Hash, requester: PeerId, trace: string): JobId {
   if (cached?.trace === trace && cached.requester === requester && cached.hash === hash) return cached.id
   const digest = hash(fromString(`swarm/job/v1|${requester}|${trace}`))

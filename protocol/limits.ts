@@ -13,7 +13,7 @@ export const OFFER_TTL_MS = 60_000
 /** The lifetime of all other envelopes. Each retransmission is signed afresh. */
 export const MESSAGE_TTL_MS = 60_000
 /** How many lookup results get the offer directly. Raised to four per requested node for large jobs. */
-export const MAX_ASKED = 20
+export const MAX_DIRECT_OFFERS = 20
 /** The maximum time for collecting bids. */
 export const BID_WINDOW_MS = 3_000
 /** How long bidding stays open once there is a matching bid for every requested node. */
@@ -37,12 +37,16 @@ export const MAX_BUSY_MS = 60_000
 export const WAITING_MS = MAX_BUSY_MS + 10_000
 /** The maximum length of a provider's queue, in jobs. */
 export const MAX_WAITING = 256
-/** How long units stay reserved for a queued requester after the provider has sent it Free. */
+/** How long units stay reserved for a queued requester after the provider has notified it with a Free message. */
 export const RESERVATION_MS = 2_000
-/** Caps a remote requester's slots at a provider, because each job uses several streams of their connection. */
+/**
+ * Caps a remote requester's slots (shares of a CPU unit) at a provider, because each job uses several streams of their
+ * connection.
+ */
 export const MAX_SLOTS_PER_REQUESTER = 32
 
-// Holds, and the attempts of a job
+// Holds and attempts. The requester sends Award, a provider grants a hold (a short reservation of its units), and the
+// requester's Commit turns the holds into leases. Capitalized words in this file are message types.
 
 /** How long GPUs are held for an attempt: at least three times the p99 time to Commit. */
 export const HOLD_TTL_MS = 15_000

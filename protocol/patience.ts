@@ -18,8 +18,9 @@ const WAITING_JOB_STATES: ReadonlySet<JobState> = new Set([
 const WAITING_LEASE_PHASES: ReadonlySet<LeasePhase> = new Set([LeasePhase.leased, LeasePhase.withdrawing])
 
 /**
- * Whether a newly set timer waits for other peers to respond or start. Timers for terms, holds and renewals do not:
- * they are commitments to others, and keep running while this process is stalled.
+ * Whether a newly set timer waits for other peers to respond or start. Timers for lease terms, holds (short
+ * reservations of units) and renewals do not: they are commitments to others, and keep running while this process is
+ * stalled.
  */
 export function isDeadlineForOthers({ requester, provider }: PeerState, key: string): boolean {
   const { job = '', name } = parseTimerKey(key) ?? {}

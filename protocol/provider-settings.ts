@@ -10,7 +10,10 @@ import type { ChargeSettings } from './payment/policy.ts'
 export interface ProviderSettings extends ChargeSettings {
   offering: boolean
   units: UnitOffer[]
-  /** How many packed jobs may share the CPU unit. Default: every job gets the whole unit. */
+  /**
+   * How many packed jobs (those that accept a share of the CPU unit) may run on it at once. Default: every job gets the
+   * whole unit.
+   */
   maxSlots?: number
   region: string
   name: string

@@ -24,7 +24,7 @@ async function makeBuild(bundles: string): Promise<void> {
   const builds = readdirSync(bundles).filter((name) => /^\d+$/.test(name))
   for (const name of builds.toSorted().slice(0, 1 - KEPT_BUILDS)) rmSync(join(bundles, name), { recursive: true })
   const folder = String(Date.now())
-  // Record the file stamps first, so that an edit during the build marks it as stale.
+  // Record the file stamps (metadata that reveals a change) first, so that an edit during the build marks it as stale.
   const sourceStamps = stampListing(ROOT, ownFiles({ root: ROOT, isPackage: false }), false)
   const packagesStamp = stamp(ROOT, INSTALLED_PACKAGES)
   const { inputs } = await bundleCommands(ROOT, 'node/app/cli/entry.ts', join(bundles, folder))

@@ -74,7 +74,10 @@ async function bundleWithSplitting(
   return parts.metafile
 }
 
-/** Writes `monitor.js`. Run from source, the monitor process would also keep Node's TypeScript parser in memory. */
+/**
+ * Writes `monitor.js`, the privileged helper of a confined node. Run from source, it would also keep Node's TypeScript
+ * parser in memory.
+ */
 export async function bundleMonitor(folder: string): Promise<void> {
   await build({
     ...commonOptions(folder, join(folder, 'bundle')),

@@ -69,7 +69,7 @@ function typeOf(schema: Schema): string {
   if (values !== undefined) return values.map((value) => JSON.stringify(value)).join(' | ')
   const variants = anyOf ?? oneOf
   if (variants !== undefined) return [...new Set(variants.map(typeOf))].join(' | ')
-  if (allOf !== undefined) return allOf.map((parameterGroup) => `(${typeOf(parameterGroup)})`).join(' & ')
+  if (allOf !== undefined) return allOf.map((subschema) => `(${typeOf(subschema)})`).join(' & ')
   if (Array.isArray(type)) return type.map((each) => typeOf({ ...schema, type: each })).join(' | ')
   if (type === 'array') return `Array<${typeOf(items)}>`
   return type === 'object' ? objectOf(schema) : (PRIMITIVE_TYPES[type ?? ''] ?? 'unknown')

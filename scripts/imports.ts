@@ -14,15 +14,13 @@ import { ROOT } from './root.ts'
 interface Rule {
   folder: string
   may: string[]
+  /** A prefix of targets that the folder's files may not import, even transitively. */
   unreachable?: string
   /** The folder is bundled at build time, so it may import dev dependencies. */
   isPacked?: boolean
 }
 
-/**
- * The first rule that matches a file applies. `unreachable` is a prefix of targets that files may not import, even
- * transitively.
- */
+/** The first rule that matches a file applies. */
 const RULES: Rule[] = [
   { folder: 'proto', may: ['proto', 'npm:protobufjs'] },
   { folder: 'protocol', may: ['protocol', 'proto', 'npm:uint8arrays'] },

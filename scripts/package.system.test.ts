@@ -20,7 +20,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { findEnvironment } from '../node/lease/environment/environment.ts'
-import { whyNot } from '../node/lease/runtime/_cluster.ts'
+import { unavailableReason } from '../node/lease/runtime/_cluster.ts'
 import { ROOT } from './root.ts'
 
 /** Size limit in bytes. It excludes the package of Node, which has 189 MB. */
@@ -33,7 +33,7 @@ const installed = join(prefix, 'lib', 'node_modules', 'swarm')
 mkdirSync(empty)
 
 const environment = await findEnvironment()
-const missing = await whyNot()
+const missing = await unavailableReason()
 const missingNeeds = missing === '' ? '' : ` [needs ${missing}]`
 
 /** The PATH does not contain this repository, so that the package cannot use its files. */

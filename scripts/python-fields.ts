@@ -1,7 +1,7 @@
 /**
  * Generates Python type hints for the job fields, which are the keyword arguments of `swarm.run` and related functions.
  */
-import type { Described, Form } from '../node/jobs/fields/kinds.ts'
+import type { DescribedField, Form } from '../node/jobs/fields/kinds.ts'
 import { type Field, JOB_FIELDS } from '../node/jobs/fields/table.ts'
 
 const MODULE_HEADER = `"""The fields of a job as arguments of functions. Made from Swarm's table of fields by \`npm run gen\`."""
@@ -28,6 +28,7 @@ function pythonName(name: string): string {
 
 /**
  * The Python type of a field.
+ * @param form the shape of the field's value. The tag `written` is a scalar that is kept exactly as typed.
  * @param placeholder the value's name in `--help`, which refines the type where `form` is too general
  */
 function typeOf(form: Form, placeholder = ''): string {
@@ -57,7 +58,7 @@ function typeOf(form: Form, placeholder = ''): string {
 export function pythonFields(): string {
   const fields = Object.entries<Field>(JOB_FIELDS).filter(([name]) => name !== 'command')
   const lines = fields.flatMap(([name, { kind, meaning, inFiles = name }]) => {
-    const { written, placeholder } = kind as Described['kind']
+    const { written, placeholder } = kind as DescribedField['kind']
     return [...comment(meaning), `    ${pythonName(inFiles)}: ${typeOf(written, placeholder)}`]
   })
   return `${MODULE_HEADER}${lines.join('\n')}\n`

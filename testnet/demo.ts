@@ -85,6 +85,7 @@ async function startTestnet(): Promise<Testnet> {
   return testnet
 }
 
+/** The role `meeting-point` is a public node that acts as bootstrap node and relay. */
 function describeNode({ role }: NodePlan, status: NodeStatus): string {
   if (role === 'meeting-point') return 'public bootstrap node and relay'
   if (role === 'requester') return 'only submits jobs'

@@ -40,9 +40,9 @@ export function asCaller<T>(header: string | undefined, work: () => T): T {
 
 /** The forwarded variables of the current request, or this process's values outside a request. */
 export function callerEnv(): NodeJS.ProcessEnv {
-  const sent = callerStorage.getStore()
+  const callerVariables = callerStorage.getStore()
   return Object.fromEntries(
-    FORWARDED_VARS.map((name) => [name, sent ? (sent.get(name) ?? undefined) : process.env[name]])
+    FORWARDED_VARS.map((name) => [name, callerVariables ? (callerVariables.get(name) ?? undefined) : process.env[name]])
   )
 }
 
@@ -51,11 +51,11 @@ export function callerEnv(): NodeJS.ProcessEnv {
  * the node started is not the caller's.
  */
 export function withCallerPython(nodeEnv = process.env): NodeJS.ProcessEnv {
-  const kept = Object.entries(nodeEnv).filter(([name]) => !PYTHON_ENV_VARS.includes(name))
-  const sent = [...(callerStorage.getStore() ?? [])].filter(([name]) =>
+  const nodeVariables = Object.entries(nodeEnv).filter(([name]) => !PYTHON_ENV_VARS.includes(name))
+  const callerVariables = [...(callerStorage.getStore() ?? [])].filter(([name]) =>
     [...PYTHON_ENV_VARS, ...PACKAGE_INDEX_VARS].includes(name)
   )
-  return Object.fromEntries([...kept, ...sent])
+  return Object.fromEntries([...nodeVariables, ...callerVariables])
 }
 
 /**

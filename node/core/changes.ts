@@ -9,7 +9,7 @@ export class Changes {
     return this.#next.promise
   }
 
-  /** To be called after each change. */
+  /** Wakes all waiters. Call it after each change. */
   tell(): void {
     this.#next.resolve()
     this.#next = Promise.withResolvers()
@@ -29,7 +29,7 @@ export class Changes {
 }
 
 /** A versioned change notifier for a task that eventually ends. Late subscribers start with the latest state. */
-export class Progressing {
+export class ProgressNotifier {
   #version = 0
   #isOver = false
   readonly #changes = new Changes()
@@ -38,7 +38,7 @@ export class Progressing {
     return this.#isOver
   }
 
-  /** To be called after each change. */
+  /** Notifies subscribers. Call it after each change. */
   tell(): void {
     this.#version += 1
     this.#changes.tell()

@@ -1,7 +1,13 @@
 /** Errors of a running node, as its HTTP API and the command line show them. */
 import { errorsNamed } from '../../protocol/errors.ts'
 
-/** Codes of `NodeError`. */
+/**
+ * Codes of `NodeError`. The less obvious ones:
+ * - `machineKept`: a machine cannot be forgotten, because it is online, or belongs to the user or a friend.
+ * - `notConfirmable`: the job is not waiting for its plan to be confirmed.
+ * - `notReplaceable`: a provider of the job cannot be replaced.
+ * - `noPort`: a port of the job cannot be reached.
+ */
 export const NodeErrorCode = {
   jobUnknown: 'ERR_JOB_UNKNOWN',
   jobNotRunning: 'ERR_JOB_NOT_RUNNING',

@@ -14,8 +14,8 @@ export const IS_PACKAGE = import.meta.filename.endsWith('.js')
 export const ROOT = IS_PACKAGE ? dirname(CODE_FOLDER) : CODE_FOLDER
 
 /**
- * The manifest of the copy of Swarm's files that a running node uses (code/copies.ts). Undefined in every other
- * process.
+ * A running node executes from a copy of Swarm's files (code/copies.ts). This is the manifest of that copy, and
+ * undefined in every other process.
  */
 export const COPY = readManifest(ROOT)
 
@@ -34,7 +34,7 @@ export const SUGGESTED_COMMANDS = IS_PACKAGE
  * Resolves a user-supplied path. One that starts with `testnet/scenarios` or `testnet/examples`, as in the docs, and
  * does not exist in the current directory, resolves to the file shipped with Swarm.
  */
-export function withShipped(path: string): string {
+export function resolveShippedPath(path: string): string {
   if (!/^(?:\.\/)?testnet\/(?:scenarios|examples)(?:\/|$)/.test(path) || existsSync(path)) return path
   const shippedPath = join(CODE_FOLDER, path)
   return existsSync(shippedPath) ? shippedPath : path

@@ -3,6 +3,7 @@ import { addAbortListener } from 'node:events'
 
 interface Waiter {
   amount: number
+  /** Wakes the waiter once its amount has been acquired. */
   admit: () => void
 }
 

@@ -11,11 +11,13 @@ import { realPathOf } from './data/disk-files.ts'
 export const RESULTS_FOLDER = 'swarm-results'
 
 /**
- * Creates the output folder with a `.gitignore` in it. For an output directly under `swarm-results`, marks that parent
- * instead. A non-empty folder is left unchanged.
+ * Creates the output folder and marks it with a `.gitignore`, which keeps it out of Git and of the archives that later
+ * jobs upload. For an output directly under `swarm-results`, marks that parent instead. A non-empty folder is left
+ * unchanged.
  * @param output absolute path
  * @param workingDirs the working directories. A folder outside them is never archived and needs no `.gitignore`
  * @param cwd the current directory
+ * @returns an error handler that undoes this if the submission is rejected
  */
 export async function keepOutOfArchives(
   output: string,
@@ -45,7 +47,10 @@ export async function keepOutOfArchives(
   }
 }
 
-/** Whether `keepOutOfArchives` has marked this directory. Releases up to 0.5.0 wrote only the pattern. */
+/**
+ * Whether `keepOutOfArchives` has marked this directory. Releases up to 0.5.0 wrote only the pattern `*` into the
+ * `.gitignore`.
+ */
 export function isResultFolder(dir: string): boolean {
   return [RESULT_MARK, '*\n'].includes(peekText(join(dir, '.gitignore')))
 }

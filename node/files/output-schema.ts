@@ -2,6 +2,10 @@
 import * as z from 'zod'
 import { Count } from '../core/schema.ts'
 
+/**
+ * The part of a job's log that belongs to one attempt. In `roles`, `head` is the Ray head node, and `driver` is the
+ * lead, which starts the program.
+ */
 export const LogPartSchema = z.object({
   offset: Count.describe("the byte at which the attempt's output starts"),
   members: z.array(z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) }))

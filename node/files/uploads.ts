@@ -33,7 +33,7 @@ interface Upload {
 
 export class Uploads {
   readonly #root: string
-  readonly #open = new Map<string, Upload>()
+  readonly #activeUploads = new Map<string, Upload>()
   #cleared: Promise<void> | undefined
 
   /** @param root the parent of all upload folders, which must contain nothing else */
@@ -46,7 +46,11 @@ export class Uploads {
     await (this.#cleared ??= this.#clear())
     const id = randomBytes(16).toString('hex')
     await mkdir(join(this.#root, id), { recursive: true, mode: 0o700 })
-    this.#open.set(id, { bytes: 0, files: 0, timer: setTimeout(() => void this.remove(id), IDLE_TIMEOUT_MS).unref() })
+    this.#activeUploads.set(id, {
+      bytes: 0,
+      files: 0,
+      timer: setTimeout(() => void this.remove(id), IDLE_TIMEOUT_MS).unref()
+    })
     return id
   }
 
@@ -67,7 +71,7 @@ export class Uploads {
       transform(chunk: Uint8Array, _, done) {
         bytes += chunk.length
         upload.bytes += chunk.length
-        done(upload.bytes > MAX_BYTES || upload.files > MAX_FILES ? tooLarge() : null, chunk)
+        done(upload.bytes > MAX_BYTES || upload.files > MAX_FILES ? tooLargeError() : null, chunk)
       }
     })
     try {
@@ -90,10 +94,10 @@ export class Uploads {
 
   /** Ends an upload and keeps its folder, across restarts, until newer ones evict it. Never rejects. */
   async keep(id: string): Promise<void> {
-    const upload = this.#open.get(id)
+    const upload = this.#activeUploads.get(id)
     if (upload === undefined) return
     clearTimeout(upload.timer)
-    this.#open.delete(id)
+    this.#activeUploads.delete(id)
     try {
       await writeFile(join(this.#root, `${id}${KEPT_SUFFIX}`), String(upload.bytes))
       await this.#removeOldest()
@@ -104,14 +108,14 @@ export class Uploads {
 
   async #removeOldest(): Promise<void> {
     const markers = (await readdir(this.#root)).filter((name) => name.endsWith(KEPT_SUFFIX))
-    const kept = await Promise.all(
+    const keptFolders = await Promise.all(
       markers.map(async (name) => {
         const mark = join(this.#root, name)
         return { mark, keptAt: (await stat(mark)).mtimeMs, bytes: Number(await readFile(mark, 'utf8')) }
       })
     )
     let total = 0
-    for (const [index, { mark, bytes }] of kept.sort((a, b) => b.keptAt - a.keptAt).entries()) {
+    for (const [index, { mark, bytes }] of keptFolders.sort((a, b) => b.keptAt - a.keptAt).entries()) {
       total += bytes
       if (index < MAX_KEPT_FOLDERS && total <= MAX_BYTES) continue
       await removeKept(mark)
@@ -125,19 +129,19 @@ export class Uploads {
   }
 
   async remove(id: string): Promise<void> {
-    const upload = this.#open.get(id)
+    const upload = this.#activeUploads.get(id)
     if (upload === undefined) return await removeKept(join(this.#root, `${id}${KEPT_SUFFIX}`))
     clearTimeout(upload.timer)
-    this.#open.delete(id)
+    this.#activeUploads.delete(id)
     await rm(join(this.#root, id), { recursive: true, force: true })
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#open.keys()].map(async (id) => await this.remove(id)))
+    await Promise.all([...this.#activeUploads.keys()].map(async (id) => await this.remove(id)))
   }
 
   #find(id: string): Upload {
-    const upload = this.#open.get(id)
+    const upload = this.#activeUploads.get(id)
     if (upload === undefined)
       throw new SwarmError('UploadError', 'ERR_UPLOAD_GONE', 'this upload no longer exists: drop the directory again')
     return upload
@@ -152,7 +156,7 @@ async function removeKept(marker: string): Promise<void> {
   await rm(removed, { recursive: true, force: true })
 }
 
-function tooLarge(): SwarmError {
+function tooLargeError(): SwarmError {
   const message = `more than ${MAX_BYTES / 2 ** 30} GiB or ${MAX_FILES} files: list what the program does not need in .swarmignore, and share data with \`swarm data add\``
   return new SwarmError('UploadError', 'ERR_UPLOAD', message)
 }

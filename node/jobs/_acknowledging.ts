@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { patchConfigFile } from '../core/config/index.ts'
 import { ACKNOWLEDGED } from '../core/disk/_disk-model.ts'
-import { keepNetwork, newSecret } from '../core/networks/networks.ts'
+import { saveNetworkSecret, newSecret } from '../core/networks/networks.ts'
 import { Journal } from '../workloads/base/journal.ts'
 import { StateFile } from '../workloads/base/state-file.ts'
 import { needs, TestNetwork } from './running/_network.ts'
@@ -16,7 +16,7 @@ function acknowledge(...paths: string[]): void {
 
 patchConfigFile(join(dir, 'new/deep/config.json'), { region: 'eu' })
 acknowledge('new/deep/config.json', 'new/deep/last-good/config.json')
-keepNetwork(join(dir, 'other'), 'lab', { secret: newSecret(), addresses: [] })
+saveNetworkSecret(join(dir, 'other'), 'lab', { secret: newSecret(), addresses: [] })
 acknowledge('other/networks.json')
 await new StateFile(join(dir, 'studies/a/study.json'), 'study').save({})
 acknowledge('studies/a/study.json')

@@ -21,7 +21,7 @@ import type { Config } from '../core/config/index.ts'
 import { createDataNode } from '../files/data/data-node.ts'
 import { progressIn } from '../files/data/progress.ts'
 import { Alerts } from './alerts/watch.ts'
-import { Invited } from './invitations/invited.ts'
+import { ServiceInvitations } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
 import { People } from './people/people.ts'
 import { MemberNames } from './people/member-names.ts'
@@ -59,7 +59,7 @@ import type { PoolAction } from '../../protocol/pool/types.ts'
 import { admitNeededCheck } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
-import { admitRefund, askRefund } from './wallet/refund-request.ts'
+import { refundHandlerFor, askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
@@ -195,16 +195,20 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const poolRole = await openPoolRole({ ...parts, ownerLink }, overrides)
   lateBound.poolRole = poolRole
 
-  const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (one) => one.stop())
-  const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf, report }), (one) => one.stop())
-  // Until a recovery is confirmed, treat every peer as banned, because bans may have been lost.
+  const paths = cleanup.adopt(new PathFollower({ client, events, stateOf }), (component) => component.stop())
+  const usage = cleanup.adopt(new UsageFollower({ ...parts, stateOf, report }), (component) => component.stop())
+  // After a recovery from damaged data, bans may have been lost. Until the owner confirms the recovery, treat every
+  // peer as banned.
   const isBanned = (peer: string): boolean => people.banned.includes(peer) || isOwnerOnly(config.dataDir)
-  const invited = new Invited({ network: config.network, p2p, client, isBanned, sign, verify })
+  // Handles the connections of nodes that use a service by invitation.
+  const invited = new ServiceInvitations({ network: config.network, p2p, client, isBanned, sign, verify })
   const { network } = config
   const proofs = new Proofs({ file: join(config.dataDir, 'broken-promises.json'), network, verify, now })
   const witness = new Witness({ network, verify, now, proofs })
+  // Detects providers that lease a unit twice. `broken-promises.json` stores the proofs.
   const promises = new DoubleLeases({ self, network, verify, p2p, events, stateOf, report, witness, proofs })
   cleanup.defer(() => promises.stop())
+  // Benchmarks of providers' GPUs.
   const measured = new MeasuredProviders({
     file: join(config.dataDir, 'measured-providers.json'),
     connect: async (provider, signal) => await client.measure(provider, signal),
@@ -212,7 +216,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       (await p2p.lookup(needs, limit, signal)).candidates.flatMap(({ peer, advert }) =>
         peer === self || poolMaxOf(advert.body) !== undefined ? [] : [{ peer, advert: advert.body }]
       ),
-    // In other networks, users know whose machines they use.
+    // Providers count as strangers only in the open network. In other networks, users know whose machines they use.
     areStrangers: config.measureGpus && config.network === OPEN_NETWORK,
     now,
     emit: (event) => events.emit(event)
@@ -241,6 +245,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now
   })
+  // Handles streams from other nodes. For a `service` request, each component's `admit` is tried in turn until one
+  // accepts the key. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
     ...parts,
     measure: async (from) => hosting.measure(from),
@@ -250,7 +256,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       ownerLink.admit(key, from) ??
       poolRole?.admit(key, from) ??
       admitNeededCheck(parts, key, from) ??
-      admitRefund(parts, key, from) ??
+      refundHandlerFor(parts, key, from) ??
       projects.admit(key, from) ??
       members.admit(key) ??
       reporter.admit(key, from) ??
@@ -278,7 +284,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   wallet.start()
   const limit = openMonthlyLimit({ config, isPrivate: base.closedNetwork !== undefined, stateOf, report, now })
-  cleanup.adopt(new Deleter(parts), async (one) => await one.stop()).start()
+  cleanup.adopt(new Deleter(parts), async (component) => await component.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)
   promises.reportOffenders()
@@ -288,9 +294,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   p2p.onPeerSlow((peer) => interpreter.report({ type: 'peerSlow', peer }))
   p2p.handleStream(async (stream, from) => await server.serve(stream, from))
   p2p.handleBlobStream(async (stream, from) => await bulk.serve(stream, from))
-  // Housekeeping repeats this, and reports a failure.
+  // Ignore a failure here: periodic housekeeping repeats this sweep, and reports it if it fails.
   await parts.uploadCache.sweep().catch(() => {})
-  // Speed notes are optional extras in bids, so startup does not wait for them.
+  // Speed notes are requesters' signed statements about this provider's speed. They are optional extras in bids, so
+  // startup does not wait for them.
   void speedNotes(parts.receipts, { network: config.network, verify })
     .then((notes) => report({ type: 'speedNotes', notes }))
     .catch(() => {})
@@ -308,7 +315,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   parts.maintainers.onChange(() => node.provider.refreshPeople())
   const alerts = new Alerts({ emit: (event) => events.emit(event), gauge: parts.metrics.alerts })
   const resultPlaces = new ResultPlaces(parts.store.data)
-  const audit = cleanup.adopt(new Audit({ ...parts, stateOf, resultPlaces }), async (one) => await one.stop())
+  const audit = cleanup.adopt(
+    new Audit({ ...parts, stateOf, resultPlaces }),
+    async (component) => await component.stop()
+  )
   const teardown = cleanup.move()
   const node = new RunningNode({
     ...parts,

@@ -1,4 +1,7 @@
-/** A node's operations on dataset access rules, apart from enforcing them on each submitted job. */
+/**
+ * A node's operations on dataset rules, apart from enforcing them on each submitted job. A rule, given with `--only`,
+ * limits which providers may see a job or a dataset.
+ */
 import type { JobId, PeerId } from '../../protocol/messages/messages.ts'
 import type { JobSubmission } from './job.ts'
 
@@ -22,18 +25,19 @@ export interface WiderJob {
 
 export interface DatasetRules {
   /**
-   * The node's default `only` rule, which a new workload must store. Empty if the workload has its own rule. @throws
-   * PeopleError for an unknown name
+   * The node's default `only` rule, which a new workload must store. Empty if the workload has its own rule.
+   * @throws PeopleError for an unknown name
    */
   settingFor(job: PlannedJob): string
   /**
-   * Returns the restrictions that will apply to a workload's jobs. @throws PeopleError badRule if no machine meets the
-   * rules
+   * Returns the restrictions that will apply to a workload's jobs.
+   * @throws PeopleError with the code `badRule` if no machine meets the rules
    */
   check(job: PlannedJob, archive?: string): Promise<Restriction>
   /**
-   * Call before sending files into a running job. From then on, the job is subject to the rules of the files' datasets.
-   * @throws PeopleError badRule if the job may run on a provider that one of these datasets excludes
+   * Checks that files may be sent into a running job. Call it before sending them. From then on, the job is subject to
+   * the rules of the files' datasets.
+   * @throws PeopleError with the code `badRule` if the job may run on a provider that one of these datasets excludes
    */
   admit(job: JobId | undefined, paths: readonly string[]): Promise<void>
   /** Applies a newly added dataset's rule to the jobs that have not ended. */

@@ -1,7 +1,7 @@
-/** Maps a job's outcome to the outcome of its trial. */
+/** Maps a job's outcome to the outcome of the study trial that it ran, and describes why the job ended. */
 import { EndCause, type Outcome } from '../../protocol/messages/messages.ts'
 import type { JobEnd } from '../../protocol/tune/decide.ts'
-import { reasonIn } from '../core/text/last-words.ts'
+import { failureReasonIn } from '../core/text/last-words.ts'
 import type { JobMember } from './job.ts'
 import { causeText } from '../core/text/end-cause.ts'
 
@@ -27,7 +27,7 @@ export function jobEnd({ cause }: Outcome): JobEnd {
 /** A short reason. If the program failed, this is its exit code and the log line that explains the failure. */
 export function endDetail(outcome: Outcome): string {
   const { cause, exitCode, signal, detail, lastLines } = outcome
-  const reason = reasonIn(lastLines)
+  const reason = failureReasonIn(lastLines)
   if (cause === EndCause.failed)
     return `${signal === '' ? `exit code ${exitCode}` : signal}${reason === undefined ? '' : `: ${reason}`}`
   if (detail.startsWith(`${cause} `)) return detail

@@ -13,6 +13,10 @@ import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit }
 import { CostField } from './costs/schema.ts'
 import { PRICE_FIELDS } from './prices/schema.ts'
 
+/**
+ * One provider of a job. In `roles`, `head` runs Ray's head node and `driver` is the job's lead. `epoch` is the
+ * provider's sequence number for the lease.
+ */
 export const MemberSchema = z.object({
   ...all(z.string(), 'peer', 'name', 'region'),
   ...all(Count, 'index', 'priceMicroPerGpuHour', 'epoch'),
@@ -34,6 +38,7 @@ export const MemberSchema = z.object({
   replaceableInPlace: z.literal(true).optional().describe('`swarm job replace` needs no restart for it')
 })
 
+/** How many providers were left after each step of the search for a job, and why the others refused. */
 export const FunnelSchema = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
   couldShare: z
@@ -221,6 +226,7 @@ export const ReceiptsSchema = z.object({
   next: z.string().optional().describe('with `limit`, set if there may be more: pass it as `after`')
 })
 
+/** The result of verifying a receipt. */
 export const VerdictSchema = z.object({
   valid: z.boolean(),
   problems: z.array(z.string()),

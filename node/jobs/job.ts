@@ -100,26 +100,33 @@ export interface JobSubmission extends PartOf<'job'> {
   /**
    * Datasets by name (1 to 32 letters, digits, dots, dashes or underscores), with the absolute path of a file or
    * folder. Without a path, the node looks up a registered dataset by that name. `hub` is the URL of its model hub, if
-   * the user specified one. `isResult` means that a map wrote the folder, so none of its files are excluded. Default:
-   * none.
+   * the user specified one. `isResult` means that the folder is the output of a map workload, so none of its files are
+   * excluded. Default: none.
    */
   data?: Array<Omit<RequestedData, 'from' | 'kept'>>
-  /** The named datasets whose content the job contains or derives from. Their rules restrict the job. */
+  /**
+   * The named datasets whose content the job contains or derives from. Their access rules limit which providers may run
+   * the job.
+   */
   datasets?: DatasetUse[] | undefined
   /** Set by workloads, so that the node can determine `datasets`. */
   origin?: JobOrigin | undefined
   /** Names or ids of jobs that have to succeed before this one is offered. Default: none */
   after?: string[] | undefined
-  /** `split`, `earlierStages` and `trustsMembers` are described in `JobSpec`. Engines and workloads set them. */
+  /**
+   * Set by engines and workloads; see `JobSpec`. `split` allows splitting a model across providers, `earlierStages` is
+   * the layer assignment of the job that this one replaces, and `trustsMembers` means that members can run code in each
+   * other's sandboxes.
+   */
   split?: Split | undefined
   earlierStages?: Stage[] | undefined
   trustsMembers?: boolean | undefined
   /**
-   * The prices shown to the user, set by `pinPrices`. If empty, the prices from the job's first search are used. If
-   * absent, there is no price ceiling, as in workloads stored by 0.5.0.
+   * The prices shown to the user, which become the job's price ceiling. Set by `pinPrices`. If empty, the prices from
+   * the job's first search are used. If absent, there is no price ceiling, as in workloads stored by 0.5.0.
    */
   prices?: PriceRange[] | undefined
-  /** The cost limit of its workload replaces the price ceiling. */
+  /** The job's workload has a cost limit, which replaces the price ceiling. */
   hasWorkloadLimit?: boolean | undefined
   times?: JobTimes
   recipe?: JobRecipe | undefined
@@ -165,11 +172,11 @@ export interface EarlierSubmission extends JobRecipe {
   variables: string[]
   /** Digest of the working directory as it was sent. */
   archive: Digest
-  /** Nodes up to 0.5.0 report neither this nor the following fields. */
+  /** The digests of its datasets. Nodes up to 0.5.0 report neither this nor the following fields. */
   data?: Array<{ name: string; sha256: Digest }> | undefined
   /** Its container image, or else its Debian packages. */
   image?: { name: string; sha256: Digest } | undefined
-  /** Present if the node can compare the values of the job's variables. */
+  /** Present if the node can compare the values of the job's environment variables with those of a new submission. */
   inputs?: Omit<JobInputs, 'variables'> | undefined
 }
 
@@ -247,7 +254,7 @@ export interface JobPage {
 /** A step of a run and how long it took. protocol/README.md, section 12, lists the steps. */
 export type Span = z.infer<typeof SpanSchema>
 
-/** The paths between the members of a multi-node job, as each reported them. */
+/** The network paths between the members of a multi-node job, as each member reported them. */
 export type JobNetwork = z.infer<typeof JobNetworkSchema>
 
 /** A job's full history: its events on this node, the step timings of all members, receipts and datasets. */

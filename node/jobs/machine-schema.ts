@@ -1,4 +1,7 @@
-/** What a machine reports to another, and the API's list of machines. The limits bound what a peer can send. */
+/**
+ * Schemas of the status report that one machine sends to another, and of the API's list of machines. The size limits
+ * bound what a peer can send.
+ */
 import * as z from 'zod'
 import { all, Count } from '../core/schema.ts'
 
@@ -20,7 +23,7 @@ const MachineUnitSchema = z.object({
   claimed: z.boolean().describe('whether its owner only claims to have it')
 })
 
-const UseSchema = z.object({
+const UtilizationSchema = z.object({
   busy: Count.describe('how many of the units run jobs of Swarm'),
   utilisationPct: z.number().min(0).max(100).optional().describe('the mean of the busy units')
 })
@@ -41,7 +44,7 @@ export const ReportSchema = z.object({
   name: Name,
   version: Name,
   units: z.array(MachineUnitSchema).max(MAX_ROWS).describe('its GPUs, or its CPU'),
-  use: UseSchema.optional().describe('absent if it is offline, or does not share its use'),
+  use: UtilizationSchema.optional().describe('absent if it is offline, or does not share its use'),
   notOffered: Code.optional().describe('why it offers you nothing, such as `paused`, `disk-full` or `not-allowed`'),
   warnings: z.array(Code).max(MAX_WARNINGS).describe('such as `gpu-hot`, `disk-low` or `outdated`'),
   price: z

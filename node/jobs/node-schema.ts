@@ -15,12 +15,20 @@ import {
   DuplicateIdentitySchema
 } from '../network/schema.ts'
 import { KnownProviderSchema } from './history/schema.ts'
-import { AdvertSchema, ListedPoolSchema, PoolSchema, Settings, Unit, PaymentSchema } from './protocol-schema.ts'
+import {
+  AdvertSchema,
+  ListedPoolSchema,
+  PoolSchema,
+  ProviderSettingsSchema,
+  Unit,
+  PaymentSchema
+} from './protocol-schema.ts'
 import { ReputationSchema } from './receipts/schema.ts'
 import { OwnerSchema } from './tokens/schema.ts'
 
 const IsOwn = z.literal(true).optional().describe('the requester is this node')
 
+/** A lease on this provider's units. `epoch` is the provider's sequence number for it. */
 export const LeaseSchema = z.object({
   job: z.string(),
   requester: z.string(),
@@ -56,7 +64,7 @@ export type QueuedView = z.infer<typeof QueuedSchema>
 const Sandbox = z.enum(LEVEL_NAMES)
 
 export const ProviderSchema = z.object({
-  settings: Settings,
+  settings: ProviderSettingsSchema,
   leases: z.array(LeaseSchema),
   queue: z
     .array(QueuedSchema)
@@ -153,6 +161,7 @@ export const StatusSchema = z.object({
   standing: ReputationSchema.optional().describe("this node's reputation; absent in version 0.2.0")
 })
 
+/** A provider that a search found. `advert` is the signed announcement of its resources. */
 export const ListingSchema = z.object({
   peer: z.string(),
   advert: AdvertSchema,

@@ -17,8 +17,8 @@ import type { LogEvent } from '../core/events/events.ts'
 import type { VolumesNode } from './volumes/own-volumes.ts'
 import type { Attestation } from './attestation/attestation.ts'
 import type { Bills } from './bills/bills.ts'
-import type { Missed } from './hosted/passed-by.ts'
-import type { Invited } from './invitations/invited.ts'
+import type { MissedJobs } from './hosted/passed-by.ts'
+import type { ServiceInvitations } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
 import type { OwnerLink } from './tokens/owner-link.ts'
 import type { TokenNode } from './tokens/token-node.ts'
@@ -73,7 +73,7 @@ export type NodeStatus = z.infer<typeof StatusSchema>
 /** What this node offers. `settings.runtimeMissing` says why it offers nothing, or is empty. */
 export type ProviderView = z.infer<typeof ProviderSchema>
 
-/** A provider that a query found, with the advert that it signed. */
+/** A provider that a query found, with its advert: the signed announcement of its resources. */
 export type ProviderListing = z.infer<typeof ListingSchema>
 
 /** The providers that match a query, and how many did not. */
@@ -129,7 +129,7 @@ export interface Provider {
    */
   drain(options?: { deadlineMs?: number; signal?: AbortSignal }): Promise<boolean>
   /** The jobs of the last `days` days that this machine could have run at a lower price. */
-  missed(days: number): Promise<Missed>
+  missed(days: number): Promise<MissedJobs>
   /** This machine's GPU, CPU and memory usage, now and over the last day, including programs outside Swarm. */
   usage(): UsageMeter[]
   /** The jobs that ran on this machine and ended in this period, oldest first. */
@@ -148,6 +148,7 @@ export interface Provider {
 /** A running node, made by `createNode`. Once it closes, its methods reject with ERR_NODE_STOPPING. */
 export interface SwarmNode {
   readonly peer: PeerId
+  /** @param installedFreshMs the maximum age of cached information about the installed versions */
   status(installedFreshMs?: number): Promise<NodeStatus>
   peers(): PeerView[]
   /**
@@ -192,8 +193,8 @@ export interface SwarmNode {
   /** How a job was submitted. Rejects with ERR_JOB_UNKNOWN if that was not recorded. */
   submission(job: JobId): Promise<EarlierSubmission>
   /**
-   * Returns the `valueHash`es that match values of the job's environment variables. Only the node's owner may call
-   * this.
+   * Tells which values a job's environment variables had, without revealing them: returns those of `hashes` (from
+   * `valueHash`) that match one of the values. Only the node's owner may call this.
    */
   matchVariables(job: JobId, hashes: readonly string[]): Promise<string[]>
   /** The job's event history, with step timings, receipts and datasets. */
@@ -244,8 +245,10 @@ export interface SwarmNode {
   readonly data: DataNode
   /** The audit trail of which providers have held this node's jobs and datasets. */
   readonly audit: AuditNode
+  /** The policy for how much each provider may be paid. */
   readonly trust: TrustNode
   readonly volumes: VolumesNode
+  /** The rules that limit which providers may see a dataset. */
   readonly datasetRules: DatasetRules
   readonly costs: WorkloadCosts
   readonly limit: MonthlyLimit
@@ -253,7 +256,7 @@ export interface SwarmNode {
   readonly machines: { list: () => Promise<MachineView[]>; forget: (peer: PeerId) => Promise<void> }
 
   /** Invitations to services, and the connections that they allow. */
-  readonly invited: Pick<Invited, 'invite' | 'read' | 'connect' | 'onConnection'>
+  readonly invited: Pick<ServiceInvitations, 'invite' | 'read' | 'connect' | 'onConnection'>
 
   /** The network file that this network's maintainers have signed. */
   readonly maintainers: Pick<Maintainers, 'pack' | 'publish'>
@@ -280,9 +283,11 @@ export interface SwarmNode {
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   /** The images and machines that `--only attested` accepts. */
   readonly attestation: Pick<Attestation, 'view' | 'addImage' | 'addMachine' | 'remove'>
+  /** The connection to the node whose join token this provider used. */
   readonly ownerLink: Pick<OwnerLink, 'refused' | 'view' | 'whyNoAdmission'>
   readonly wallet: Pick<Wallet, 'info' | 'claims' | 'view' | 'setup' | 'claim' | 'withdraw' | 'send'>
 
+  /** Billing statements and earnings. */
   readonly bills: Pick<Bills, 'statement' | 'statements' | 'check' | 'mark' | 'earnings'>
   receipts(query?: ReceiptQuery): AsyncIterable<ReceiptView>
   verifyReceipt(bytes: Uint8Array): ReceiptVerdict

@@ -6,11 +6,11 @@ import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
 
-type ChangesNode = Pick<SwarmNode, 'logs' | 'findJob'>
+type JobLogReader = Pick<SwarmNode, 'logs' | 'findJob'>
 
 /** The prefix of each log line with `--per-node`. */
 const RANK_PREFIX = /^\(rank \d+, ip=[^)]*\) /
-/** A progress bar of a setup script can fill megabytes without a line break. */
+/** The line length limit. A setup script's progress bar can fill megabytes without a line break. */
 const MAX_LINE_CHARS = 65_536
 /**
  * Splits the differences, which providers up to 0.5.0 write on one line. Does not match ` ; `, which precedes an
@@ -19,18 +19,18 @@ const MAX_LINE_CHARS = 65_536
 const SEPARATOR = /(?<! ); (?=[\w.-]+ \S+ instead of|no )/
 
 /** One entry for each package, and for Python itself. Never rejects. */
-export async function packageChanges(node: ChangesNode, job: JobId): Promise<string[]> {
+export async function packageChanges(node: JobLogReader, job: JobId): Promise<string[]> {
   const view = await node.findJob(job).catch(() => undefined)
   return await allChanges(node, job, view)
 }
 
 /** Adds the logged differences to a view, which lists only those that follow from the job's plan. */
-export async function withPackageChanges(node: ChangesNode, view: JobView): Promise<JobView> {
+export async function withPackageChanges(node: JobLogReader, view: JobView): Promise<JobView> {
   const changes = await allChanges(node, view.job, view)
   return changes.length === 0 ? view : { ...view, packageChanges: changes }
 }
 
-async function allChanges(node: ChangesNode, job: JobId, view: JobView | undefined): Promise<string[]> {
+async function allChanges(node: JobLogReader, job: JobId, view: JobView | undefined): Promise<string[]> {
   const notes = await notesOf(node, job)
   const logged = notes.flatMap((line) =>
     line.startsWith(CHANGES_NOTE) ? line.slice(CHANGES_NOTE.length).split(SEPARATOR) : []
@@ -43,28 +43,31 @@ async function allChanges(node: ChangesNode, job: JobId, view: JobView | undefin
 }
 
 /** One warning that names each change in these jobs once. None if nothing differs. Never rejects. */
-export async function packageWarnings(node: ChangesNode, jobs: Iterable<JobId>): Promise<string[]> {
+export async function packageWarnings(node: JobLogReader, jobs: Iterable<JobId>): Promise<string[]> {
   const changes = new Set<string>()
   for (const job of jobs) for (const change of await packageChanges(node, job)) changes.add(change)
   return changes.size === 0 ? [] : [`packages differ from those of the project: ${[...changes].join('; ')}`]
 }
 
-/** Swarm's notes at the start of a job's log. With a setup script, all notes up to the end of the package check. */
+/**
+ * Returns Swarm's own log lines (notes) from the start of a job's log. If a setup script runs first, it reads on to the
+ * end of the package check.
+ */
 async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<string[]> {
   const notes: string[] = []
   const decoder = new TextDecoder()
   let rest = ''
-  let isPending = false
+  let isCheckPending = false
   try {
     for await (const { bytes } of node.logs(job)) {
       const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n')
       rest = lines.pop()?.slice(0, MAX_LINE_CHARS) ?? ''
       for (const line of lines.map((each) => each.replace(RANK_PREFIX, ''))) {
         if (line === CHECK_DONE) return notes
-        isPending ||= line === CHECK_PENDING
+        isCheckPending ||= line === CHECK_PENDING
         if (line.startsWith(NOTE)) notes.push(line)
       }
-      if (!isPending) return [...notes, rest]
+      if (!isCheckPending) return [...notes, rest]
     }
   } catch {
     // The job has no log, or it was deleted to free space for newer ones.

@@ -12,7 +12,7 @@ export interface Parent {
 }
 
 /** Each kind's folder in the data directory, and its prefix in `WorkloadCosts`. */
-const STORED_AS: ReadonlyArray<{ kind: Parent['kind']; folder: string; account: string }> = [
+const STORAGE_BY_KIND: ReadonlyArray<{ kind: Parent['kind']; folder: string; account: string }> = [
   { kind: 'service', folder: 'services', account: 'service' },
   { kind: 'map', folder: 'maps', account: 'map' },
   { kind: 'study', folder: 'studies', account: 'study' },
@@ -32,32 +32,32 @@ export function matchesParent(parent: Parent | undefined, nameOrKey: string): bo
   return parent !== undefined && (parent.name === nameOrKey || parentKey(parent) === nameOrKey)
 }
 
-/**
- * The key in the history's section under which `CostLedger` records the workload of a job that is still in the
- * protocol's state.
- */
+/** The database key under which `CostLedger` records the workload of a job that is still in the protocol's state. */
 export function parentNoteKey(job: string): string {
   return `parent/${job}`
 }
 
 /**
- * Derives a job's parent from the cost accounts that it is charged to. The workers of a step's map belong to the
- * pipeline.
+ * Derives a job's parent from the cost accounts that it is charged to. If a pipeline step runs a map, the map's workers
+ * belong to the pipeline.
  */
 export function parentOfAccounts(workloads: readonly string[]): Parent | undefined {
   const parents = workloads.flatMap((workload) => {
     const [prefix, name = ''] = workload.split('/')
-    return STORED_AS.filter(({ account }) => account === prefix).map(({ kind }) => ({ kind, name }))
+    return STORAGE_BY_KIND.filter(({ account }) => account === prefix).map(({ kind }) => ({ kind, name }))
   })
   return parents.find(({ kind }) => kind === 'pipeline') ?? parents[0]
 }
 
-/** Derives a job's parent from the paths of its workload's files. Records from 0.5.0 have these paths too. */
+/**
+ * Derives a job's parent from the paths of its workload's files: `archive`, the packed working directory, and `pins`,
+ * the file that pins model commits. Records from 0.5.0 have these paths too.
+ */
 export function parentOfOrigin({ archive, pins = '' }: JobOrigin = {}): Parent | undefined {
   // A fine-tuning job shares its service's pins file but not its archive, so pins alone do not identify a parent.
   if (archive === undefined) return undefined
-  // Check the pins first: a step's map has its own archive, but uses its pipeline's pins file.
+  // Check the pins first: a map that runs as a pipeline step has its own archive, but uses the pipeline's pins file.
   const [, workloadFolder, name = ''] = PINS_PATH.exec(pins) ?? ARCHIVE_PATH.exec(archive) ?? []
-  const kind = STORED_AS.find(({ folder }) => folder === workloadFolder)?.kind
+  const kind = STORAGE_BY_KIND.find(({ folder }) => folder === workloadFolder)?.kind
   return kind && { kind, name }
 }

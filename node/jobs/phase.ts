@@ -1,4 +1,7 @@
-/** The phases of a job. */
+/**
+ * The phases of a job. `offered`: collecting bids. `planned`: providers are chosen. `awarding`: they are asked to
+ * reserve their units. `committing`: the reservations become leases. `forming`: the sandboxes start and connect.
+ */
 export const JobPhase = {
   offered: 'offered',
   planned: 'planned',

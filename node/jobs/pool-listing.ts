@@ -5,7 +5,10 @@ import { omitUndefined } from '../core/given.ts'
 import type { NodeStatus, ProviderListing } from './node.ts'
 import type { TokenView } from './tokens/own-tokens.ts'
 
-/** A pool's maximum number of providers, or undefined if the advert is not a pool's. */
+/**
+ * A pool's maximum number of providers, read from its advert (its resource announcement). Undefined if the advert is
+ * not a pool's.
+ */
 export function poolMaxOf({ notes }: Pick<ResourceAdvert, 'notes'>): number | undefined {
   return /^\d{1,4}$/.test(notes[POOL_NOTE] ?? '') ? Number(notes[POOL_NOTE]) : undefined
 }

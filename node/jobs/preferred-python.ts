@@ -1,6 +1,6 @@
 /**
- * A remotely called function should run on its caller's Python version, because behavior differs between versions (for
- * example `sum` of floats).
+ * Selects a job's Python version. A remotely called function should run on its caller's version, because behavior
+ * differs between versions (for example `sum` of floats).
  */
 import type { JobSubmission } from './job.ts'
 

@@ -24,7 +24,7 @@ export const PaymentSchema = z
   })
   .describe('how the price is paid; absent if it is in credits')
 
-/** The software versions and capabilities of a provider. */
+/** The software versions and capabilities of a provider. The fields are described in `protocol/messages`. */
 export const VersionsSchema = z.object({
   ...all(z.string(), 'swarm', 'ray', 'python', 'arch'),
   ...all(z.string().optional(), 'driver', 'cuda', 'libc', 'dataFiles', 'sandbox', 'lacks'),
@@ -43,7 +43,7 @@ export const OutcomeSchema: z.ZodType<Outcome> = z.object({
   apart: z.string().optional()
 })
 
-export const Settings: z.ZodType<ProviderSettings> = z.object({
+export const ProviderSettingsSchema: z.ZodType<ProviderSettings> = z.object({
   offering: z.boolean(),
   units: z.array(Unit),
   ...all(z.string(), 'region', 'name', 'runtimeMissing'),

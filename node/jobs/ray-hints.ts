@@ -9,11 +9,11 @@ import type { JobSubmission } from './job.ts'
 const MAX_PATHS = 200
 const MAX_BYTES = 2 ** 20
 
-/** `/ray/output` is only a path in the sandbox. */
-const RAY = /\bray\b(?!\/)|\bRAY_|\bswarm\.(train|tune)\b/
-const PROGRAM = /\b[\w./-]{1,200}\.(?:py|sh)\b/g
+/** Matches a mention of Ray, but not `ray/`: `/ray/output` is only a path in the sandbox. */
+const RAY_MENTION = /\bray\b(?!\/)|\bRAY_|\bswarm\.(train|tune)\b/
+const SCRIPT_PATH = /\b[\w./-]{1,200}\.(?:py|sh)\b/g
 /** As in `import a.b`, `from a.b import c`, `python -m a.b` and `serve run a.b:app`. */
-const MODULE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
+const MODULE_REFERENCE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
 
 type Job = Pick<JobSubmission, 'command' | 'env' | 'source' | 'origin' | 'setup' | 'packages' | 'requirementsText'>
 
@@ -25,7 +25,7 @@ export async function mentionsRay(job: Job): Promise<boolean> {
   const { command, env, source, origin, setup = '', packages, requirementsText } = job
   const commands = `${command.join(' ')}\n${setup}`
   const texts = [commands, ...Object.keys(env), packages?.text, requirementsText]
-  if (packages?.conda?.usesRay === true || RAY.test(texts.join('\n'))) return true
+  if (packages?.conda?.usesRay === true || RAY_MENTION.test(texts.join('\n'))) return true
   const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
   return dir !== '' && (await filesMentionRay(dir, commands))
 }
@@ -38,7 +38,7 @@ async function filesMentionRay(dir: string, commands: string): Promise<boolean> 
   for (const path of paths) {
     if (pathsLeft-- === 0) break
     const text = await readUpTo(path, bytesLeft)
-    if (RAY.test(text)) return true
+    if (RAY_MENTION.test(text)) return true
     bytesLeft -= text.length
     for (const name of referencedFiles(text).slice(0, MAX_PATHS))
       paths.add(join(dirname(path), name)).add(join(dir, name))
@@ -48,8 +48,8 @@ async function filesMentionRay(dir: string, commands: string): Promise<boolean> 
 
 /** The files that a command or script may run or import. */
 function referencedFiles(text: string): string[] {
-  const modules = [...text.matchAll(MODULE)].map(([, name = '']) => name.replaceAll('.', '/'))
-  return [...(text.match(PROGRAM) ?? []), ...modules.flatMap((module) => [`${module}.py`, `${module}/__init__.py`])]
+  const modules = [...text.matchAll(MODULE_REFERENCE)].map(([, name = '']) => name.replaceAll('.', '/'))
+  return [...(text.match(SCRIPT_PATH) ?? []), ...modules.flatMap((module) => [`${module}.py`, `${module}/__init__.py`])]
 }
 
 /** Returns '' unless the path is a readable file of at most `maxBytes`. */

@@ -1,4 +1,4 @@
-/** Converts a change to the provider's offer into the configuration to save for later starts. */
+/** Converts a change to the provider's settings into the configuration to save for later starts. */
 import { omitUndefined } from '../core/given.ts'
 import type { Config } from '../core/config/index.ts'
 import type { ProviderPatch } from './node.ts'

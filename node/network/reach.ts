@@ -43,8 +43,8 @@ export function describeReach(facts: ReachFacts): { kind: ReachKind; text: strin
 }
 
 /**
- * The status text for a node that is not public, keyed by NAT type. The second field describes the NAT or firewall, and
- * the third the consequence for jobs.
+ * The status text for a node that is not public, keyed by NAT type. `where` describes the NAT or firewall, and `means`
+ * the consequence for jobs.
  */
 const TEXT_BY_NAT_TYPE: Readonly<Record<UdpReach | '', { kind: ReachKind; where: string; means: string }>> = {
   '': { kind: ReachKind.relayed, where: '', means: 'others reach this node through relays' },

@@ -8,7 +8,7 @@ import type { Clock } from '../core/clock.ts'
 import { isDirect } from './direct.ts'
 import type { DuplicateIdentitySchema } from './schema.ts'
 
-/** The other machine, as its last advert describes it. */
+/** The other machine, as its last advert (a provider's signed self-description in the DHT) describes it. */
 export type TwinView = z.infer<typeof DuplicateIdentitySchema>
 
 /** A twin counts as gone after this long without new evidence. */
@@ -20,7 +20,10 @@ const STARTUP_GRACE_MS = 30_000
 const MIN_WITNESSES = 2
 const MAX_WITNESSES = 16
 
-/** Collects evidence of a twin: its adverts, and replies to its clock probes that arrive here. */
+/**
+ * Collects evidence of a twin: its adverts, and replies to its clock probes (requests for a peer's time) that arrive
+ * here instead.
+ */
 export class TwinWatch {
   readonly #clock: Clock
   readonly #startMono: number

@@ -1,6 +1,7 @@
 /**
- * The keys under which adverts are stored and looked up, and the topics on which offers are published. Both consist of
- * a GPU class and a region. A key's position in the DHT is the SHA-256 of its text, which callers compute.
+ * The DHT keys under which adverts (providers' signed descriptions of their resources) are stored and looked up, and
+ * the gossip topics on which offers are published. Both consist of a GPU class and a region. A key's position in the
+ * DHT is the SHA-256 of its text, which callers compute.
  */
 import { ANY_REGION, regionName } from '../fit/advert.ts'
 import { isGpu } from '../fit/units.ts'

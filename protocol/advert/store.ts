@@ -1,7 +1,8 @@
 /**
- * The adverts that a DHT node stores for other providers. Pure: the caller has verified the envelope and passes in the
- * time. The stock `put` of kad-dht would let an old record replace a newer one, and would let one outdated provider
- * hide all others. This store checks sequence numbers, and keeps one record per provider.
+ * The adverts (signed descriptions of a provider's resources) that a DHT node stores for other providers. Pure: the
+ * caller has verified the envelope and passes in the time. The stock `put` of kad-dht would let an old record replace a
+ * newer one, and would let one outdated provider hide all others. This store checks sequence numbers, and keeps one
+ * record per provider.
  */
 import { MAX_SKEW_MS, ADVERT_TTL_MS } from '../limits.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../messages/messages.ts'
@@ -15,7 +16,10 @@ export const MAX_ADVERTS_PER_KEY = 256
 export const MAX_PROVIDERS = 8192
 export const MAX_PAGE_SIZE = 32
 
-/** Why an advert is not stored under a key. */
+/**
+ * Why an advert is not stored under a key. `tooLong`: its TTL is above the maximum, or it was issued in the future.
+ * `foreignKey`: the key is malformed, or does not match the advert's GPU classes and region.
+ */
 export const PutRefusal = {
   size: 'size',
   expired: 'expired',

@@ -1,6 +1,7 @@
 /**
- * Checks recorded event logs (README section 12) of simulations, testnets and crash tests for violations of the
- * invariants I1 to I9, and I16 to I20. I10 concerns the host and is tested there.
+ * Checks the recorded event logs of simulations, testnets and crash tests for violations of the invariants I1 to I9 and
+ * I16 to I20. I10 (nothing of a job remains after cleanup) concerns the host and is tested there. `protocol/README.md`
+ * defines the invariants in section 11, and the log in section 12.
  */
 import { createJobsRule, createStartRule } from './jobs.ts'
 import { createLossRule } from './losses.ts'
@@ -85,7 +86,7 @@ export function describeViolation({ invariant, message, lines }: Violation): str
 
 /**
  * Filters out what cannot be checked after a gap in a node's log (`events:lost`): its lines about attempts that began
- * earlier. The gap is treated as a restart, since the node's holds are then unknown.
+ * earlier. The gap is treated as a restart, since the node's holds (short reservations of units) are then unknown.
  * @returns a function from a line to the line to check, or to undefined
  */
 function createGapFilter(): (line: LogLine) => LogLine | undefined {

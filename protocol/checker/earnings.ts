@@ -1,4 +1,7 @@
-/** Checks that providers get their money. */
+/**
+ * Checks that providers get paid (invariants I18 and I19). In a payment channel, the requester signs vouchers for a
+ * running total, and the provider claims the highest one on the blockchain.
+ */
 import { amountMicro, asPaymentLine, type PaidLease, sum } from './payments.ts'
 import { type Report, type Rule, getOrCreate } from './rule.ts'
 
@@ -48,8 +51,9 @@ interface Work {
 }
 
 /**
- * I19: a lease never runs more than 60 s beyond the usage that its requester has signed or the advance. In a payment
- * channel, a voucher backed by a deposit must also cover all work except the last 60 s of each lease.
+ * I19: a lease never runs more than 60 s beyond the usage that its requester has signed, or beyond its advance (time
+ * that the requester agreed up front to pay for). In a payment channel, a voucher backed by a deposit must also cover
+ * all work except the last 60 s of each lease.
  */
 export function createUnpaidWorkRule(report: Report): Rule {
   const providers = new Map<string, Map<string, Work>>()
@@ -61,7 +65,7 @@ export function createUnpaidWorkRule(report: Report): Rule {
       const line = asPaymentLine(rawLine)
       if (line.event === 'sim:write-delayed')
         maxWriteDelays.set(line.node, Math.max(maxWriteDelays.get(line.node) ?? 0, line.forMs))
-      if (line.event === 'node:restarted') endAtSignature(providers.get(line.node)?.values() ?? [])
+      if (line.event === 'node:restarted') truncateToSignedUsage(providers.get(line.node)?.values() ?? [])
       if (line.event === 'sim:voucher-received')
         coveredByChannel.set(
           line.channel,
@@ -99,7 +103,7 @@ export function createUnpaidWorkRule(report: Report): Rule {
 }
 
 /** The monotonic clock restarts after a crash, so work that was running then counts only up to its signed usage. */
-function endAtSignature(works: Iterable<Work>): void {
+function truncateToSignedUsage(works: Iterable<Work>): void {
   for (const work of works) {
     work.untilMono ??= work.sinceMono + work.signedMs
     work.hasCrashed = true

@@ -1,6 +1,12 @@
-/** Invariant checks for the job lifecycle and for program starts. */
+/**
+ * Checks the job lifecycle and program starts (invariants I5 to I7) in an event log. `at` and the lists of numbers hold
+ * line numbers of the log. Ready and Started are protocol messages, and "gang" means an attempt's members.
+ */
 import { leaseOf, type LogLine, type NumberedLine, recordsOf, type Report, type Rule, getOrCreate } from './rule.ts'
 
+/**
+ * One job's history. `endedKnown` means that the journal has the job's end, either written now or found by a replay.
+ */
 const newJob = () => ({
   submitted: [] as number[],
   ended: [] as number[],

@@ -2,7 +2,7 @@
 import { leaseOf, type RecordType, recordsOf, type Report, type Rule, getOrCreate } from './rule.ts'
 
 /** The record that must be in the journal before a message of this type is sent. */
-export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object.freeze({
+export const REQUIRED_RECORDS_BY_MESSAGE: Readonly<Record<string, readonly RecordType[]>> = Object.freeze({
   award: ['requester/awarded'],
   leaseGrant: ['provider/holdGranted'],
   commit: ['requester/committed'],
@@ -15,10 +15,10 @@ export const JOURNALED: Readonly<Record<string, readonly RecordType[]>> = Object
 })
 
 /** Only these records are tracked. Most others in a long log are lease renewals. */
-const TRACKED_RECORDS: ReadonlySet<RecordType> = new Set(Object.values(JOURNALED).flat())
+const TRACKED_RECORDS: ReadonlySet<RecordType> = new Set(Object.values(REQUIRED_RECORDS_BY_MESSAGE).flat())
 
 /** Messages whose epoch must match that of the record. */
-const WITH_EPOCH = new Set(['leaseGrant', 'lease', 'leaseEnd', 'exited'])
+const EPOCH_CHECKED_MESSAGES = new Set(['leaseGrant', 'lease', 'leaseEnd', 'exited'])
 
 /** I4: a message is sent only after its record is in the journal. */
 export function createJournaledRule(report: Report): Rule {
@@ -33,9 +33,9 @@ export function createJournaledRule(report: Report): Rule {
       }
       if (line.event !== 'message:sent') return
       const type = String(line['type'])
-      const requiredRecords = JOURNALED[type]
+      const requiredRecords = REQUIRED_RECORDS_BY_MESSAGE[type]
       if (requiredRecords === undefined) return
-      const epoch = WITH_EPOCH.has(type) ? line.epoch : undefined
+      const epoch = EPOCH_CHECKED_MESSAGES.has(type) ? line.epoch : undefined
       if (requiredRecords.some((name) => journal.has(recordKey(name, leaseOf(line), epoch)))) return
       const epochText = epoch === undefined ? '' : ` under epoch ${epoch}`
       report(

@@ -11,6 +11,10 @@ const FINAL_CAUSES: ReadonlySet<string> = new Set([
   EndCause.termOver
 ])
 
+/**
+ * One attempt as one node saw it. `lost` has the line number at which each member was declared lost, and `decided` says
+ * whether the outcome has been decided.
+ */
 const newAttempt = () => ({
   /** Whether this node has journalled Started as the lead, or has taken over. */
   isLead: false,

@@ -1,19 +1,22 @@
 /**
- * The events from which I17 to I19 are checked. The simulator takes them from messages and from its chain, so they do
- * not depend on the sums that the state machines keep.
+ * The events from which the payment invariants I17 to I19 are checked. The simulator takes them from messages and from
+ * its simulated blockchain, so they do not depend on the sums that the state machines keep.
  */
 import type { LogLine } from './rule.ts'
 
-/** A lease in a currency, as its LeaseGrant describes it. */
+/** A lease that is paid in a currency, as its LeaseGrant message describes it. */
 export type PaidLease = {
   /** `job/attempt@provider` */
   lease: string
   requester: string
   units: number
   priceMicroPerGpuHour: number
-  /** The payment channel. Undefined if the lease is billed in a statement. */
+  /** The payment channel. Undefined if the lease is billed in a monthly statement. */
   channel: string | undefined
-  /** The advance from the lease's Commit message, if it is billed in a statement. */
+  /**
+   * The time that the requester agreed up front to pay for, from the lease's Commit message. Only for a lease that is
+   * billed in a statement.
+   */
   advanceMs?: number
 }
 

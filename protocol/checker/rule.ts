@@ -1,4 +1,4 @@
-/** Types and helpers that the checker's rules share. */
+/** Types and helpers that the rules of the event log checker share. */
 import type { PeerRecord } from '../peer.ts'
 
 /** One line of the event log (README section 12). Only the fields that the checker reads have a type. */
@@ -44,7 +44,7 @@ export interface Violation {
 export interface CheckOptions {
   /** Whether the log runs until the system is quiescent, so that every job must have ended. @default false */
   complete?: boolean
-  /** How late a timer may fire, in ms, before a hold counts as too old. @default 1000 */
+  /** How late a timer may fire, in ms, before a hold (a short reservation of units) counts as overdue. @default 1000 */
   slackMs?: number
 }
 

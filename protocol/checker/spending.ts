@@ -1,4 +1,7 @@
-/** Checks what requesters pay. */
+/**
+ * Checks what requesters pay. A lease is either billed in a monthly statement, or paid through a payment channel with
+ * vouchers (signed running totals).
+ */
 import { monthOf } from '../payment/money.ts'
 import { amountMicro, asPaymentLine, type SignedUsage, sum } from './payments.ts'
 import { type Report, type Rule, getOrCreate } from './rule.ts'

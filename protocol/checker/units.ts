@@ -1,4 +1,7 @@
-/** Checks of units, holds and leases. */
+/**
+ * Checks units, holds and leases in an event log. A hold is a short reservation of units before a lease. Each hold gets
+ * a higher epoch (a fencing token) than earlier ones on its units. `at` is a line number of the log.
+ */
 import { overlaps } from '../fit/slots.ts'
 import type { LogLine, NumberedLine, RecordType, Report, Rule } from './rule.ts'
 import { leaseOf, recordsOf, unitsOf, getOrCreate } from './rule.ts'
@@ -35,18 +38,18 @@ const newUnits = () => ({
   /** When a simulated slow write finishes. That write may be the one that ends a hold. */
   writingUntilMono: 0
 })
-type Units = ReturnType<typeof newUnits>
+type ProviderUnits = ReturnType<typeof newUnits>
 
 /**
  * I1: a unit has at most one running lease, and none while any of its slots has one. I2: its epochs increase. I3:
  * nothing happens under an old epoch. I8: holds end within their TTL.
  */
 export function createUnitsRule(report: Report, slackMs: number): Rule {
-  const nodes = new Map<string, Units>()
+  const nodes = new Map<string, ProviderUnits>()
   return {
     see(entry) {
       const units = getOrCreate(nodes, entry.line.node, newUnits)
-      if (entry.line.event === 'node:restarted') return restart(units)
+      if (entry.line.event === 'node:restarted') return resetAfterRestart(units)
       endHolds(units, entry)
       checkHolds(units, entry, report, slackMs)
       checkEpochs(units, entry, report)
@@ -56,19 +59,19 @@ export function createUnitsRule(report: Report, slackMs: number): Rule {
 }
 
 /** A node cleans up its previous run before it logs a restart, so nothing is running or held. Epochs are kept. */
-function restart(units: Units): void {
+function resetAfterRestart(units: ProviderUnits): void {
   units.working.clear()
   units.leased.clear()
   units.holds.clear()
   units.writingUntilMono = 0
 }
 
-function endHolds(units: Units, { line }: NumberedLine): void {
+function endHolds(units: ProviderUnits, { line }: NumberedLine): void {
   if (HOLD_ENDS.has(line.event)) units.holds.delete(keyOf(line))
   for (const record of recordsOf(line)) if (HOLD_END_RECORDS.has(record.type)) units.holds.delete(keyOf(record))
 }
 
-function checkHolds(units: Units, { line, at }: NumberedLine, report: Report, slackMs: number): void {
+function checkHolds(units: ProviderUnits, { line, at }: NumberedLine, report: Report, slackMs: number): void {
   if (line.event === 'sim:write-delayed') units.writingUntilMono = line.mono + Number(line['forMs'])
   for (const [key, hold] of units.holds) {
     if (line.mono <= Math.max(hold.untilMono, units.writingUntilMono) + slackMs) continue
@@ -85,7 +88,7 @@ function checkHolds(units: Units, { line, at }: NumberedLine, report: Report, sl
   units.holds.set(keyOf(line), { lease: leaseOf(line), epoch: line.epoch ?? 0, untilMono: line.mono + ttlMs, at })
 }
 
-function checkEpochs(units: Units, { line, at }: NumberedLine, report: Report): void {
+function checkEpochs(units: ProviderUnits, { line, at }: NumberedLine, report: Report): void {
   const epoch = line.epoch ?? 0
   if (line.event === 'hold:granted') {
     for (const unit of unitsOf(line)) {
@@ -105,7 +108,7 @@ function checkEpochs(units: Units, { line, at }: NumberedLine, report: Report): 
   }
 }
 
-function checkRunning(units: Units, entry: NumberedLine, report: Report): void {
+function checkRunning(units: ProviderUnits, entry: NumberedLine, report: Report): void {
   const { line } = entry
   if (line.event === 'lease:granted') occupy(units.leased, entry, 'leased', report)
   if (line.event === 'work:started') occupy(units.working, entry, 'running', report)
@@ -120,7 +123,12 @@ function checkRunning(units: Units, entry: NumberedLine, report: Report): void {
   }
 }
 
-function occupy(occupants: Units['working'], { line, at }: NumberedLine, stateName: string, report: Report): void {
+function occupy(
+  occupants: ProviderUnits['working'],
+  { line, at }: NumberedLine,
+  stateName: string,
+  report: Report
+): void {
   for (const unit of unitsOf(line)) {
     const [, other] = [...occupants].find(([taken, { key }]) => overlaps(taken, unit) && key !== keyOf(line)) ?? []
     if (other !== undefined)
@@ -129,7 +137,7 @@ function occupy(occupants: Units['working'], { line, at }: NumberedLine, stateNa
   }
 }
 
-function vacate(occupants: Units['working'], key: string): void {
+function vacate(occupants: ProviderUnits['working'], key: string): void {
   for (const [unit, row] of occupants) if (row.key === key) occupants.delete(unit)
 }
 

@@ -15,9 +15,13 @@ export function takesAdvance({ payment, versions }: Pick<Bid, 'payment' | 'versi
   return payment !== undefined && payment.chain === undefined && versions.features?.includes(Feature.advance) === true
 }
 
-/** How long a lease may draw on its advance without a renewal: the job's own orphan timeout, or the provider's cap. */
+/**
+ * How long a lease may draw on its advance without a renewal: the job's own limit on how long its requester may be
+ * offline (`orphanMs`), or the provider's cap.
+ */
 export function advanceAbsenceMs(terms: AbsenceTerms, minNodes: number, policy: Bid['absence']): number {
-  // A restartable job never sets `unattended`, but its advance covers that time too, so treat it as unattended.
+  // A restartable job never sets `unattended` (keep running while the requester is offline), but its advance covers
+  // that time too, so treat it as unattended.
   const isRestartableWithDefaultTimeout = minNodes > 0 && terms.orphanMs === DEFAULT_TERMS.orphanMs
   return survivesAbsenceMs(isRestartableWithDefaultTimeout ? UNATTENDED_TERMS : terms, policy)
 }

@@ -1,4 +1,4 @@
-/** Whether a provider's advert fits a job. */
+/** Whether a provider's advert (the description of its resources that it publishes in the DHT) fits a job. */
 import { featureMismatch } from './features.ts'
 import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'

@@ -1,4 +1,11 @@
-/** Features that a job needs and that not every provider has, such as a setup command. */
+/**
+ * Features that a job needs and that not every provider has, such as a setup command.
+ * - `advance`: lease time that the requester agrees up front to pay for, without renewals
+ * - `packing`: several jobs in one CPU unit
+ * - `paidGrace`: renewals during a paid lease's grace period
+ * - `split`: a model divided by layers across members
+ * - `streams`: TCP connections over libp2p streams, where WireGuard does not work
+ */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 

@@ -37,7 +37,10 @@ export class GpuGrammarError extends SwarmError {
   }
 }
 
-/** A GPU declared in `SWARM_CLAIM_GPUS`. `unit` is `claimed:n`, numbered from 0 across all claims. */
+/**
+ * A GPU that the provider's owner declares ("claims") in `SWARM_CLAIM_GPUS`, instead of it being detected. `unit` is
+ * `claimed:n`, numbered from 0 across all claims.
+ */
 export interface ClaimedGpu {
   unit: UnitId
   model: string

@@ -89,7 +89,7 @@ const RADEON_LINES = new Set(['ai', 'pro'])
  * Matches the first word of a data center GPU's name: `a100`, `l40s`, `gb300`, `mi355x`. The remaining words describe
  * form factor, memory or cooling, as in `B300 SXM6 AC` and `GH200 144G HBM3e`.
  */
-const DATA_CENTRE = /^[a-z]{1,2}\d{1,3}[a-z]{0,2}$/
+const DATA_CENTER_MODEL = /^[a-z]{1,2}\d{1,3}[a-z]{0,2}$/
 
 /** The words of a product name in lower case. */
 function words(name: string): string[] {
@@ -109,13 +109,13 @@ function words(name: string): string[] {
 export function gpuClass(product: string): string {
   const nameWords = words(product)
   const mig = nameWords.includes('mig')
-  const kept = mig ? nameWords.slice(0, nameWords.indexOf('mig')) : nameWords
+  const wordsBeforeMig = mig ? nameWords.slice(0, nameWords.indexOf('mig')) : nameWords
   const isRadeon = nameWords.includes('radeon')
-  const model = kept.filter(
+  const model = wordsBeforeMig.filter(
     (word) => !NOISE_WORDS.has(word) && !/^\d+gb$/.test(word) && !(isRadeon && RADEON_LINES.has(word))
   )
   const [first = ''] = model
-  const name = DATA_CENTRE.test(first) && !model.includes('laptop') ? first : model.join('')
+  const name = DATA_CENTER_MODEL.test(first) && !model.includes('laptop') ? first : model.join('')
   return name.replace(/^rtxa(\d)/, 'a$1') + (mig ? 'mig' : '')
 }
 

@@ -1,4 +1,7 @@
-/** The grace period of a lease that is paid in a currency (README, section 6.4). */
+/**
+ * The grace period is the time that a stopped program has to save its work. This module says how it is billed for a
+ * lease that is paid in a currency (README, section 6.4).
+ */
 import { Feature } from './features.ts'
 import { DEFAULT_TERMS, MAX_GRACE_MS } from '../limits.ts'
 import type { Bid } from '../messages/messages.ts'

@@ -1,5 +1,6 @@
 /**
- * The members of a restricted job must not reveal its Commit message to a tunnel relay. Returns a mismatch for a
+ * A restricted job is one that only certain providers may learn of (`--only`). Its members must not reveal its Commit
+ * message to a tunnel relay, so they show a copy without the job's content, the `relayCommit`. Returns a mismatch for a
  * provider that is too old to support that (README, section 5.3).
  */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'

@@ -42,13 +42,13 @@ export function modelMib({ layers, layerMib, firstMib, lastMib }: Split): number
 }
 
 /** The part of `modelMib` that a rank holds besides its layers. */
-export function endsMib({ firstMib, lastMib }: Split, rank: number, nodes: number): number {
+export function nonLayerMib({ firstMib, lastMib }: Split, rank: number, nodes: number): number {
   return (rank === 0 ? firstMib : 0) + (rank === nodes - 1 ? lastMib : 0)
 }
 
 /** The most layers that a GPU can hold at this rank. */
 export function layerCapacity(split: Split, mib: number, rank: number, nodes: number): number {
-  return Math.max(0, Math.floor((mib - split.memberMib - endsMib(split, rank, nodes)) / split.layerMib))
+  return Math.max(0, Math.floor((mib - split.memberMib - nonLayerMib(split, rank, nodes)) / split.layerMib))
 }
 
 /** Whether every member can hold a layer, and all of them together the model. */

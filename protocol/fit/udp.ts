@@ -35,13 +35,16 @@ export function canMesh(a: UdpReport, b: UdpReport): boolean {
   return (a.relays ?? 0) > 0 || (b.relays ?? 0) > 0
 }
 
-/** Whether a provider can carry a job's TCP connections over streams, as a fallback where WireGuard does not work. */
+/**
+ * Whether a provider can carry a job's TCP connections over libp2p streams, as a fallback where WireGuard does not
+ * work.
+ */
 export function hasStreams({ versions }: Pick<Bid, 'versions'>): boolean {
   return versions.features?.includes(Feature.streams) === true
 }
 
 /** Whether two providers both have WireGuard, or both have streams. */
-export function shareCarrier(a: Pick<Bid, 'versions'>, b: Pick<Bid, 'versions'>): boolean {
+export function haveCommonTransport(a: Pick<Bid, 'versions'>, b: Pick<Bid, 'versions'>): boolean {
   return (hasStreams(a) && hasStreams(b)) || !(lacks(a.versions, 'wireguard') || lacks(b.versions, 'wireguard'))
 }
 

@@ -65,7 +65,7 @@ export function selectUnits(needs: UnitNeeds, free: UnitOffer[], all = free): Un
   const count = gpus?.count ?? 1
   const fitting = gpus === undefined ? unitsForCpuJob(free, all) : filtered(free, (unit) => fitsGpu(needs, gpus, unit))
   if (count < 1 || fitting.length < count) return undefined
-  for (const order of needsSplit(needs) ? SPLIT_ORDERS : ORDERS) {
+  for (const order of needsSplit(needs) ? SPLIT_SORT_ORDERS : SORT_ORDERS) {
     const units = fitting.length === 1 ? fitting : [...fitting].sort(order).slice(0, count)
     if (total(units, 'cpus') >= needs.cpus && total(units, 'memoryMib') >= needs.memoryMib) return units
   }
@@ -88,14 +88,14 @@ function filtered(units: UnitOffer[], test: (unit: UnitOffer) => boolean): UnitO
  * Orders in which units are tried: the best fit first; if it has too few CPU cores or too little memory, the units that
  * have most of these.
  */
-const ORDERS: Array<(a: UnitOffer, b: UnitOffer) => number> = [
+const SORT_ORDERS: Array<(a: UnitOffer, b: UnitOffer) => number> = [
   (a, b) => sizeRank(a) - sizeRank(b) || byId(a, b),
   (a, b) => b.cpus - a.cpus || b.memoryMib - a.memoryMib || byId(a, b),
   (a, b) => b.memoryMib - a.memoryMib || b.cpus - a.cpus || byId(a, b)
 ]
 
-/** A split needs fewer members if each offers its largest GPU. */
-const SPLIT_ORDERS: typeof ORDERS = [(a, b) => sizeRank(b) - sizeRank(a) || byId(a, b), ...ORDERS]
+/** A model that is split across several members needs fewer of them if each offers its largest GPU. */
+const SPLIT_SORT_ORDERS: typeof SORT_ORDERS = [(a, b) => sizeRank(b) - sizeRank(a) || byId(a, b), ...SORT_ORDERS]
 
 function sizeRank(unit: UnitOffer): number {
   return isGpu(unit) ? 1 + unit.memoryGb : 0

@@ -59,7 +59,7 @@ export function versionGroups<T>(rows: readonly T[], versionsOf: (row: T) => Ver
 
 /**
  * Like `versionGroups`, but a provider may also switch to another provider's Python. Those that have it by default come
- * first, so that few members, and never the head, must install it.
+ * first, so that few members, and never the Ray head, must install it.
  */
 export function crossPythonGroups<T>(
   rows: readonly T[],
@@ -68,11 +68,11 @@ export function crossPythonGroups<T>(
 ): T[][][] {
   const byDefaultPython = Map.groupBy(rows, (row) => minorVersion(versionsOf(row).python))
   if (byDefaultPython.size < 2 || isContainerImage(needs.image)) return []
-  const all = [...byDefaultPython].map(([python, native]) => {
+  const groupsPerPython = [...byDefaultPython].map(([python, native]) => {
     const switching = rows.filter((row) => !native.includes(row) && pythonsOf(versionsOf(row)).includes(python))
     return versionGroups([...native, ...switching], (row) => ({ ...versionsOf(row), python }), needs)
   })
-  return [0, 1].map((choice) => all.flatMap((groups) => groups[choice] ?? []))
+  return [0, 1].map((choice) => groupsPerPython.flatMap((groups) => groups[choice] ?? []))
 }
 
 /** The Python version to request so that all providers run the same one. Empty if their defaults already agree. */

@@ -24,10 +24,11 @@ export class Checks {
   /** The number of passed checks per provider. */
   readonly #passedChecks = new Map<string, number>()
   readonly #wrongProviders: Set<string>
+  /** The number of pieces for which no two results agreed. */
   #undecided = 0
 
   /**
-   * @param pieces must have slots for `MAX_RESULTS_PER_PIECE` - 1 checks per piece
+   * @param pieces must have slots for `MAX_RESULTS_PER_PIECE - 1` checks per piece
    * @param wrong providers whose results were wrong before
    */
   constructor(pieces: Pieces, dispatcher: Dispatcher, checkRate: number, wrong: Iterable<string> = []) {
@@ -46,6 +47,7 @@ export class Checks {
     return this.#wrongProviders.has(provider)
   }
 
+  /** Checks share one numbering with pieces: the nth check of a piece is `piece + n * count`. */
   isCheck(number: number): boolean {
     return number >= this.#pieces.count
   }

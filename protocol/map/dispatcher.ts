@@ -151,7 +151,7 @@ export class Dispatcher {
     return running
   }
 
-  /** Records a worker's result for a piece. */
+  /** Records a worker's result for a piece. `isFine` says whether the piece succeeded. */
   answer(worker: string, piece: number, { isFine, tookMs }: { isFine: boolean; tookMs: number }, now: number): Verdict {
     const sender = this.#workers.get(worker)
     // Without this check, a provider could send results for pieces assigned to others, and so confirm its own results.
@@ -175,7 +175,7 @@ export class Dispatcher {
 
   /** Assigns pieces to workers, and returns the new assignments. */
   assignPieces(now: number): PieceAssignment[] {
-    const orders: PieceAssignment[] = []
+    const assignments: PieceAssignment[] = []
     const workers = [...this.#workers].sort(([, a], [, b]) => a.has.length - b.has.length)
     for (const [id, worker] of workers) {
       if (worker.isLeaving) continue
@@ -183,22 +183,22 @@ export class Dispatcher {
       if (pieces.length === 0 && worker.has.length === 0) pieces.push(...this.#pickSpeculative(id, worker, now))
       if (pieces.length === 0) continue
       this.#assign(id, pieces, now)
-      orders.push({ worker: id, pieces })
+      assignments.push({ worker: id, pieces })
     }
-    return orders
+    return assignments
   }
 
   /** Cancels assignments of pieces that another worker has already finished. */
   cancelFinished(): PieceAssignment[] {
-    const orders: PieceAssignment[] = []
+    const assignments: PieceAssignment[] = []
     for (const [id, worker] of this.#workers) {
       const pieces = worker.has.filter((piece) => this.#isFinished(piece))
       if (pieces.length === 0) continue
       worker.has = worker.has.filter((piece) => !pieces.includes(piece))
       for (const piece of pieces) this.#decrementCopies(piece)
-      orders.push({ worker: id, pieces })
+      assignments.push({ worker: id, pieces })
     }
-    return orders
+    return assignments
   }
 
   #isFinished(piece: number): boolean {

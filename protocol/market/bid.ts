@@ -26,7 +26,9 @@ export function unitsPerNode(needs: Partial<Pick<Requirements, 'gpus'>>): number
   return needs.gpus?.count ?? 1
 }
 
-/** The fields of a bid or grant that are checked against the job. */
+/**
+ * The fields of a bid or grant (a provider's reservation of the units that it bid) that are checked against the job.
+ */
 type OfferedTerms = Pick<Bid, 'units' | 'priceMicroPerGpuHour' | 'payment' | 'versions'>
 
 /** The kind of mismatch of a bid or grant that does not fit the job, or undefined if it does. */

@@ -24,7 +24,10 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   prices?: PriceRange[]
 }
 
-/** Why a model cannot be split. `lackingMib` is 0 if GPU memory is not the cause. `fits` is a smaller quantization. */
+/**
+ * Why a model cannot be split by layers across providers. `lackingMib` is 0 if GPU memory is not the cause. `fits`
+ * names a smaller quantization that would fit.
+ */
 export interface Shortfall {
   lackingMib: number
   fits?: string

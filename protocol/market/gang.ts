@@ -1,6 +1,9 @@
-/** Chooses a gang, the providers that run a job together, from ranked bids. */
+/**
+ * Chooses a gang, the providers that run a job together, from ranked bids. A bid's `order` is its sort key: by default
+ * `order.first` is its completion time and `order.second` its price. If the job prefers a cheap run, cost comes first.
+ */
 import { crossPythonGroups, type VersionNeeds, versionGroups } from '../fit/versions.ts'
-import { type AreApart, joinableGroups, type JoinTest, joinTests } from './joinable.ts'
+import { type FailedToConnect, joinableGroups, type JoinTest, joinTests } from './joinable.ts'
 import type { RankedBid } from './ranker.ts'
 
 /** A single-node job needs no connectivity between providers. */
@@ -16,19 +19,19 @@ export interface GangChoice {
 /**
  * The best group of at least `nodes` bids with compatible versions and pairwise connectivity: the one whose slowest
  * needed member finishes first, then the cheapest. Undefined if no group is large enough.
- * @param areApart pairs that failed to connect in earlier attempts
+ * @param failedToConnect pairs that failed to connect in earlier attempts
  */
 export function chooseGroup(
   ranked: RankedBid[],
   nodes: number,
   needs: VersionNeeds,
-  areApart: AreApart = () => false
+  failedToConnect: FailedToConnect = () => false
 ): GangChoice | undefined {
   for (const groups of groupsOf(ranked, needs)) {
     const choice = bestGroup(
       groups.filter((rows) => rows.length >= nodes),
       nodes,
-      nodes === 1 ? [ALWAYS_JOINABLE] : joinTests(ranked, areApart)
+      nodes === 1 ? [ALWAYS_JOINABLE] : joinTests(ranked, failedToConnect)
     )
     if (choice === undefined) continue
     const { group, rows } = choice
@@ -93,14 +96,16 @@ export function countExcluded(
   bids: RankedBid[],
   nodes: number,
   needs: VersionNeeds,
-  areApart: AreApart
+  failedToConnect: FailedToConnect
 ): Omit<GangChoice, 'ranked'> {
   if (bids.length < nodes) return { excludedByVersions: 0, excludedByUdp: 0 }
   const [largest = []] = groupsOf(bids, needs)
     .flat()
     .sort((a, b) => b.length - a.length)
   if (largest.length < nodes) return { excludedByVersions: bids.length, excludedByUdp: 0 }
-  const sizes = joinTests(bids, areApart).flatMap((test) => joinableGroups(largest, 2, test).map((rows) => rows.length))
+  const sizes = joinTests(bids, failedToConnect).flatMap((test) =>
+    joinableGroups(largest, 2, test).map((rows) => rows.length)
+  )
   return { excludedByVersions: bids.length - largest.length, excludedByUdp: largest.length - Math.max(1, ...sizes) }
 }
 

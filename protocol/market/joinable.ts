@@ -1,5 +1,5 @@
-/** Finds groups of providers that can all connect to each other, since a gang is a full mesh. */
-import { canMesh, hasStreams, localAddresses, mayShareNetwork, shareCarrier } from '../fit/udp.ts'
+/** Finds groups of providers that can all connect to each other, since a gang (a job's members) is a full mesh. */
+import { canMesh, hasStreams, localAddresses, mayShareNetwork, haveCommonTransport } from '../fit/udp.ts'
 import type { PeerId } from '../messages/messages.ts'
 import type { ReceivedBid } from './bid.ts'
 
@@ -7,7 +7,7 @@ import type { ReceivedBid } from './bid.ts'
 export type CanJoin = (a: ReceivedBid, b: ReceivedBid) => boolean
 
 /** Whether two providers failed to connect in an earlier attempt. */
-export type AreApart = (a: PeerId, b: PeerId) => boolean
+export type FailedToConnect = (a: PeerId, b: PeerId) => boolean
 
 /** A criterion for whether bidders can connect. */
 export interface JoinTest {
@@ -21,11 +21,11 @@ export interface JoinTest {
 
 /**
  * The connectivity tests, strictest first. The second also accepts providers with incompatible NATs if they may share a
- * LAN, or can use streams, possibly over a slow relay.
+ * LAN, or can use libp2p streams instead of WireGuard, possibly over a slow relay.
  */
-export function joinTests(bids: readonly ReceivedBid[], areApart: AreApart): JoinTest[] {
+export function joinTests(bids: readonly ReceivedBid[], failedToConnect: FailedToConnect): JoinTest[] {
   const canStream: CanJoin = (a, b) => hasStreams(a.bid) && hasStreams(b.bid)
-  const mayTry: CanJoin = (a, b) => shareCarrier(a.bid, b.bid) && !areApart(a.peer, b.peer)
+  const mayTry: CanJoin = (a, b) => haveCommonTransport(a.bid, b.bid) && !failedToConnect(a.peer, b.peer)
   const canSurelyJoin: CanJoin = (a, b) => canMesh(a.bid, b.bid) && mayTry(a, b)
   const localAddressesByPeer = new Map(bids.map(({ peer, bid }) => [peer, localAddresses(bid.addrs)]))
   const canPossiblyJoin: CanJoin = (a, b) =>

@@ -1,4 +1,6 @@
-/** Prefers gangs whose members are well connected, based on measurements from earlier jobs. */
+/**
+ * Prefers gangs (a job's set of providers) whose members are well connected, based on measurements from earlier jobs.
+ */
 import type { PeerId } from '../messages/messages.ts'
 import { type MarketView, Preference, type RankedBid } from './ranker.ts'
 
@@ -73,13 +75,15 @@ export function betterConnected(
 /** Starts with one bid, and keeps adding the one whose slowest link to the members is the fastest. */
 function growGang(seed: number, nodes: number, times: number[][]): { members: Set<number>; slowestMs: number } {
   const members = new Set([seed])
-  let toMembers = times.map(() => 0)
+  let slowestToMembersMs = times.map(() => 0)
   let slowestMs = 0
   for (let last = seed; members.size < nodes && slowestMs < Infinity; members.add(last)) {
-    const toLast = times[last] ?? []
-    toMembers = toMembers.map((ms, at) => (members.has(at) ? Infinity : Math.max(ms, toLast[at] ?? 0)))
-    slowestMs = Math.min(...toMembers)
-    last = toMembers.indexOf(slowestMs)
+    const toLastMemberMs = times[last] ?? []
+    slowestToMembersMs = slowestToMembersMs.map((ms, at) =>
+      members.has(at) ? Infinity : Math.max(ms, toLastMemberMs[at] ?? 0)
+    )
+    slowestMs = Math.min(...slowestToMembersMs)
+    last = slowestToMembersMs.indexOf(slowestMs)
   }
   return { members, slowestMs }
 }

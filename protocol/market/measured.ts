@@ -30,7 +30,10 @@ export function judgeSpeed(model: string, teraflops: readonly number[]): SpeedVe
   return best >= worst * MAX_IDLE_VARIATION ? 'busy' : 'slow'
 }
 
-/** Whether these units may be paid for through a channel. `pending`: the node has to measure them first. */
+/**
+ * Whether these units pass the benchmark that is required before they are paid for through a payment channel.
+ * `pending`: the node has to measure them first.
+ */
 export function gpuCheck(
   limits: TrustLimits,
   peer: PeerId,

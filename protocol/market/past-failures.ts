@@ -7,6 +7,7 @@ export type PastFailures = Readonly<Record<PeerId, number>>
 /** How long a failure counts. */
 export const FAILURE_TTL_MS = 6 * 3_600_000
 
+/** `driverLost` means that the job's lead was lost, and `preparing` that the provider failed to prepare the job. */
 const PROVIDER_FAULTS: readonly EndCause[] = [
   EndCause.providerLost,
   EndCause.driverLost,

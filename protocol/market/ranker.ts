@@ -71,8 +71,8 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
 }
 
 /**
- * Ranks by expected completion (start wait + archive transfer + refilling volumes + run), then by price, then by a hash
- * of job and peer, so that jobs spread over equal providers.
+ * Ranks by expected completion (start wait + archive transfer + refilling the volumes that the provider lacks + run),
+ * then by price, then by a hash of job and peer, so that jobs spread over equal providers.
  * @param estimateSpeed estimates how fast a provider runs a program, from earlier runs. Simulations in which all
  * providers are equally fast pass `() => EQUAL_SPEED`
  */
@@ -124,17 +124,17 @@ function exploreFirst(rows: RankedBid[], { dataBytes }: Requirements): RankedBid
   const bestMeasured = rows.find((row) => !isUnmeasured(row))
   // If the best bid is already an unmeasured provider, it wins anyway.
   if (best === undefined || bestMeasured === undefined || byOrder(best, bestMeasured) < 0) return rows
-  const optimisticSteps = (row: RankedBid): number => {
+  const optimisticSeconds = (row: RankedBid): number => {
     const { completionMs, runMs, optimisticMs = runMs, bid } = row
     // Measured providers probably have the job's datasets cached from earlier runs.
     const dataMs = isUnmeasured(row) ? transferMs(dataBytes, bid.transferBytesPerSecond) : 0
-    return completionSteps({ completionMs: completionMs - runMs + optimisticMs + dataMs })
+    return completionSeconds({ completionMs: completionMs - runMs + optimisticMs + dataMs })
   }
   const [candidate = best] = rows
     .filter(({ priceMicroPerHour }) => priceMicroPerHour <= best.priceMicroPerHour)
     .filter(({ bid }) => neighboursOf(bid.units) <= neighboursOf(best.bid.units))
-    .sort((a, b) => optimisticSteps(a) - optimisticSteps(b))
-  if (!isUnmeasured(candidate) || optimisticSteps(candidate) >= optimisticSteps(bestMeasured)) return rows
+    .sort((a, b) => optimisticSeconds(a) - optimisticSeconds(b))
+  if (!isUnmeasured(candidate) || optimisticSeconds(candidate) >= optimisticSeconds(bestMeasured)) return rows
   // Copying the best bid's sort key makes the explored provider also win against groups with other versions.
   return [{ ...candidate, order: best.order, isTrial: true }, ...rows.filter(({ peer }) => peer !== candidate.peer)]
 }
@@ -154,16 +154,16 @@ const NEIGHBOUR_PENALTY = 1e9
 /** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
 export function isTie(a: Estimate, b: Estimate): boolean {
   if (a.payment?.currency !== b.payment?.currency) return false
-  return completionSteps(a) === completionSteps(b) && a.priceMicroPerGpuHour === b.priceMicroPerGpuHour
+  return completionSeconds(a) === completionSeconds(b) && a.priceMicroPerGpuHour === b.priceMicroPerGpuHour
 }
 
 function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView, scale: number): RankedBid['order'] {
-  const steps = completionSteps(row) + NEIGHBOUR_PENALTY * neighboursOf(row.bid.units)
-  const fastOrder = { first: steps, second: row.priceMicroPerHour * scale }
+  const timeKey = completionSeconds(row) + NEIGHBOUR_PENALTY * neighboursOf(row.bid.units)
+  const fastOrder = { first: timeKey, second: row.priceMicroPerHour * scale }
   const costMicro = (row.priceMicroPerHour * row.runMs) / 3_600_000
   const cheapOrder = {
     first: Math.max(row.bid.payment === undefined ? 0 : 1, Math.round(costMicro)) * scale,
-    second: steps
+    second: timeKey
   }
   if (withinMs === undefined) return prefer === Preference.cheap ? cheapOrder : fastOrder
   const latestMs = row.completionMs + Math.max(0, (row.expected?.mostMs ?? 0) - row.runMs)
@@ -172,6 +172,6 @@ function orderOf(row: Omit<RankedBid, 'order'>, { prefer, withinMs }: MarketView
 }
 
 /** The expected completion in whole seconds. */
-function completionSteps(row: Pick<Estimate, 'completionMs'>): number {
+function completionSeconds(row: Pick<Estimate, 'completionMs'>): number {
   return Math.ceil(row.completionMs / COMPLETION_STEP_MS)
 }

@@ -51,7 +51,7 @@ const HIDDEN_FIELDS: ReadonlySet<string> = new Set([
 ])
 
 /** Rewords `python: asked 3.13, have 3.12` as `needs Python 3.13, has 3.12`. Empty if it adds nothing to the code. */
-export function mismatchWords(example: string): string {
+export function rewordMismatch(example: string): string {
   const [, field, asked, have = ''] = /^([\w.]+): (?:asked (.*?), )?have (.*)$/s.exec(example) ?? []
   if (field === undefined) return example
   if (HIDDEN_FIELDS.has(field)) return ''

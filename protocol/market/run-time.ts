@@ -2,7 +2,7 @@
 import { exp, ln } from '../math.ts'
 import type { PeerId, Requirements } from '../messages/messages.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
-import { type Estimated, speedOf, type Speeds } from './speeds.ts'
+import { type LogEstimate, speedOf, type Speeds } from './speeds.ts'
 
 /** An expected run time with its 90 % prediction interval. */
 export interface RunTime {
@@ -21,7 +21,7 @@ export interface RunEstimate {
   optimisticMs?: number
 }
 
-/** The assumed run time, on a GPU of speed 1, of a program whose duration is unknown. */
+/** The assumed run time, on the reference GPU (speed 1), of a program whose duration is unknown. */
 const UNKNOWN_RUN_MS = 10 * 60_000
 /** The error of user-declared durations: one standard deviation is a factor of 1.5. */
 const DECLARED_VARIANCE = ln(1.5) ** 2
@@ -67,7 +67,7 @@ export function expectedRun(needs: RunNeeds, gpu: string, speeds: Speeds): RunTi
   return work && runTime(work, speed, speeds)
 }
 
-function runTime(work: Estimated, speed: Estimated, { spread }: Speeds): RunTime {
+function runTime(work: LogEstimate, speed: LogEstimate, { spread }: Speeds): RunTime {
   const log = work.log - speed.log
   const halfWidth = spread * Math.sqrt(work.variance + speed.variance)
   const [ms = 0, leastMs = 0, mostMs = 0] = [log, log - halfWidth, log + halfWidth].map((value) =>
@@ -79,7 +79,7 @@ function runTime(work: Estimated, speed: Estimated, { spread }: Speeds): RunTime
 type RunNeeds = Pick<Requirements, 'durationMs' | 'family' | 'nodes' | 'gpus'>
 
 /** The log of the run time at speed 1. Undefined without a declared or measured duration. */
-function workOf(needs: RunNeeds, { work }: Speeds, logSpeeds: readonly number[]): Estimated | undefined {
+function workOf(needs: RunNeeds, { work }: Speeds, logSpeeds: readonly number[]): LogEstimate | undefined {
   const { durationMs, family = '', nodes } = needs
   if (durationMs === 0) return work.get(`${family}/${unitsPerNode(needs) * nodes}`)
   const medianLogSpeed = logSpeeds.toSorted((a, b) => a - b)[Math.floor(logSpeeds.length / 2)] ?? 0

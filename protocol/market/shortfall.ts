@@ -1,4 +1,4 @@
-/** Explains why a model cannot be split across the bids from the user's own machines and friends. */
+/** Explains why a model cannot be split by layers across the bids from the user's own machines and friends. */
 import { gpuMib, MAX_SPLIT_NODES, modelMib } from '../fit/split.ts'
 import type { ReceivedBid } from './bid.ts'
 import type { Shortfall } from './funnel.ts'

@@ -1,4 +1,6 @@
-/** Finds a gang's straggler, and decides whether replacing it would finish the program sooner. */
+/**
+ * Finds the straggler in a gang (a job's members), and decides whether replacing it would finish the program sooner.
+ */
 import type { PeerId } from '../messages/messages.ts'
 
 /** Timing measurements of a running gang, in ms. */

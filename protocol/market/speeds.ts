@@ -32,17 +32,17 @@ export interface SeenRun {
 }
 
 /** The mean and variance of a value's natural logarithm. */
-export interface Estimated {
+export interface LogEstimate {
   log: number
   variance: number
 }
 
 /** The fitted model. `programs` is keyed by `family/gpu`, and `work` by `family/gpus`. */
 export interface Speeds {
-  programs: ReadonlyMap<string, Estimated>
-  providers: ReadonlyMap<PeerId, Estimated>
+  programs: ReadonlyMap<string, LogEstimate>
+  providers: ReadonlyMap<PeerId, LogEstimate>
   /** The log run time in ms of a family's programs, at speed 1. */
-  work: ReadonlyMap<string, Estimated>
+  work: ReadonlyMap<string, LogEstimate>
   /** The half-width of the 90 % prediction interval, in standard deviations. */
   spread: number
 }
@@ -73,7 +73,9 @@ export const NORMAL_SPREAD = 1.645
 const MIN_CALIBRATION_SAMPLES = 20
 
 interface Observation {
-  /** Runs with the same series can be compared. */
+  /**
+   * Identifies the program family, GPU count and kind of measurement. Only runs with the same series can be compared.
+   */
   series: string
   program: string
   provider: PeerId
@@ -99,7 +101,9 @@ export function learnSpeeds(runs: readonly SeenRun[]): Speeds {
     const liars = new Set(reported.filter((_, at) => fit.contradicts(measured.length + at)).map(({ by }) => by))
     fit.solve([
       ...measured,
-      ...capReportedWeights(reported.map((one) => (liars.has(one.by) ? withoutWeight(one) : one)))
+      ...capReportedWeights(
+        reported.map((observation) => (liars.has(observation.by) ? withoutWeight(observation) : observation))
+      )
     ])
   }
   const fitted = fit.found()
@@ -108,14 +112,14 @@ export function learnSpeeds(runs: readonly SeenRun[]): Speeds {
 
 function clipOutliers(observations: readonly Observation[]): Observation[] {
   const medians = new Map<string, number>()
-  for (const [series, rows] of Map.groupBy(observations, (one) => one.series)) {
+  for (const [series, rows] of Map.groupBy(observations, (observation) => observation.series)) {
     const sorted = toFloat64Array(rows, ({ log }) => log).sort()
     medians.set(series, sorted[sorted.length >> 1] ?? 0)
   }
-  return observations.map((one) => {
-    const median = medians.get(one.series) ?? 0
-    const log = Math.min(median + MAX_LOG_DEVIATION, Math.max(median - MAX_LOG_DEVIATION, one.log))
-    return log === one.log ? one : { ...one, log }
+  return observations.map((observation) => {
+    const median = medians.get(observation.series) ?? 0
+    const log = Math.min(median + MAX_LOG_DEVIATION, Math.max(median - MAX_LOG_DEVIATION, observation.log))
+    return log === observation.log ? observation : { ...observation, log }
   })
 }
 
@@ -126,12 +130,12 @@ function toFloat64Array<T>(rows: readonly T[], valueOf: (row: T) => number): Flo
   return values
 }
 
-function withoutWeight(one: Observation): Observation {
-  return { ...one, weight: 0 }
+function withoutWeight(observation: Observation): Observation {
+  return { ...observation, weight: 0 }
 }
 
 /** The speed that is expected of a provider. */
-export interface ProviderSpeed extends Estimated {
+export interface ProviderSpeed extends LogEstimate {
   /** An optimistic log speed. Greater than `log` if this provider has never been measured. */
   optimisticLog: number
 }
@@ -210,6 +214,7 @@ class Fit {
     return Math.abs((this.#logs[observation] as number) - expected) > MAX_LOG_ERROR
   }
 
+  /** The fitted program and provider terms. */
   found(): Pick<Speeds, 'programs' | 'providers'> {
     return { programs: this.#programs.found(), providers: this.#providers.found() }
   }
@@ -256,7 +261,8 @@ class ParameterBlock {
     return (this.#weights[this.#indexByObservation[observation] as number] as number) > this.#priorWeight
   }
 
-  found(): Map<string, Estimated> {
+  /** The fitted value and variance of each parameter. */
+  found(): Map<string, LogEstimate> {
     return new Map(
       [...this.#indexByKey].map(([key, at]) => [
         key,
@@ -276,7 +282,7 @@ function capReportedWeights(reported: readonly Observation[]): Observation[] {
   return capWeightsBy(bySigner, ({ provider }) => provider)
 }
 
-function capWeightsBy(rows: readonly Observation[], keyOf: (one: Observation) => string): Observation[] {
+function capWeightsBy(rows: readonly Observation[], keyOf: (observation: Observation) => string): Observation[] {
   const totals = new Map<string, number>()
   for (const row of rows) totals.set(keyOf(row), (totals.get(keyOf(row)) ?? 0) + row.weight)
   const maxWeight = MAX_REPORTED_RUNS / REPORTED_VARIANCE
@@ -298,7 +304,7 @@ function workOf(runs: readonly SeenRun[], speeds: Pick<Speeds, 'programs' | 'pro
 }
 
 /** The mean and the predictive variance. */
-function averageOf(values: readonly number[]): Estimated {
+function averageOf(values: readonly number[]): LogEstimate {
   const count = values.length
   const log = values.reduce((sum, value) => sum + value, 0) / count
   // `RUN_VARIANCE` acts as a prior while there are few values.

@@ -4,7 +4,7 @@
  */
 import {
   canHold,
-  endsMib,
+  nonLayerMib,
   gpuMib,
   layerCapacity,
   MAX_SPLIT_NODES,
@@ -17,7 +17,7 @@ import type { ReceivedBid } from './bid.ts'
 import { linkBetween, messageMs, type PastLinks } from './links.ts'
 
 const MIB = 1024 * 1024
-/** Bounds the search to 781 gangs. */
+/** Bounds the search to 781 gangs (sets of members). */
 const MAX_CANDIDATES = 12
 
 /** A model, with the size of its dataset and of the job's other datasets. */
@@ -34,7 +34,7 @@ export interface Layout<Bid> {
 
 export interface SplitMarket<Bid> {
   links?: PastLinks
-  /** The stages of the previous split, if this job replaces one. */
+  /** The members of the previous split and their layer counts, if this job replaces one. */
   earlier?: readonly Stage[]
   /** Whether these providers can work together. */
   accepts?: (gang: Bid[]) => boolean
@@ -50,8 +50,8 @@ export function chooseSplit<Bid extends ReceivedBid>(
   { links = {}, earlier = [], accepts = () => true }: SplitMarket<Bid> = {}
 ): Layout<Bid> | undefined {
   const survivors = ranked.filter(({ peer }) => earlier.some((stage) => stage.peer === peer))
-  const kept = [...new Set([...survivors, ...largestFirst(ranked)])].slice(0, MAX_CANDIDATES)
-  const candidates = ranked.filter((row) => kept.includes(row))
+  const shortlist = [...new Set([...survivors, ...largestFirst(ranked)])].slice(0, MAX_CANDIDATES)
+  const candidates = ranked.filter((row) => shortlist.includes(row))
   const bestLayout = (nodes: number, arrange: (gang: Bid[]) => Layout<Bid> | undefined): Layout<Bid> | undefined => {
     const gangs = subsets(candidates, nodes).map((gang) => ({
       gang,
@@ -113,7 +113,7 @@ export function capacitiesOf(model: SplitModel, members: readonly ReceivedBid[])
 
 /** The data that a member stores. Its share of the model's files is estimated by its share of the memory. */
 export function stageBytes(model: SplitModel, layers: number, rank: number, nodes: number): number {
-  const byMemory = (layers * model.layerMib + endsMib(model, rank, nodes)) / modelMib(model)
+  const byMemory = (layers * model.layerMib + nonLayerMib(model, rank, nodes)) / modelMib(model)
   const share = rank === 0 && model.firstHasData ? 1 : Math.max(byMemory, layers / model.layers)
   return model.otherBytes + Math.ceil(share * model.modelBytes)
 }

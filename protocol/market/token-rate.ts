@@ -1,4 +1,4 @@
-/** Estimates the tokens per second of a split model for a single request. */
+/** Estimates the tokens per second, for a single request, of a model that is split by layers across providers. */
 import type { Split } from '../fit/split.ts'
 import type { PeerId } from '../messages/messages.ts'
 import { memoryBytesPerMs } from './gpu-speeds.ts'

@@ -160,9 +160,9 @@ export function messageType(id: number): MessageType | undefined {
 
 /** Encodes a body, with `seal` for nested signed messages. The same body always gives the same bytes. */
 export function encodeBody(body: Message, seal: Seal): Uint8Array {
-  const row = MESSAGE_TYPES[body.type]
+  const entry = MESSAGE_TYPES[body.type]
   const plain: PlainObject = { ...body }
-  for (const [path] of row.signed ?? []) mapPath(plain, path, (value) => seal(value as Signed<Message>))
+  for (const [path] of entry.signed ?? []) mapPath(plain, path, (value) => seal(value as Signed<Message>))
   return WIRE_TYPES[body.type].encode(plain).finish()
 }
 
@@ -179,7 +179,7 @@ export function sealedBytesOf(body: Message): number {
  * value fails validation (`shape.ts`).
  */
 export function decodeBody(type: MessageType, bytes: Uint8Array, open: Open): Message {
-  const row = MESSAGE_TYPES[type]
+  const entry = MESSAGE_TYPES[type]
   let plain: PlainObject
   try {
     const wireType = WIRE_TYPES[type]
@@ -188,9 +188,9 @@ export function decodeBody(type: MessageType, bytes: Uint8Array, open: Open): Me
     throw new MalformedError(type, `not a ${type} (${cause instanceof Error ? cause.message : String(cause)})`)
   }
   normalise(plain)
-  for (const path of row.required)
+  for (const path of entry.required)
     if (isEmpty(fieldAt(plain, path))) throw new MalformedError(`${type}.${path}`, 'is required')
-  for (const [path, nested] of row.signed ?? []) {
+  for (const [path, nested] of entry.signed ?? []) {
     mapPath(plain, path, (value) => (isEmpty(value) ? undefined : open(value as Uint8Array, nested, `${type}.${path}`)))
   }
   plain.type = type

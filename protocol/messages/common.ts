@@ -19,7 +19,10 @@ export interface AttemptRef {
   attempt: number
 }
 
-/** The common fields of messages about a hold or lease. */
+/**
+ * The common fields of messages about a lease, or about the hold (a short reservation) before it. `epoch` is a fencing
+ * token: it increases with each hold on a unit.
+ */
 export interface LeaseRef extends AttemptRef {
   epoch: number
 }
@@ -171,7 +174,10 @@ export interface Requirements {
   sync?: SyncMode | undefined
   /** The features that providers must support. See `Feature`. */
   features?: string[]
-  /** Whether members must present `Commit.relayCommit` to relays instead of the full Commit. */
+  /**
+   * Whether members must show tunnel relays `Commit.relayCommit`, a copy of the Commit message without the job's
+   * content, instead of the full one.
+   */
   relayCommit?: boolean
   /** Identifies the program, so that the speeds of its runs can be compared. Absent or empty: not comparable. */
   family?: string

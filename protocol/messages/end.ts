@@ -1,4 +1,7 @@
-/** Messages about the end of an attempt: its outcome, the usage, and the results. */
+/**
+ * Messages about the end of an attempt: its outcome, the usage, and the results. Among the end causes, `driverLost`
+ * means that the lead was lost, and `termOver` that the lease reached its time limit.
+ */
 import type { Blob, Digest, AttemptRef, LeaseRef, PeerId, Signed, UnitId } from './common.ts'
 import type { SyncState } from './sync.ts'
 import type { ScalarBatch } from './scalars.ts'
@@ -46,8 +49,8 @@ export interface Finish extends AttemptRef {
 }
 
 /**
- * From the requester. Before Started, it releases holds and leases. After Started, it stops the job if sent to the
- * lead, and ends the lease if sent to another member.
+ * From the requester. Before Started, it releases leases and holds (short reservations). After Started, it stops the
+ * job if sent to the lead, and ends the lease if sent to another member.
  */
 export interface Release extends AttemptRef {
   type: 'release'

@@ -38,8 +38,8 @@ export interface Terms {
   /** The requester renews paid leases during their grace period. */
   paysGrace?: boolean
   /**
-   * For a lease that is billed in a statement: the time that is covered without further renewals, including its billed
-   * grace period.
+   * For a lease that is billed in a monthly statement: the time that is covered without further renewals, including its
+   * billed grace period.
    */
   advanceMs?: number
   /** How long a failed program's lease and sandbox are kept for debugging. */

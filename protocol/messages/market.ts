@@ -98,7 +98,10 @@ export interface Bid extends AttemptRef {
   volumes?: Array<{ name: string; sizeBytes: number }>
   /** About how much of the archive the provider has from this requester's earlier jobs. */
   heldArchiveBytes?: number
-  /** For a split: the provider's space for datasets, which limits its part of the model. */
+  /**
+   * For a split (a model divided by layers across providers): the provider's space for datasets, which limits its part
+   * of the model.
+   */
   dataRoomMib?: number
   /** For a split: the provider has a larger GPU than the one in this bid. It is busy, but worth waiting for. */
   largerGpuBusy?: boolean
@@ -177,7 +180,10 @@ export interface Refusal extends AttemptRef {
 export interface QueuePlace {
   /** The number of queued jobs, including this one. */
   jobs: number
-  /** The position, where 1 is next. Absent if the order is decided by reputation allowances or by lottery. */
+  /**
+   * The position, where 1 is next. Absent if the order is decided by lottery, or by allowances (how much usage each
+   * requester's reputation entitles it to with priority).
+   */
   place?: number
 }
 
@@ -205,8 +211,8 @@ export interface Award extends AttemptRef {
   priceMicroPerGpuHour: number
   archive: Blob
   /**
-   * The SHA-256 of the archive's group list, with which an incremental upload (a patch) is verified. Absent if there is
-   * no patch.
+   * The SHA-256 of the archive's group list (the sizes and hashes of its compressed parts), with which an incremental
+   * upload (a patch) is verified. Absent if there is no patch.
    */
   groupList?: Digest
   trace: string

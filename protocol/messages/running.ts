@@ -11,7 +11,10 @@ import type { Voucher } from './payment.ts'
 export interface Heartbeat extends LeaseRef {
   type: 'heartbeat'
   count: number
-  /** From the head: the number of changes to the run's storage, across all attempts. 0 or absent: none, or unknown. */
+  /**
+   * From the member that runs Ray's head: the number of changes to the run's storage, across all attempts. 0 or absent:
+   * none, or unknown.
+   */
   stored?: number
   /**
    * Before Started: the progress of an environment build at the sender or, from the lead, at any member. It extends the
@@ -19,7 +22,7 @@ export interface Heartbeat extends LeaseRef {
    */
   preparing?: string
   /** From the lead to the requester, while it keeps the sandbox of a program that failed. */
-  held?: Held
+  held?: HeldFailure
   /**
    * To the requester: the provider asks the job to migrate within this time, or as soon as possible if 0. Absent if the
    * job may stay, and in older versions.
@@ -38,7 +41,7 @@ export interface Heartbeat extends LeaseRef {
  * A failed program whose sandbox is kept for debugging. `outcome` omits the log lines, and the lease ends within
  * `leftMs`.
  */
-export interface Held {
+export interface HeldFailure {
   outcome: Outcome
   leftMs: number
 }

@@ -35,7 +35,7 @@ const CHAIN_PATTERN = /^[a-z][a-z0-9-]{0,31}$/
 /** Lower case only. Otherwise one on-chain channel could have several accounts on this node. */
 const ADDRESS_PATTERN = /^0x[0-9a-f]{40}$/
 const VOUCHER_SIGNATURE_PATTERN = /^0x[0-9a-f]{130}$/
-/** Speed notes in a bid beyond this many are ignored. */
+/** A bid's speed notes (requesters' signed measurements of the provider's speed) beyond this many are ignored. */
 export const MAX_SPEED_NOTES = 4
 /** The length of an X25519 key, a preshared key and a Ray token. */
 const SECRET_BYTES = 32

@@ -1,4 +1,7 @@
-/** What the training processes of a job with `needs.sync` report (README, section 9.6). */
+/**
+ * What a job's training processes report if they synchronize through Swarm, as requested by `needs.sync` (README,
+ * section 9.6).
+ */
 import type { LeaseRef, PeerId } from './common.ts'
 
 export const MAX_SYNC_NOTES = 24

@@ -25,7 +25,7 @@ export function mayStay(connections: number, maxConnections: number, isRelayed: 
 }
 
 /** Samples peers for a referral from as many IP networks as possible, so that no single operator can fill the list. */
-export function drawPeers<T extends { network: string }>(peers: readonly T[], rng: Rng): T[] {
+export function samplePeers<T extends { network: string }>(peers: readonly T[], rng: Rng): T[] {
   const shuffled = peers.map((peer) => ({ peer, place: rng.uint32() })).sort((a, b) => a.place - b.place)
   const countByNetwork = new Map<string, number>()
   const ranked = shuffled.map(({ peer }) => {

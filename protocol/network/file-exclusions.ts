@@ -1,6 +1,6 @@
 /**
- * Temporary bans signed by a network's maintainers. Colluding maintainers could ban anyone, so a ban is limited to 90
- * days a year unless it carries a proof that every node verifies itself.
+ * Exclusions are temporary bans signed by a network's maintainers. Colluding maintainers could ban anyone, so a ban is
+ * limited to 90 days a year unless it carries a proof that every node verifies itself.
  */
 import { wire } from '../../proto/wire.ts'
 import type { Malformed } from '../errors.ts'
@@ -13,7 +13,7 @@ export interface Exclusion {
   /** The human-readable reason. */
   why: string
   untilMs: number
-  /** A double-lease proof. */
+  /** A double-lease proof: the peer's own signed statements that it leased one unit to two jobs at once. */
   proof?: Uint8Array
 }
 

@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes network files. A received file keeps its signed bytes, and is never re-encoded for verification.
+ * Encodes and decodes network files, which list an open network's maintainers (`keepers`), bootstrap nodes (`seeds`)
+ * and rules. A received file keeps its signed bytes, and is never re-encoded for verification.
  */
 import { concat, fromString, toString } from 'uint8arrays'
 import { wire } from '../../proto/wire.ts'

@@ -37,7 +37,7 @@ export interface NetworkFile {
   threshold: number
   seeds: Seed[]
   rules: NetworkRules
-  /** SHA-256 of the list of exclusions. Absent if nobody is excluded. */
+  /** SHA-256 of the list of exclusions (banned peers). Absent if nobody is banned. */
   exclusions?: Uint8Array
 }
 
@@ -59,7 +59,7 @@ export const RULE_BOUNDS: Readonly<Record<keyof NetworkRules, { least: number; m
 
 export const DEFAULT_RULES: NetworkRules = { strangersPercent: RULE_BOUNDS.strangersPercent.usual }
 
-/** The size limit of a value in the public DHT (BEP 44). */
+/** The size limit of a value in the public BitTorrent DHT (BEP 44), where the file is published. */
 export const MAX_FILE_BYTES = 996
 const MAINTAINER_BOUNDS = { least: 3, most: 9 }
 export const MAX_SEEDS = 16
@@ -109,7 +109,7 @@ function rulesProblem(rules: NetworkRules): Malformed | undefined {
  * The BEP 44 `salt` of a version in the public DHT. Each version has its own, so that a node that was offline can fetch
  * the whole chain.
  */
-export function publicNameOf(network: string, version: number): Uint8Array {
+export function dhtSaltOf(network: string, version: number): Uint8Array {
   return fromString(`swarm/${network}/${version}`)
 }
 
@@ -123,7 +123,7 @@ export function publicValueBytes(name: Uint8Array, seq: number, value: Uint8Arra
  * under each signer's key, with no maintainer online.
  */
 export function signedBytes({ file, bytes }: Pick<SignedFile, 'file' | 'bytes'>): Uint8Array {
-  return publicValueBytes(publicNameOf(file.network, file.version), file.version, bytes)
+  return publicValueBytes(dhtSaltOf(file.network, file.version), file.version, bytes)
 }
 
 /** The valid signatures, at most one per maintainer. */

@@ -1,4 +1,7 @@
-/** The addresses that a joining node has discovered, and the choice of which to dial next. */
+/**
+ * The addresses that a joining node has discovered, and the choice of which to dial next. A source is one discovery
+ * mechanism, such as the remembered peers.
+ */
 import type { PeerId } from '../messages/messages.ts'
 
 /** A dial candidate. */
@@ -96,6 +99,7 @@ export class Candidates {
     if (isPinned) this.#pinned.add(target)
   }
 
+  /** Records that a dial has started. */
   dialled(target: Target, nowMs: number): void {
     const { host, network } = target.candidate
     this.#hosts.set(host, (this.#hosts.get(host) ?? 0) + 1)
@@ -104,6 +108,7 @@ export class Candidates {
     this.#dials.add(target)
   }
 
+  /** Records a successful dial. */
   reached(key: string, peer: PeerId): Target | undefined {
     const target = this.#targets.get(key)
     if (target === undefined) return undefined
@@ -112,6 +117,7 @@ export class Candidates {
     return target
   }
 
+  /** Records a failed dial, and when it may be retried. */
   failed(target: Target, reason: string, notBeforeMs: number): void {
     this.#endDial(target)
     Object.assign(target, { failures: target.failures + 1, reason, notBeforeMs })

@@ -15,7 +15,7 @@ export class GoodPeers {
   #good = new Map<PeerId, number>()
   #others = new Map<PeerId, number>()
 
-  /** Highest score first. The first two are the anchor peers for the next start. */
+  /** Highest score first. The first two are the anchor peers, which the node dials first at its next start. */
   list(): PeerId[] {
     return [...this.#good].sort(([, a], [, b]) => b - a).map(([peer]) => peer)
   }

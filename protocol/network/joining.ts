@@ -20,9 +20,9 @@ const LATER_DIAL_MS = 10_000
 /** A node has joined once it has connections in this many IP networks. */
 const MIN_JOINED_NETWORKS = 3
 /** The maximum number of dials in each round of growing toward the target count. */
-const FILL_DIALS = 8
+const MAX_DIALS_PER_GROWTH_ROUND = 8
 /** The interval between unsuccessful rounds doubles, up to this multiple of `fillEveryMs`. */
-const MAX_FILL_BACKOFF_FACTOR = 16
+const MAX_GROWTH_BACKOFF_FACTOR = 16
 /** The backoff range for querying remote sources, which puts load on other machines. */
 const MIN_QUERY_BACKOFF_MS = 15_000
 const MAX_QUERY_BACKOFF_MS = 600_000
@@ -44,6 +44,7 @@ export interface SourcePlan {
 export interface JoiningOptions {
   joinBackoffMs: number
   joinBackoffMaxMs: number
+  /** The interval between rounds of growing toward `wantedConnections`. */
   fillEveryMs: number
   wantedConnections: number
 }
@@ -70,7 +71,7 @@ export type JoiningEffect =
   | { type: 'doubt'; peer: PeerId }
 
 /** The peer through which a node joined. `source` is empty for an inbound connection. */
-export interface Entry {
+export interface EntryPeer {
   peer: PeerId
   source: string
 }
@@ -81,10 +82,10 @@ interface Source extends SourcePlan {
 }
 
 export class Joining {
-  /** When the driver must next send a `time` input. */
+  /** When the caller must next send a `time` input. */
   dueAtMs = 0
   /** The first connection since the node last had none. */
-  entry: Entry | undefined
+  entry: EntryPeer | undefined
   /** When the node lost its last connection. Undefined while it has one. */
   aloneSinceMs: number | undefined
   #options: JoiningOptions
@@ -92,16 +93,16 @@ export class Joining {
   #candidates = new Candidates()
   /** The IP network of each connected peer. */
   #connections = new Map<PeerId, string>()
-  #fillAtMs = 0
-  #fillPauseMs: number
+  #nextGrowthRoundAtMs = 0
+  #growthPauseMs: number
   /** The dials left in this round. */
-  #fillDials = 0
+  #growthDialsLeft = 0
   /** Peers that failed while this node had no connection. They are not penalized yet, as its own uplink may be down. */
   #failedWhileAlone = new Set<PeerId>()
 
   constructor(sources: readonly SourcePlan[], options: JoiningOptions) {
     this.#options = options
-    this.#fillPauseMs = options.fillEveryMs
+    this.#growthPauseMs = options.fillEveryMs
     this.#sources = sources.map((source) => ({ ...source, askAtMs: 0, pauseMs: 0 }))
   }
 
@@ -130,8 +131,8 @@ export class Joining {
     if (input.type === 'found') for (const one of input.candidates) this.#candidates.add(input.source, one)
     else if (input.type === 'linked') effects.push(...this.#onConnected(input))
     else if (input.type === 'unlinked') this.#onConnectionClosed(input.peer, nowMs)
-    else if (input.type === 'reached') this.#reach(input.key, input.peer)
-    else if (input.type === 'failed') effects.push(...this.#fail(input.key, input.reason, moment))
+    else if (input.type === 'reached') this.#onDialSucceeded(input.key, input.peer)
+    else if (input.type === 'failed') effects.push(...this.#onDialFailed(input.key, input.reason, moment))
     else if (input.type === 'sentOn') this.#avoid(input.peer, nowMs)
     effects.push(...this.#querySources(nowMs), ...this.#dial(nowMs))
     this.dueAtMs = this.#nextMs(nowMs)
@@ -154,8 +155,8 @@ export class Joining {
 
   #onConnectionClosed(peer: PeerId, nowMs: number): void {
     if (!this.#connections.delete(peer)) return
-    this.#fillPauseMs = this.#options.fillEveryMs
-    this.#fillAtMs = Math.min(this.#fillAtMs, nowMs + this.#options.joinBackoffMs)
+    this.#growthPauseMs = this.#options.fillEveryMs
+    this.#nextGrowthRoundAtMs = Math.min(this.#nextGrowthRoundAtMs, nowMs + this.#options.joinBackoffMs)
     if (this.#connections.size === 0) this.#onDisconnected(nowMs)
   }
 
@@ -163,7 +164,7 @@ export class Joining {
   #onDisconnected(nowMs: number): void {
     this.aloneSinceMs = nowMs
     this.entry = undefined
-    this.#fillAtMs = nowMs
+    this.#nextGrowthRoundAtMs = nowMs
     this.#candidates.resetBackoffs()
     for (const source of this.#sources) {
       const { isLocal, delayMs = 0, askAtMs } = source
@@ -173,7 +174,7 @@ export class Joining {
 
   #onConnected({ peer, network, isReached }: Extract<JoiningInput, { type: 'linked' }>): JoiningEffect[] {
     this.#connections.set(peer, network)
-    this.#fillPauseMs = this.#options.fillEveryMs
+    this.#growthPauseMs = this.#options.fillEveryMs
     this.#failedWhileAlone.delete(peer)
     this.aloneSinceMs = undefined
     this.entry ??= { peer, source: '' }
@@ -184,12 +185,12 @@ export class Joining {
     return isReached ? [...penalties, { type: 'keep', peer }] : penalties
   }
 
-  #reach(key: string, peer: PeerId): void {
+  #onDialSucceeded(key: string, peer: PeerId): void {
     const target = this.#candidates.reached(key, peer)
     if (target !== undefined && this.entry?.peer === peer) this.entry.source ||= target.source
   }
 
-  #fail(key: string, reason: string, { monoMs, rng }: Pick<Moment, 'monoMs' | 'rng'>): JoiningEffect[] {
+  #onDialFailed(key: string, reason: string, { monoMs, rng }: Pick<Moment, 'monoMs' | 'rng'>): JoiningEffect[] {
     const target = this.#candidates.get(key)
     if (target === undefined) return []
     const { joinBackoffMs, joinBackoffMaxMs } = this.#options
@@ -208,15 +209,18 @@ export class Joining {
   }
 
   #querySources(nowMs: number): JoiningEffect[] {
-    const isFillRound = nowMs >= this.#fillAtMs && !this.#isFull
-    if (isFillRound) {
-      this.#fillAtMs = nowMs + this.#fillPauseMs
-      this.#fillPauseMs = Math.min(this.#options.fillEveryMs * MAX_FILL_BACKOFF_FACTOR, this.#fillPauseMs * 2)
-      this.#fillDials = Math.min(FILL_DIALS, this.#options.wantedConnections - this.#connections.size)
+    const isGrowthRound = nowMs >= this.#nextGrowthRoundAtMs && !this.#isFull
+    if (isGrowthRound) {
+      this.#nextGrowthRoundAtMs = nowMs + this.#growthPauseMs
+      this.#growthPauseMs = Math.min(this.#options.fillEveryMs * MAX_GROWTH_BACKOFF_FACTOR, this.#growthPauseMs * 2)
+      this.#growthDialsLeft = Math.min(
+        MAX_DIALS_PER_GROWTH_ROUND,
+        this.#options.wantedConnections - this.#connections.size
+      )
     }
     const isAlone = this.#connections.size === 0
     const due = this.#sources.filter(
-      ({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isFillRound)
+      ({ isLocal = false, askAtMs }) => (isAlone && askAtMs <= nowMs) || (isLocal && isGrowthRound)
     )
     for (const source of due) {
       const [minPauseMs, maxPauseMs] = source.isLocal
@@ -239,14 +243,14 @@ export class Joining {
       target.dialledAtMs === undefined && target.notBeforeMs <= nowMs && !this.#isConnected(target)
     for (const target of this.#candidates.pinned()) if (isReady(target)) begin(target)
     while (!this.#isFull && this.#hasDialSlot(nowMs)) {
-      const isFilling = this.#fillDials > 0
+      const isGrowing = this.#growthDialsLeft > 0
       const isAlone = this.#connections.size === 0
       const isWanted = (target: Target): boolean =>
         isReady(target) &&
-        (isAlone || (target.candidate.isRelayed !== true && (isFilling || (!this.#hasJoined && target.failures === 0))))
+        (isAlone || (target.candidate.isRelayed !== true && (isGrowing || (!this.#hasJoined && target.failures === 0))))
       const target = this.#candidates.best(isWanted, this.#connections.values())
       if (target === undefined) break
-      if (isFilling) this.#fillDials -= 1
+      if (isGrowing) this.#growthDialsLeft -= 1
       begin(target)
     }
     return effects
@@ -261,7 +265,7 @@ export class Joining {
   #nextMs(nowMs: number): number {
     const isAlone = this.#connections.size === 0
     const times = [
-      ...(this.#isFull ? [] : [this.#fillAtMs]),
+      ...(this.#isFull ? [] : [this.#nextGrowthRoundAtMs]),
       ...(isAlone ? this.#sources.map(({ askAtMs }) => askAtMs) : []),
       ...(this.#hasJoined ? [] : this.#candidates.dials().map((atMs) => atMs + DIAL_SLOT_MS)),
       ...this.#candidates

@@ -21,7 +21,10 @@ export function isSamePayment(a: Payment | undefined, b: Payment | undefined): b
   return a?.currency === b?.currency && a?.chain === b?.chain
 }
 
-/** Formats a month as `2026-12`. Months are in UTC, so that both sides of a statement agree. */
+/**
+ * Formats a month as `2026-12`. Months are in UTC, so that the provider and the requester agree on each monthly
+ * statement.
+ */
 export function monthOf(wallMs: number): string {
   // oxlint-disable-next-line no-restricted-globals -- It formats the given time, and reads no clock.
   return new Date(wallMs).toISOString().slice(0, 7)

@@ -47,7 +47,10 @@ export interface TrustLimits {
  */
 export type GpuBenchmark = { count: number; teraflops: number } | 'failed' | 'waived'
 
-/** Reported right after `restarted`, and when they change. Until then, no new lease costs money. */
+/**
+ * Reports of the payment settings to the state machine, sent right after a restart and when they change. Until then, no
+ * new lease costs money.
+ */
 export type PolicyReport =
   /** `isPrivate` means that all peers were invited to this network, so they may bill each other. */
   | { type: 'paymentPolicy'; monthlyLimit: Money | undefined; isPrivate: boolean }

@@ -1,7 +1,7 @@
 /**
- * How much a requester risks with a provider that it pays through a channel. Identities are free, so a newcomer gets a
- * small allowance. It grows by less than the value of the successful work, so earning trust costs more than abusing it
- * gains.
+ * How much a requester risks with a provider that it pays through a channel. The allowance is the most that it pays for
+ * work that has not succeeded yet; a successful job clears its payment. Identities are free, so a newcomer gets a small
+ * allowance. It grows by less than the value of the successful work, so earning trust costs more than abusing it gains.
  */
 import type { Bid, PeerId } from '../messages/messages.ts'
 
@@ -63,7 +63,7 @@ export function isProven({ goodMicro, overrideMicro = 0 }: TrustRecord): boolean
 
 type Bidder = { peer: PeerId; bid: Pick<Bid, 'payment'> }
 
-/** @param proven see `TrustLimits` */
+/** @param proven the providers with a good history. Only set for a while after this node was cheated */
 export function isUnproven({ peer, bid }: Bidder, proven: readonly PeerId[] | undefined): boolean {
   return bid.payment?.chain !== undefined && proven?.includes(peer) === false
 }

@@ -1,11 +1,15 @@
-/** Handles waiting jobs' demands on a pool, and starts providers for them. */
+/**
+ * Handles demands (waiting jobs' requests to a pool for providers), and starts providers for them. Each provider
+ * occupies a numbered slot. `transition.calls` collects the jobs that are sent a Free message, which tells them to
+ * resend their offer.
+ */
 import type { PeerId } from '../messages/messages.ts'
 import type { PoolStatus } from '../messages/pool.ts'
 import { type Demand, DEMAND_TTL_MS, nextBackoff, providersFor } from './state.ts'
 import type { PoolTransition } from './transition.ts'
 
 /** How long idle providers stay reserved for the job that requested them. */
-const CLAIM_MS = 120_000
+const IDLE_RESERVATION_MS = 120_000
 /** A Free message can race with the job's next offer, so it is resent for this long. */
 const RESEND_FREE_MS = 3000
 const MAX_UNUSED_BACKOFF_MS = 3_600_000
@@ -117,7 +121,7 @@ export function settleDemands(transition: PoolTransition): void {
   const { nowMono } = transition
   for (const demand of transition.state.demands) {
     const { heardMono, readyMono = nowMono } = demand
-    if (nowMono - heardMono > DEMAND_TTL_MS || nowMono - readyMono > CLAIM_MS) dropUnused(transition, demand)
+    if (nowMono - heardMono > DEMAND_TTL_MS || nowMono - readyMono > IDLE_RESERVATION_MS) dropUnused(transition, demand)
   }
   const idle = transition.slots('idle').length
   const supply = transition.problem === undefined ? Infinity : transition.slots('starting', 'idle').length

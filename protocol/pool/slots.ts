@@ -1,4 +1,7 @@
-/** Tracks a pool's slots from cluster listings and provider reports, and releases those that are not needed. */
+/**
+ * Tracks a pool's slots (one per provider pod or Slurm allocation) from cluster listings and provider reports, and
+ * releases those that are not needed.
+ */
 import { onLease } from './demand.ts'
 import { DEMAND_TTL_MS, hasRecentReport, providersFor, type Slot, slotUseOf } from './state.ts'
 import { type PoolTransition, reasonOf } from './transition.ts'
@@ -46,14 +49,15 @@ function onListed(transition: PoolTransition, listed: readonly ClusterSlot[]): v
 
 function mergeListedSlot({ state, nowMono }: PoolTransition, listed: ClusterSlot): Slot {
   const previous = state.slots.find(({ slot }) => slot === listed.slot)
+  // A slot is adopted if it was already running when the pool discovered it.
   const freshSlot = { ...listed, sinceMono: nowMono, isAdopted: listed.phase === 'running' }
   if (previous === undefined) return freshSlot
   // The cluster replaces an evicted provider by itself. A listing can also lag behind a provider's first report.
   const hasRun = previous.provider !== undefined || previous.isAdopted === true
   const isReplaced =
     listed.phase === 'pending' && (previous.phase === 'stopping' || (hasRun && !hasRecentReport(previous, nowMono)))
-  const { reason: _, ...kept } = previous
-  return isReplaced && previous.isStopped !== true ? freshSlot : { ...kept, ...listed }
+  const { reason: _, ...previousWithoutReason } = previous
+  return isReplaced && previous.isStopped !== true ? freshSlot : { ...previousWithoutReason, ...listed }
 }
 
 function onReported(transition: PoolTransition, { slot: number, ...report }: ProviderReport): void {
@@ -86,7 +90,10 @@ function withReason(text: string, slot: Slot): string {
   return reason === undefined ? text : `${text}: ${reason}`
 }
 
-/** Providers with only a hold do not count. Otherwise each job's spare Award would keep an extra provider running. */
+/**
+ * Providers with only a hold (a short reservation, not yet a lease) do not count. A job also requests a hold at a spare
+ * provider, which would otherwise keep an extra provider running.
+ */
 function countWorking(transition: PoolTransition): number {
   return transition.slots('busy').filter(({ provider }) => provider?.isUnleased !== true).length
 }

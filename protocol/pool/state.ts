@@ -7,6 +7,7 @@ export const DEMAND_EVERY_MS = 10_000
 export const DEMAND_TTL_MS = 3 * DEMAND_EVERY_MS
 const REPORT_TTL_MS = 4 * REPORT_EVERY_MS
 
+/** One provider's pod or Slurm allocation. */
 export interface Slot extends ClusterSlot {
   /** When it began starting, or when the pool discovered it. */
   sinceMono: number
@@ -21,6 +22,7 @@ export interface Slot extends ClusterSlot {
   }
 }
 
+/** A waiting job's request for providers. */
 export interface Demand {
   requester: PeerId
   job: JobId

@@ -1,4 +1,7 @@
-/** One transition of a pool's state machine. */
+/**
+ * One transition of a pool's state machine. A slot is one provider's pod or Slurm allocation, and a demand is a waiting
+ * job's request for providers.
+ */
 import type { PeerId } from '../messages/messages.ts'
 import {
   type Demand,

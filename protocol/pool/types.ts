@@ -31,7 +31,7 @@ export interface ProviderReport {
   peer: PeerId
   /**
    * - `starting`: accepts no jobs yet, for the `reason`.
-   * - `busy`: has a hold, a lease, or files that exist nowhere else.
+   * - `busy`: has a hold (a short reservation), a lease, or files that exist nowhere else.
    * - `draining`: busy, and accepts no more jobs.
    * - `drained`: accepts no more jobs, and can be stopped without loss.
    */

@@ -10,7 +10,7 @@ import type { ProviderSettings } from '../provider-settings.ts'
 import type { Award, Commit, LeaseGrant, Message, MessageType, PeerId, Signed, Terms } from '../messages/messages.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { emptyLedger, type Ledger } from '../reputation/ledger.ts'
-import { changedParts } from '../simulate/equal.ts'
+import { differenceInChangedEntries } from '../simulate/equal.ts'
 import { alice, awardOf, commitOf, hash, JOB, REQUESTER, SETTINGS, signedBy, TERMS, WALL_START } from './_fixtures.ts'
 import { createProvider, type ProviderRecord, type ProviderState } from './provider.ts'
 import type { ProviderTable } from './state.ts'
@@ -19,8 +19,8 @@ import { channelKey, type VoucherSigner } from '../payment/channel.ts'
 /** Compares only what a transition changed. The rest was compared before, and long tests have hundreds of leases. */
 function assertEqualChanges(was: ProviderTable, is: ProviderTable, other: ProviderTable): void {
   const rest = (table: ProviderTable): Record<string, unknown> => ({ ...table, leases: undefined })
-  assert.equal(changedParts(rest(was), rest(is), rest(other)), undefined)
-  assert.equal(changedParts(was.leases, is.leases, other.leases), undefined)
+  assert.equal(differenceInChangedEntries(rest(was), rest(is), rest(other)), undefined)
+  assert.equal(differenceInChangedEntries(was.leases, is.leases, other.leases), undefined)
 }
 
 export const VOUCHERS: VoucherSigner = {

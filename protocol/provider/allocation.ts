@@ -1,4 +1,7 @@
-/** Allocates units or a slot to a job, given the existing holds, leases and reservations. */
+/**
+ * Allocates whole units, or a slot (a share of the CPU unit), to a job. Units may already be taken by leases, by holds
+ * (granted to a job before its lease), or by reservations for queued jobs.
+ */
 import { fitsBeside, nextSlot, sharedUnitFor, type UnitInUse } from '../fit/slots.ts'
 import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'

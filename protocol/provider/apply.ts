@@ -8,7 +8,10 @@ import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
 import { withAccount, withEarnings } from './channels.ts'
 
-/** Applies a record. Durable records change `table`. When a lease is forgotten, its volatile state is removed too. */
+/**
+ * Applies a record. Durable records change `table`, and `live` holds the volatile state. When a lease is forgotten, its
+ * volatile state is removed too.
+ */
 export function apply(state: ProviderState, record: ProviderRecord): ProviderState {
   if (record.type === 'provider/liveChanged') return { ...state, live: { ...state.live, ...record.change } }
   if (record.type === 'provider/voucherKept')
@@ -134,7 +137,7 @@ export function without<T>(map: Readonly<Record<string, T>>, key: string): Recor
 
 /**
  * Applies a record about a gang (the lead's state for an attempt) or a backup copy of a result. Other records leave the
- * table unchanged.
+ * table unchanged. `record.driver` is set if this member is the lead.
  */
 function applyGang(table: ProviderTable, record: DurableRecord): ProviderTable {
   if (record.type === 'provider/leaseGranted')

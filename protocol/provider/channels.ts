@@ -1,4 +1,7 @@
-/** What a provider has earned through each payment channel. These accounts outlive their leases. */
+/**
+ * What a provider has earned through each payment channel. These accounts outlive their leases. A voucher is the
+ * payer's signature on the total that may be claimed from a channel.
+ */
 import { type Channel, channelKey, type IncomingChannel } from '../payment/channel.ts'
 import { costMicro } from '../payment/money.ts'
 import { takesUnits } from './lease-phases.ts'

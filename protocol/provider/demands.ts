@@ -104,7 +104,10 @@ export function partialData({ split, members }: Commit, self: PeerId): string | 
   return split?.firstHasData === true && members[0]?.peer === self ? undefined : split?.data
 }
 
-/** Refuses a Commit whose requirements differ from the Award's, because the sandbox was built for the Award. */
+/**
+ * Refuses a Commit message whose requirements differ from those of the earlier Award message, because the sandbox was
+ * built for the Award.
+ */
 export function changedSinceAward(
   { needs }: Pick<LeaseRow, 'needs'>,
   body: Commit,

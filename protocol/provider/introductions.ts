@@ -31,7 +31,8 @@ const RESEND_USE_MS = 30_000
 
 /**
  * Introduces the requester `to` to one of the busy providers that it lists, if this peer's credit allowances with both
- * cover the job. In an introduction, `at` is that provider and `by` is the introducer.
+ * cover the job. In an introduction, `at` is that provider and `by` is the introducer. Does nothing in protocol edition
+ * 1, which exists only for old simulation traces.
  */
 export function introduce(transition: Transition, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
@@ -140,19 +141,19 @@ export function onIntroductionShown(transition: Transition, { from, body }: Mess
  */
 export function reportIntroductionUse(transition: Transition, row: LeaseRow): void {
   if (row.introduced === undefined) return
-  sendUse(transition, row)
+  sendUsageReport(transition, row)
   transition.setTimer(timerKey('use', row.lease), RESEND_USE_MS)
 }
 
-export function sendUse(transition: Transition, row: LeaseRow): void {
+export function sendUsageReport(transition: Transition, row: LeaseRow): void {
   const { introduced, job, attempt, requester, signature } = row
   if (introduced === undefined) return
-  const usedMs = signature === undefined ? 0 : Math.min(introduced.unitMs, worthOfUse(row, signature))
+  const usedMs = signature === undefined ? 0 : Math.min(introduced.unitMs, ledgerValueOfUsage(row, signature))
   transition.send(introduced.by, { type: 'introductionUsed', job, attempt, to: requester, usedMs, receipt: signature })
 }
 
 /** The ledger value of countersigned usage, in ms of the reference GPU. */
-export function worthOfUse({ grant, needs }: LeaseRow, signature: Signed<ReceiptSignature>): number {
+export function ledgerValueOfUsage({ grant, needs }: LeaseRow, signature: Signed<ReceiptSignature>): number {
   if (grant.payment !== undefined) return 0
   return Math.round(signature.body.receipt.body.unitMs * speedOfUnits(grant.units, needs))
 }

@@ -1,4 +1,7 @@
-/** The phases of a lease at its provider, and the allowed transitions. */
+/**
+ * The phases of a lease at its provider, and the allowed transitions. It begins as a hold, a short reservation of units
+ * that the requester's Commit message turns into a lease. It is `lapsed` while its renewals are overdue.
+ */
 import { statesOf, transitions } from '../states.ts'
 
 /**
@@ -37,7 +40,10 @@ export function nextPhase(phase: LeasePhase, event: LeaseEvent): LeasePhase | un
   return LEASE_TRANSITIONS[phase][event]
 }
 
-/** Whether the units are occupied in this phase. An attempt with a higher gang hash can still preempt a hold. */
+/**
+ * Whether the units are occupied in this phase. A competing attempt can still preempt a hold, if its ID has a larger
+ * hash.
+ */
 export function takesUnits(phase: LeasePhase): boolean {
   return phase !== LeasePhase.ended && phase !== LeasePhase.over && phase !== LeasePhase.forgotten
 }

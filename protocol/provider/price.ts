@@ -67,8 +67,8 @@ export function chargeProblem(transition: Transition, requester: PeerId, needs: 
 }
 
 /**
- * Whether the provider's owner knows this requester. Only such peers may pay by statement, which nothing enforces, or
- * leave a job unattended.
+ * Whether the provider's owner knows this requester. Only such peers may be billed in a monthly statement, whose
+ * payment nothing enforces, or leave a job unattended (running for its whole term while they are offline).
  */
 export function knowsRequester({ state }: Transition, requester: PeerId): boolean {
   const { allow = [], friends = [] } = state.live.settings ?? {}

@@ -1,4 +1,7 @@
-/** The provider's state machine: bids, holds, leases, and the duties of a member and of the lead. */
+/**
+ * The provider's state machine: bids, holds (short reservations of units), leases, and the duties of a member and of
+ * the lead.
+ */
 import type { LeaseKey } from '../effects.ts'
 import type { Command, Input } from '../inputs.ts'
 import type { Decision, Moment, PeerOptions } from '../state-machine.ts'

@@ -3,7 +3,10 @@ import type { LeaseKey } from '../effects.ts'
 import type { PeerId, QueuePlace, Requirements, UnitId } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
 
-/** Who introduced a requester, and the credit granted, in ms of the reference GPU. */
+/**
+ * Who introduced a requester, that is, lent it its own priority at this provider, and the credit granted, in ms of the
+ * reference GPU.
+ */
 export interface Introducer {
   by: PeerId
   unitMs: number

@@ -1,5 +1,8 @@
 /**
  * The provider's journal records. Volatile records only change the in-memory `live` state and are lost on a restart.
+ *
+ * The `gang...` records are written by the lead (`driver` in fields), which tracks all members of an attempt. The
+ * `copy...` records are written by the member that stores a backup of the result.
  */
 import type { LeaseKey } from '../effects.ts'
 import type { JournalRecord } from '../state-machine.ts'
@@ -37,7 +40,7 @@ interface LeaseRecordBase extends JournalRecord {
   epoch: number
 }
 
-/** Records that are journalled. `mono` and `wall` are the times of their transition. */
+/** Records that are journalled. `mono` and `wall` are the monotonic and wall-clock times of their transition. */
 export type DurableRecord = LeaseRecordBase &
   (
     | {

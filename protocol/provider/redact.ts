@@ -3,13 +3,16 @@ import type { LeaseKey } from '../effects.ts'
 import type { Commit, JobId, Outcome, PeerId, Result } from '../messages/messages.ts'
 import type { Gang, LeaseRow, ProviderTable } from './state.ts'
 
-/** Requesters choose job ids, so an id alone says nothing about ownership. */
+/** Identifies a job. Requesters choose job ids, so an id alone says nothing about ownership. */
 export interface RequestedJob {
   job: JobId
   requester: PeerId
 }
 
-/** Keeps a redacted row, so that its receipt is still delivered and a repeated Award starts nothing. */
+/**
+ * Erases one lease's data. Keeps a redacted row, so that its receipt is still delivered and a repeated Award starts
+ * nothing.
+ */
 export function applyErased(table: ProviderTable, lease: LeaseKey, requester: PeerId): ProviderTable {
   const withoutLease = <T extends RequestedJob>(records: Record<LeaseKey, T>): Record<LeaseKey, T> =>
     Object.fromEntries(Object.entries(records).filter(([key, entry]) => key !== lease || entry.requester !== requester))
@@ -74,7 +77,8 @@ function redactRow({ exited: _exited, ...row }: LeaseRow): LeaseRow {
     packageSketch: _packages,
     ...needs
   } = row.needs
-  // Setting `copied` prevents a late Result from restoring the log.
+  // `copied` means that a backup of the result was already stored and removed. Setting it prevents a late Result from
+  // restoring the log.
   const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
   if (row.commit) erased.commit = redactCommit(row.commit)
   if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }

@@ -1,4 +1,7 @@
-/** Holds and leases that end on request: the requester's Release, and the provider's own stop. */
+/**
+ * Ends holds (short reservations that precede a lease) and leases on request: when the requester sends Release, or when
+ * the provider's owner stops them.
+ */
 import type { Command } from '../inputs.ts'
 import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
@@ -10,7 +13,7 @@ import type { Gang, LeaseRow } from './state.ts'
 import { isLive, LeasePhase } from './lease-phases.ts'
 import type { Transition } from './transition.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
-import { dropsOut } from './lease/drop-out.ts'
+import { othersContinueWithoutSelf } from './lease/drop-out.ts'
 
 /** Responds with Withdrawn if nothing was started and nothing will be, and otherwise with Finish or LeaseEnd. */
 export function onRelease(
@@ -24,7 +27,7 @@ export function onRelease(
   if (row.phase === LeasePhase.held) dropHold(transition, row, RefusalCode.holdExpired, 'hold:released')
   if (row.commit === undefined) return sendWithdrawn(transition, row)
   const gang = transition.gang(row.lease)
-  if (gang !== undefined && !dropsOut(transition, row, body.cause))
+  if (gang !== undefined && !othersContinueWithoutSelf(transition, row, body.cause))
     return releaseGang(transition, row, gang, body.cause)
   if (isLive(row.phase)) return endLease(transition, row, body.cause, 'released by the requester')
   if (row.end !== undefined) transition.send(from, row.end)
@@ -34,7 +37,10 @@ function sendWithdrawn(transition: Transition, { requester, job, attempt }: Leas
   transition.send(requester, { type: 'withdrawn', job, attempt })
 }
 
-/** At the lead a Release ends the attempt. Once this is journalled, nothing starts any more. */
+/**
+ * Handles a Release at the lead, where it ends the whole attempt. Once this is journalled, the attempt can no longer
+ * start.
+ */
 function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: EndCause): void {
   const detail = 'released by the requester'
   const hasOutcome = gang.outcome !== undefined

@@ -108,8 +108,8 @@ function routeResultAck(transition: Transition, { from, body }: MessageOf<'resul
 }
 
 /**
- * After a refused RenewAsk the next peer is asked. If the lead refuses a Withdraw, it does not know the attempt and has
- * started nothing.
+ * Handles a Refusal. If a peer refuses to renew the lease (RenewAsk), the next peer is asked. If the lead (`driver`)
+ * refuses a Withdraw, it does not know the attempt and has started nothing, so the lease ends.
  */
 function onRefusal(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'refusal'>): void {
   if (body.of === 'renewAsk') onAskRefused(transition, row, from)

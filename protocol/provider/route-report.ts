@@ -1,6 +1,7 @@
 /**
- * Routes the interpreter's reports to their handlers. A report whose epoch differs from its lease's epoch is stale, and
- * is dropped (invariant I3 in protocol/README.md).
+ * Routes reports to their handlers. Reports come from the interpreter, the part of the node that executes this state
+ * machine's effects. A report whose epoch (the provider's sequence number for the lease) differs from its lease's is
+ * stale, and is dropped (invariant I3 in protocol/README.md).
  */
 import type { LeaseKey } from '../effects.ts'
 import type { Report } from '../inputs.ts'
@@ -98,8 +99,9 @@ function recordDownloadRate(transition: Transition, { requester }: LeaseRow, byt
 }
 
 /**
- * Raises the sequence number so that the next advert supersedes the one seen. Republishes immediately only after a
- * tombstone, which hides this provider. Otherwise two live machines with one key would keep overwriting each other.
+ * Handles one of this provider's own adverts that was found in the network. Raises the sequence number so that the next
+ * advert supersedes it. Republishes immediately only after a tombstone (`ended`), which hides this provider. Otherwise
+ * two live machines with one key would keep overwriting each other.
  */
 function onAdvertSeen(transition: Transition, { seq, ended }: Report & { type: 'advertSeen' }): LeaseKey[] {
   if (seq <= transition.state.live.advertSeq) return []
@@ -108,6 +110,10 @@ function onAdvertSeen(transition: Transition, { seq, ended }: Report & { type: '
   return []
 }
 
+/**
+ * Handles the report that a result's files have been stored locally, at the lead or at the member that backs up the
+ * result.
+ */
 function onKeptReport(transition: Transition, report: Report & { type: 'kept' }): LeaseKey[] {
   const lease = leaseKey(report.job, report.attempt)
   const gang = transition.gang(lease)

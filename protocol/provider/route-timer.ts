@@ -1,6 +1,6 @@
 /**
- * Timers of leases, gangs and copies, with keys `provider/<kind>/<job>/<attempt>[/<peer>]`. A timer for something that
- * no longer exists is ignored.
+ * Routes the timers of leases, gangs and backup copies of results. Their keys are
+ * `provider/<kind>/<job>/<attempt>[/<peer>]`. A timer for something that no longer exists is ignored.
  */
 import { PREPARING_AGAIN_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
@@ -17,7 +17,7 @@ import { waitsForPreparation } from './gang/preparing.ts'
 import { sendReady, sendWithdraw, withdraw } from './lease/start.ts'
 import { endLease, forgetLease, sendEnd, stopWork } from './lease/ending.ts'
 import { dropHold } from './lease/hold.ts'
-import { onIntroductionOver, sendUse } from './introductions.ts'
+import { onIntroductionOver, sendUsageReport } from './introductions.ts'
 import { askRenewal, checkOrphan, lapse } from './lease/renewal.ts'
 import type { LeaseRow } from './state.ts'
 import type { LeasePhase } from './lease-phases.ts'
@@ -44,7 +44,7 @@ const LEASE_TIMERS: Readonly<Record<string, (transition: Transition, row: LeaseR
   late: askRenewal,
   orphan: checkOrphan,
   beat: onHeartbeatTimer,
-  use: sendUse,
+  use: sendUsageReport,
   ready: sendReady,
   withdraw: (transition, row) => sendWithdraw(transition, row.lease),
   exited: (transition, row) => sendExited(transition, row.lease),
@@ -52,7 +52,7 @@ const LEASE_TIMERS: Readonly<Record<string, (transition: Transition, row: LeaseR
 })
 
 const GANG_TIMERS: Readonly<Record<string, (transition: Transition, lease: LeaseKey) => void>> = Object.freeze({
-  // A reservation has expired. The next requester is notified at the end of this transition.
+  // A queued requester's reservation has expired. The next requester is notified at the end of this transition.
   call: pruneQueue,
   introduced: onIntroductionOver,
   started: sendStarted,

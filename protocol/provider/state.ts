@@ -1,6 +1,6 @@
 /**
  * The state of a provider. `table` is the fold of the durable records. `live` comes from volatile records and is empty
- * after a restart.
+ * after a restart. Fields that end in `Mono` are monotonic times, and those that end in `At` are wall-clock times.
  */
 import type { PoolState } from '../pool/state.ts'
 import type { HeldArchive } from '../messages/held-archives.ts'
@@ -52,13 +52,14 @@ export interface Usage {
 }
 
 /**
- * A row of the lease table. It begins as a hold, becomes a lease, and stays for a while after the end to answer
- * repeated messages.
+ * A row of the lease table. It begins as a hold (a short reservation of units), becomes a lease, and stays for a while
+ * after the end to answer repeated messages.
  */
 export interface LeaseRow {
   lease: LeaseKey
   job: JobId
   attempt: number
+  /** This provider's sequence number for the hold and its lease. */
   epoch: number
   requester: PeerId
   trace: string
@@ -97,7 +98,7 @@ export interface LeaseRow {
   signature?: Signed<ReceiptSignature>
   /** Why the requester did not countersign. */
   dispute?: string
-  /** The peer that introduced the requester, and the credit that it granted. */
+  /** The peer that lets the requester use its credit at this provider (an introduction), and the amount. */
   introduced?: Introducer
   /** A copy of the result was kept here and then removed. A late repeat of the Result must not create another one. */
   copied?: true
@@ -118,6 +119,7 @@ export interface Gang {
   digest: Digest
   /** The signed Lease from each member's Ready message. */
   readys: Record<PeerId, Signed<Lease>>
+  /** The members' signed Leases. Set once the attempt has started. */
   started?: Array<Signed<Lease>>
   startedMono?: number
   outcome?: Outcome
@@ -144,7 +146,10 @@ export interface Gang {
   acked: PeerId[]
 }
 
-/** A backup copy of a result, which the next delegate stores. */
+/**
+ * A backup copy of a result, which the next delegate after the lead stores. Delegates are the members in their role as
+ * signers while the requester is offline.
+ */
 export interface Copy {
   lease: LeaseKey
   job: JobId
@@ -158,7 +163,10 @@ export interface Copy {
   retentionMs: number
 }
 
-/** An introduction issued by this peer. Its credit is refunded at `untilAt` unless the provider reports its use. */
+/**
+ * An introduction issued by this peer, which lets a requester use this peer's credit at another provider. The credit is
+ * refunded at `untilAt` unless the provider reports its use.
+ */
 export interface Issued {
   /** The requester that was introduced. */
   to: PeerId
@@ -216,7 +224,7 @@ type InitialMember = typeof NEW_MEMBER
 /** The volatile state of this member in one lease. A restart loses it, but also ends the lease. */
 export interface MemberState extends InitialMember {
   prepared?: { publicKey: Uint8Array; endpoints: Endpoint[] } & PathHints
-  /** The envelope of the Commit, for relays. */
+  /** The signed envelope of the Commit, which is presented to relays. */
   commitBytes?: Uint8Array
   joinedMono?: number
   /** The Ray token of the attempt, once it is known. */
@@ -225,7 +233,7 @@ export interface MemberState extends InitialMember {
   lastReport?: ProgramReport
   /** A summary of the scalars that the program has logged. */
   scalars?: ScalarBatch
-  /** At the head: how many changes the run's storage has seen. */
+  /** At the Ray head: the number of changes to the run's storage. */
   stored?: number
   /** Before Started: the progress of this member's environment build. */
   preparing?: Preparing
@@ -271,7 +279,7 @@ export interface ProviderLive {
   repeats: Record<string, number>
   /** Queued requesters and their reservations. Absent until the first one is queued. */
   queue?: WaitQueue
-  /** The friends and members that have been served, most recent last. */
+  /** The friends and private-network members that have been served, most recent last. Used for round-robin queueing. */
   served?: readonly string[]
   pool?: PoolState
   wallet?: WalletInfo | undefined
@@ -285,6 +293,10 @@ export interface ProviderState {
   live: ProviderLive
 }
 
+/**
+ * The initial member state. `meshed` means that all tunnels are up, `beats` counts heartbeat rounds, and
+ * `stragglersOver` means that the lead has stopped waiting for late members to end.
+ */
 const NEW_MEMBER = {
   /** TunnelOffers that arrived before this member was leased and prepared, by sender. */
   earlyOffers: {} as Record<PeerId, Signed<TunnelOffer>>,

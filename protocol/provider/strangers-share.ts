@@ -1,6 +1,7 @@
 /**
- * A token bucket that gives strangers a small share of a busy provider's time, even while peers with an allowance are
- * queued. Without it, newcomers would starve (README, section 5.1).
+ * A token bucket that gives strangers a small share of a busy provider's time. Strangers are requesters without an
+ * allowance, the queue priority that a peer earns by providing compute. They get their share even while peers with an
+ * allowance are queued, or newcomers would starve (README, section 5.1).
  */
 import { DEFAULT_TERM_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
@@ -22,12 +23,12 @@ export const NO_SHARE: Share = Object.freeze({ savedMs: 0, mono: 0, runs: Object
 export function settleShare(transition: Transition, share: Share): Share {
   const ended = Object.keys(share.runs).filter((lease) => !takesUnits(transition.row(lease)?.phase ?? 'forgotten'))
   if (ended.length === 0) return share
-  const used = ended.map((lease) => {
+  const endedUsage = ended.map((lease) => {
     const row = transition.row(lease)
     return row === undefined ? 0 : (row.sinceMono - row.heldMono) * row.grant.units.length
   })
   const runs = Object.fromEntries(Object.entries(share.runs).filter(([lease]) => !ended.includes(lease)))
-  return { savedMs: refilledBalanceMs(transition, share) - sum(used), mono: transition.at.monoMs, runs }
+  return { savedMs: refilledBalanceMs(transition, share) - sum(endedUsage), mono: transition.at.monoMs, runs }
 }
 
 /** The current balance, after deducting the expected usage of active runs. */

@@ -22,6 +22,7 @@ interface TransitionContext {
 /** Collects the records and effects of a transition. `state` always includes the records so far. */
 export class Transition {
   state: ProviderState
+  /** The time of this transition, and its random number generator. */
   readonly at: Moment
   readonly options: PeerOptions
   readonly records: ProviderRecord[] = []

@@ -19,11 +19,12 @@ export function freeUnits(transition: Transition, settings: ProviderSettings): U
   return idle.some(isUnderTest(settings)) ? idle.filter((unit) => !isUnderTest(settings)(unit)) : idle
 }
 
+/** Returns a predicate for whether a unit is running a self-test. */
 export function isUnderTest({ testing = [] }: ProviderSettings): (unit: UnitOffer) => boolean {
   return ({ unit }) => testing.includes(unit)
 }
 
-/** Units without a hold or lease. */
+/** Units without a lease or a hold (the short reservation that precedes a lease). */
 function idleUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
   const taken = new Set(rows(transition).flatMap((row) => (takesUnits(row.phase) ? unitIds(row).map(wholeUnitOf) : [])))
   return settings.units.filter((unit) => !taken.has(unit.unit))
@@ -146,9 +147,9 @@ export function unitTimeOf(transition: Transition, row: LeaseRow, usage: Usage):
   const units = unitIds(row)
   const { signedUntil = {} } = transition.state.table
   const { restartedAt = Infinity } = transition.state.live
-  // A journal restored from a backup may lack the most recently signed intervals.
-  const knownFrom = usage.startedAt >= restartedAt ? restartedAt + RESTORED_GAP_MS : 0
-  const sinceAt = Math.max(usage.startedAt, knownFrom, ...units.map((unit) => signedUntil[unit] ?? 0))
+  // A journal restored from a backup may lack the most recently signed intervals, so leave a gap after a restart.
+  const earliestSafeAt = usage.startedAt >= restartedAt ? restartedAt + RESTORED_GAP_MS : 0
+  const sinceAt = Math.max(usage.startedAt, earliestSafeAt, ...units.map((unit) => signedUntil[unit] ?? 0))
   const untilAt = usage.startedAt + Math.floor(usage.unitMs / units.length)
   return untilAt > sinceAt ? { unitTime: transition.signed({ type: 'unitTime', units, commit, sinceAt, untilAt }) } : {}
 }

@@ -22,8 +22,9 @@ export function updateQueue(transition: Transition, change: Partial<WaitQueue>):
 }
 
 /**
- * Queues a refused job or refreshes its entry. Returns undefined for a first attempt without `waits`. Older versions
- * never set `waits`, so they are queued from their second attempt.
+ * Queues a refused job or refreshes its entry. Returns undefined for a first attempt whose offer lacks `waits`, the
+ * flag that the requester is willing to wait. Older versions never set `waits`, so they are queued from their second
+ * attempt.
  */
 export function enqueue(
   transition: Transition,
@@ -45,10 +46,11 @@ export function enqueue(
     ...(waits ? {} : { againMono: Infinity })
   }
   const others = waiting.filter((each) => each !== existing)
-  const kept = others.length < MAX_WAITING ? others : evictFromLargestOrigin(others)
+  const retainedEntries = others.length < MAX_WAITING ? others : evictFromLargestOrigin(others)
+  // `draw` is the random salt for the queue's lottery. It is empty until the first job is queued.
   const isFirst = draw === ''
   updateQueue(transition, {
-    waiting: [...kept, entry],
+    waiting: [...retainedEntries, entry],
     ...(isFirst ? { draw: String(transition.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
   })
   return entry
@@ -69,13 +71,16 @@ export function dequeue(transition: Transition, request: Pick<Attempt, 'requeste
 }
 
 /**
- * Drops stale queue entries and expired reservations. The reservation `ended` expires regardless of the clock. A
- * requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks again.
+ * Drops stale queue entries and expired reservations. The reservation for `timedOutLease` expires regardless of the
+ * clock. A requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks
+ * again.
  */
-export function pruneQueue(transition: Transition, ended?: LeaseKey): void {
+export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): void {
   const { monoMs } = transition.at
   const { waiting, reservations } = queueOf(transition)
-  const expired = reservations.filter((each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === ended)
+  const expired = reservations.filter(
+    (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease
+  )
   const absentRequesters = expired.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
   const remaining = waiting.filter(
     ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !absentRequesters.includes(requester)

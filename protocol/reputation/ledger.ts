@@ -1,7 +1,7 @@
 /**
  * The reputation ledger: how much compute this peer and each other peer have given each other. Every peer keeps its
  * own, from countersigned receipts only, so third-party claims earn nothing. A busy provider first serves the peers
- * that have an allowance with it (`allowanceOf`).
+ * that have an allowance with it: a positive balance, including an overdraft (`allowanceOf`).
  *
  * Amounts are in milliseconds of the reference GPU (`worth.ts`), and decay with a half-life of 90 days.
  */
@@ -11,8 +11,8 @@ import { pow } from '../math.ts'
 export interface Ledger {
   accounts: Readonly<Record<PeerId, Account>>
   /**
-   * The ids of receipts booked while those that predate the ledger are still being imported, so that none counts twice.
-   * Absent once the import is complete.
+   * Present while receipts that predate the ledger are still being imported. Lists the ids of the receipts booked in
+   * the meantime, so that none counts twice.
    */
   unread?: readonly string[]
   /** Peers with a double-lease proof against them, and until when they have no allowance (`proof.ts`). */
@@ -43,8 +43,8 @@ export interface Booking extends Partial<Omit<Bucket, 'tenDays'>> {
 }
 
 /**
- * A credit transfer: provider `at` gives `unitMs` to requester `to`, which reduces both the debt of `at` to the
- * introducer `by`, and the debt of `by` to `to`.
+ * An introduction, which is a credit transfer: provider `at` gives `unitMs` to requester `to`. This reduces both the
+ * debt of `at` to the introducer `by`, and the debt of `by` to `to`.
  */
 export interface Introduced {
   by: PeerId
@@ -176,4 +176,6 @@ function weightAfter(ageInBuckets: number): number {
   return ageInBuckets <= 0 ? 1 : (WEIGHTS[ageInBuckets] ?? 0)
 }
 
-const WEIGHTS: readonly number[] = Array.from({ length: 400 }, (_, rows) => pow(0.5, rows / HALF_LIFE_BUCKETS))
+const WEIGHTS: readonly number[] = Array.from({ length: 400 }, (_, ageInBuckets) =>
+  pow(0.5, ageInBuckets / HALF_LIFE_BUCKETS)
+)

@@ -1,7 +1,7 @@
 /**
- * Double-lease proofs. Each receipt contains a separately signed `UnitTime`. An honest provider never signs overlapping
- * intervals for one unit (`provider/units.ts`), so two that overlap prove that it leased the unit twice. They reveal
- * neither job nor requester, and anyone can verify them.
+ * Double-lease proofs. Each receipt contains a separately signed `UnitTime`, the interval in which the lease used its
+ * units. An honest provider never signs overlapping intervals for one unit (`provider/units.ts`), so two that overlap
+ * prove that it leased the unit twice. They reveal neither job nor requester, and anyone can verify them.
  */
 import { wire } from '../../proto/wire.ts'
 import type { Malformed } from '../errors.ts'

@@ -21,6 +21,7 @@ export interface AdvertisedGpu {
  */
 export function provenSpeed(runs: readonly SeenRun[], { provider, gpu, speed }: AdvertisedGpu): number {
   if (speed <= 1) return speed
+  // `by` is set only on runs that another peer reported.
   const ownRuns = runs.filter(({ by }) => by === undefined)
   const others = ownRuns.filter((run) => run.provider !== provider)
   const logSpeeds = ownRuns

@@ -7,7 +7,10 @@ export function receiptId({ job, attempt, epoch, provider }: UsageReceipt): stri
   return `${job}/${attempt}/${epoch}/${provider}`
 }
 
-/** The usage covered by the receipt's UnitTime, for which a double lease could be proven (`proof.ts`). */
+/**
+ * The usage covered by the receipt's UnitTime, the signed interval with which a double lease could be proven
+ * (`proof.ts`).
+ */
 export function provedUnitMs({ unitMs, units, unitTime }: UsageReceipt): number {
   if (unitTime === undefined) return 0
   return Math.min(unitMs, units.length * (unitTime.body.untilAt - unitTime.body.sinceAt))
@@ -19,7 +22,10 @@ export interface SignedReceipt {
   signature: Signed<ReceiptSignature>
   /** The ledger value of the usage. Default: as if it ran on the reference GPU. */
   worthMs?: number | undefined
-  /** The introduction used for this job. Usage beyond its `unitMs` is charged to the requester itself. */
+  /**
+   * The introduction used for this job, which let the requester use another peer's credit. Usage beyond its `unitMs` is
+   * charged to the requester itself.
+   */
   introduced?: Introduced | undefined
 }
 

@@ -1,5 +1,5 @@
 /** Pairs of providers that could not connect to each other. Later attempts of the job use at most one of each pair. */
-import type { AreApart } from '../market/joinable.ts'
+import type { FailedToConnect } from '../market/joinable.ts'
 import { EndCause, type LeaseEnd, type Outcome, type PeerId } from '../messages/messages.ts'
 import { type Job, memberOf, type Pair } from './job.ts'
 
@@ -24,7 +24,7 @@ export function withPair({ apart = [] }: Job, pair: Pair | undefined): Pick<Job,
 }
 
 /** Returns a predicate for whether two providers failed to connect in this job. */
-export function failedToConnectIn({ apart = [] }: Job): AreApart {
+export function failedToConnectIn({ apart = [] }: Job): FailedToConnect {
   const pairs = new Set(apart.map((pair) => pair.join()))
   return (a, b) => pairs.size > 0 && pairs.has((a < b ? [a, b] : [b, a]).join())
 }

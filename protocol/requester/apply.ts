@@ -12,8 +12,8 @@ import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts
 import { asSplit, asUnsplit, isSplit } from './split.ts'
 
 /**
- * The timeout of a deferred job. It is renewed when it fires, because the jobs that it waits for end by themselves. It
- * is long so that a node that was downgraded to 0.5.0 does not offer the job.
+ * The timeout of a deferred job, which is one that waits for other jobs. The timeout is renewed when it fires, because
+ * those jobs end by themselves. It is long so that a node that was downgraded to 0.5.0 does not offer the job.
  */
 const DEFERRED_MS = 2 ** 31 - 1
 
@@ -310,6 +310,7 @@ function applyLost(job: Job, record: Extract<RequesterRecord, { type: 'requester
   return { ...marked, finish: outcome, ...progressFields(record), ...(again === true ? { again, lostAt: at } : {}) }
 }
 
+/** The record's best progress so far (`headway`), and its count of restarts without progress (`fruitless`). */
 function progressFields({ headway, fruitless }: Judged): Judged {
   return { ...(headway === undefined ? {} : { headway }), ...(fruitless === undefined ? {} : { fruitless }) }
 }

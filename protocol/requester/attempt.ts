@@ -22,6 +22,7 @@ import { withUnpaidReason } from './outcome.ts'
 export interface Retry {
   failure: Outcome | undefined
   counted: boolean
+  /** The plan expired before it was confirmed. */
   replanned?: boolean
   /** The attempt had started and was lost. @default false */
   restart?: boolean
@@ -48,11 +49,11 @@ export interface Failure {
 export function endJob(
   transition: Transition,
   id: JobId,
-  ended: Outcome,
+  rawOutcome: Outcome,
   extras: { funnel?: Funnel; result?: Result; missing?: Output[]; awaitsFiles?: boolean } = {}
 ): void {
   const job = transition.job(id)
-  const outcome = withGiveUpReason(transition, job, withUnpaidReason(job, ended))
+  const outcome = withGiveUpReason(transition, job, withUnpaidReason(job, rawOutcome))
   const funnel = extras.funnel ?? job.funnel
   const accepted = extras.result === undefined ? '' : resultDigest(transition, extras.result)
   const missing = extras.missing ?? []
@@ -167,12 +168,13 @@ export function release(transition: Transition, { job, attempt }: AttemptRef, pe
   for (const peer of peers) transition.send(peer, { type: 'release', job, attempt, cause })
 }
 
+/** The message that tells a pool how many providers the job needs. */
 export function demandOf(transition: Transition, jobState: Job, providers: number): PoolDemand {
   const { job, attempt, trace } = jobState
   return { type: 'poolDemand', job, attempt, trace, needs: payingNeeds(transition, jobState), providers, expiring: [] }
 }
 
-/** All peers that got an Award in this attempt, and its members. */
+/** All peers that were sent an Award (a request to reserve units) in this attempt, and its members. */
 export function participants(job: Job): PeerId[] {
   return [...new Set([...job.awards, ...(gangOf(job)?.members.map((member) => member.peer) ?? [])])]
 }

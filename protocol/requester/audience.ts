@@ -1,4 +1,7 @@
-/** Which providers may see a job (README, section 5.3). */
+/**
+ * Determines a job's audience: the providers that may see it, according to rules such as `--only` (README, section
+ * 5.3).
+ */
 import { ALWAYS_ATTESTED, ATTESTED, type Contacts, type Relation } from '../contacts.ts'
 import type { AudienceRule } from '../job-spec.ts'
 import type { PeerId } from '../messages/messages.ts'
@@ -11,7 +14,7 @@ export function relationOf({ mine, friends }: Contacts, peer: PeerId): Relation 
   return Object.hasOwn(friends, peer) ? 'friend' : 'stranger'
 }
 
-/** Whether a name in a rule stands for the attested machines. */
+/** Whether a name in a rule stands for the attested machines, which have proved their system image with a TPM quote. */
 function meansAttested({ friends }: Contacts, name: string): boolean {
   return name === ALWAYS_ATTESTED || (name === ATTESTED && !Object.values(friends).includes(name))
 }
@@ -26,7 +29,11 @@ export function classify(contacts: Contacts, peer: PeerId): { relation: Relation
   return { relation: relationOf(contacts, peer), ...(attestedImage !== undefined && { attestedImage }) }
 }
 
-/** The providers that all rules allow, without banned ones. Undefined if the job may be offered to the whole network. */
+/**
+ * The providers that all rules allow, without banned ones. Undefined if the job may be offered to the whole network.
+ * `confinedTo` is set to this peer while the lists of friends and bans may be outdated, and then no other provider is
+ * allowed.
+ */
 export function audienceOf(contacts: Contacts, rules: readonly AudienceRule[] = []): PeerId[] | undefined {
   const lists = rules.map((rule) => peersOf(contacts, rule))
   if (contacts.confinedTo !== undefined) lists.push(new Set([contacts.confinedTo]))

@@ -30,8 +30,9 @@ export function headwayOf(transition: Transition, job: Job): Headway {
 }
 
 /**
- * Decides whether another attempt may follow (`again`), and which progress to record (`judged`). `judged` is empty
- * unless a restartable attempt was lost.
+ * Decides whether another attempt may follow (`again`), and which progress to record (`judged`): the best so far
+ * (`headway`), and the number of consecutive restarts without progress (`fruitless`). `judged` is empty unless a
+ * restartable attempt was lost.
  */
 export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
   const isRestartable = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked

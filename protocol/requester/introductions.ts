@@ -1,7 +1,7 @@
 /**
  * Obtains introductions (README, section 5.2). An introduction lets this requester use another peer's credit at a busy
- * provider where its own allowance is too small. It asks only peers that owe it enough, so no peer has to publish whom
- * it works with.
+ * provider where its own allowance (the compute that it may use with priority) is too small. It asks only peers that
+ * owe it enough, so no peer has to publish whom it works with.
  */
 import type { Introduction, LeaseGrant, MessageOf, PeerId, Signed } from '../messages/messages.ts'
 import { allowanceAt } from '../reputation/ledger.ts'
@@ -26,6 +26,7 @@ const MAX_LISTED_PROVIDERS = 4
 export function seekIntroductions(transition: Transition, job: Job, busy: readonly PeerId[]): void {
   const { reputation, at } = transition
   if (job.spec.needs.nodes > 1) return
+  // The introductions received so far. In each, `at` is the provider at which it is valid.
   const given = (transition.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
   for (const introduction of given) presentIntroduction(transition, job, introduction)
   const neededMs = expectedWorthMs(job.spec.needs)

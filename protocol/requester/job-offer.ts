@@ -32,8 +32,8 @@ export function offerOf(transition: Transition, job: Job): JobOffer {
 }
 
 /**
- * Trims an offer to the size limit, above which peers silently drop it. Sketches are removed first, since they only
- * improve the ranking.
+ * Trims an offer to the size limit, above which peers silently drop it. The similarity sketches of the archive and
+ * packages are removed first, since they only improve the ranking.
  */
 export function trimOffer(offer: JobOffer): JobOffer {
   if (sealedBytesOf(offer) + ONE_IN_BYTES <= maxBytesOf('jobOffer')) return offer

@@ -27,8 +27,8 @@ import type { Payment } from '../messages/payment.ts'
 import type { Channel } from '../payment/channel.ts'
 
 /**
- * A provider in a plan. Roles: a `member` is selected and gets an Award, a `spare` gets an Award in case a member
- * fails, and a `reserve` is kept for a later attempt.
+ * A provider in a plan. Roles: a `member` is selected and gets an Award (a request to reserve its units), a `spare`
+ * gets an Award in case a member fails, and a `reserve` is kept for a later attempt.
  */
 export interface PlanRow {
   peer: PeerId
@@ -60,7 +60,9 @@ export interface PlanRow {
    * term.
    */
   survivesAbsenceMs?: number
-  /** With `payment`: the attempt's `Terms.advanceMs`, and the job's cost limit. */
+  /**
+   * With `payment`: the run time that the attempt pays for in advance (`Terms.advanceMs`), and the job's cost limit.
+   */
   advanceMs?: number
   maxCostMicro?: number
   /** Set if the lease ends after this long without its requester, even if some of its advance payment is left. */
@@ -137,14 +139,16 @@ export interface Headway {
 export interface Gang {
   attempt: number
   members: GangMember[]
+  /** The member that runs the Ray head node. */
   head: PeerId
   /** The lead. */
   driver: PeerId
+  /** The members that sign lease renewals while the requester is offline, starting with the lead. */
   delegates: PeerId[]
   terms: Terms
   /** How long to wait for a silent lead. Set only for jobs that tolerate a long loss of contact (`outlastsSilence`). */
   maxSilenceMs?: number
-  /** This peer's wall clock at the Commit and at Started. */
+  /** This peer's wall-clock time when it sent the Commit, and when the attempt started. */
   committedAt: number
   startedAt: number | undefined
   /** For each member, the digest of the Commit that its Lease names. */
@@ -176,7 +180,7 @@ export interface Gang {
   layers?: number[]
 }
 
-/** A pending replacement. It happens once the run's storage has more than `stored` changes. */
+/** A pending replacement of the member `peer`. It happens once the run's storage has more than `stored` changes. */
 export interface Replacing {
   peer: PeerId
   stored: number
@@ -227,11 +231,11 @@ export interface Job {
   /** Attempts that failed for a reason other than busy providers. At most `MAX_FAILED_ATTEMPTS`. */
   failures: number
   lastFailure: Outcome | undefined
-  /**
-   * With `minNodes`: how many attempts began after a loss, the last such loss, and whether another attempt follows now.
-   */
+  /** With `minNodes`: how many attempts began after a loss. */
   restarts?: number
+  /** The loss that caused the last restart. */
   loss?: Outcome
+  /** Whether another attempt follows the one that was just lost. */
   again?: boolean
   /** This peer's wall clock when the last attempt that had started was lost. */
   lostAt?: number
@@ -307,7 +311,10 @@ export function keepsPackages(job: Job, next: Demands): boolean {
   return next.requirements?.sha256 === job.spec.requirements?.sha256
 }
 
-/** Applies the job's next fallback. Providers that failed to install the same packages stay excluded. */
+/**
+ * Applies the job's next fallback from `spec.otherwise`, the list of alternative requirements. Providers that failed to
+ * install the same packages stay excluded.
+ */
 export function applyFallback(job: Job, { attempt, lostPackages }: { attempt: number; lostPackages?: string }): Job {
   const [next, ...otherwise] = job.spec.otherwise ?? []
   if (next === undefined) return job

@@ -1,4 +1,6 @@
-/** Tracks lost members and attempts, and which peers may hold the run's storage. */
+/**
+ * Tracks lost members and attempts, and which peers may hold the run's storage, where the program saves checkpoints.
+ */
 import type { Loss, Outcome, PeerId } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf } from './job.ts'
 
@@ -23,7 +25,8 @@ export function lastStarted(job: Job): number {
 }
 
 /**
- * The minimum size of the next attempt. It drops to `minNodes` after a restart, or after two members could not connect.
+ * The minimum size of the next attempt. It drops to `minNodes` after a restart, or after two members could not connect
+ * (`apart` lists such pairs).
  */
 export function fewestNodes({ spec: { needs }, restarts = 0, apart = [] }: Job): number {
   const mayShrink = restarts > 0 || (needs.minNodes > 0 && apart.length > 0)

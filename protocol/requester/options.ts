@@ -13,8 +13,9 @@ export interface RequesterOptions extends PeerOptions {
   /** @default `DEFAULT_TERMS` */
   terms?: Partial<Terms>
   /**
-   * For untrusted networks. A provider earns reputation only for usage that its signed UnitTime covers, since that
-   * would expose a unit leased twice (`reputation/proof.ts`). Third-party speed notes are ignored.
+   * For untrusted networks. A provider earns reputation only for usage within a time interval that it has signed
+   * (UnitTime), since such intervals would expose a unit leased twice (`reputation/proof.ts`). Speed measurements by
+   * third parties are ignored.
    * @default false
    */
   onlyProved?: boolean

@@ -39,8 +39,8 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
 }
 
 /**
- * Replaces a stop's outcome with the reason why payment ended, which providers do not know. A program that exited by
- * itself keeps its outcome.
+ * If the job was stopped because it could no longer be paid for, puts that reason into the outcome. Providers see only
+ * an ordinary stop. A program that exited by itself keeps its outcome.
  */
 export function withUnpaidReason({ unpaid, spec }: Job, outcome: Outcome): Outcome {
   const isAdvanceOver = outcome.cause === EndCause.unpaid && outcome.detail.includes(ADVANCE_USED_UP)

@@ -67,8 +67,8 @@ function addSample(
 }
 
 /**
- * Undefined until every remaining member has enough samples. The program's own reports are preferred to the nodes'
- * measurements if they cover all members.
+ * The gang's speed and remaining time. Undefined until every remaining member has enough samples. The program's own
+ * reports are preferred to the nodes' measurements if they cover all members.
  */
 export function gangPace(transition: Transition, job: Job, gang: Gang): GangPace | undefined {
   const { paces, measuredPaces } = transition.live(job.job)

@@ -1,4 +1,4 @@
-/** Tracks a job's position in the queues of busy providers (README, section 5.1). */
+/** Tracks a job's position (`place`) in the queues of busy providers (README, section 5.1). */
 import { MAX_WAITING } from '../limits.ts'
 import { refusal } from '../messages/make.ts'
 import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
@@ -71,6 +71,7 @@ export function leaveQueues(transition: Transition, job: Job, except: readonly P
   transition.updateLive(job.job, { queuedAt: undefined })
 }
 
+/** A job leaves a queue by sending a refusal of Free, the message with which a provider announces available units. */
 function leaveQueue(transition: Transition, job: Job, peer: PeerId): void {
   if (transition.allows(job, peer))
     transition.send(peer, refusal('free', job, { code: RefusalCode.superseded, field: LEAVES_QUEUE_FIELD }))

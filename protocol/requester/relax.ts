@@ -53,7 +53,10 @@ export function dropPackages(transition: Transition, id: JobId, why: string): bo
   return true
 }
 
-/** Whether the packages may be the obstacle: their installation failed, or their requirements exclude providers. */
+/**
+ * Whether the packages may be the obstacle: their installation failed, or their requirements exclude providers.
+ * `driverReason` is set if the packages need a minimum GPU driver version.
+ */
 function blamesPackages({ spec, lastFailure }: Job, next: Demands, funnel: Job['funnel'] | undefined): boolean {
   if (lastFailure?.cause === EndCause.preparing || lastFailure?.cause === EndCause.notStarted) return true
   if (spec.driverReason !== undefined || spec.needs.features?.length !== next.needs.features?.length) return true

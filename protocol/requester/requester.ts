@@ -181,7 +181,7 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
   if (message.body.code === RefusalCode.unknown) onStatusRefused(transition, job, message)
 }
 
-/** The lead does not know the attempt, so the attempt is not running there. */
+/** The lead (`driver`) does not know the attempt, so the attempt is not running there. */
 function onStatusRefused(transition: Transition, job: Job, message: { from: string; body: { attempt: number } }): void {
   if (message.body.attempt !== job.attempt || gangOf(job)?.driver !== message.from) return
   const detail = 'it does not know the attempt'
@@ -212,7 +212,7 @@ function onReport(transition: Transition, report: Report): void {
   if (report.type === 'contacts') return onContacts(transition, report.contacts)
   if (report.type === 'jobRules') return onJobRules(transition, report.job, report.rules)
   if (report.type === 'peerSlow') return noteSlowLead(transition, report.peer)
-  const change = viewFrom(report, transition.at)
+  const change = stateChangeFrom(report, transition.at)
   if (change !== undefined) return transition.record({ type: 'requester/viewChanged', volatile: true, change })
   if (report.type !== 'unreachable') return undefined
   const job = transition.state.jobs[report.job]
@@ -223,7 +223,7 @@ function onReport(transition: Transition, report: Report): void {
     return onAwardUnreachable(transition, job, report.peer)
 }
 
-function viewFrom(report: Report, at: Moment): Partial<RequesterState> | undefined {
+function stateChangeFrom(report: Report, at: Moment): Partial<RequesterState> | undefined {
   if (report.type === 'woke') return { wokeMonoMs: at.monoMs }
   if (report.type === 'networkSize') return { networkNodes: report.nodes }
   if (report.type === 'pastFailures') return { pastFailures: report.failures }

@@ -13,7 +13,7 @@ import { repeatStop } from './running/stop.ts'
 
 /**
  * The first transition after the journal is replayed. Restarts every job's timers and idempotent effects. Bids and
- * holds are lost, so attempts without a Commit start over.
+ * providers' reservations are lost, so attempts that have not yet committed to their providers start over.
  */
 export function restartJobs(transition: Transition): void {
   for (const job of Object.values(transition.state.jobs)) restartJob(transition, job)

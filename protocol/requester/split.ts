@@ -1,4 +1,7 @@
-/** A job with `spec.split` has two forms: on one provider, or split over several (README, section 5.5). */
+/**
+ * Converts between the two forms of a job with `spec.split`: its model runs on one provider, or is split by layers
+ * across several (README, section 5.5).
+ */
 import { Feature, withFeature } from '../fit/features.ts'
 import { withGuarantee } from '../fit/isolation.ts'
 import { memberMemoryGb, type Stage } from '../fit/split.ts'

@@ -29,6 +29,7 @@ import type { Currency, Voucher } from '../messages/payment.ts'
 import type { OutgoingChannel } from '../payment/channel.ts'
 import type { Mismatch } from '../fit/mismatch.ts'
 
+/** A job's introductions. An introduction lets this requester use another peer's credit at a busy provider. */
 export interface Introducing {
   /** The busy providers for which introductions were requested. */
   at: readonly PeerId[]
@@ -41,9 +42,15 @@ export interface Introducing {
  * depends on it.
  */
 export interface JobLive extends ReturnType<typeof emptyLive> {
-  /** The provider that sent Free. The offer went only to it. */
+  /**
+   * The provider that sent Free, which announces that it has reserved units for the queued job. The offer went only to
+   * it.
+   */
   calledBy?: PeerId
-  /** A split has just failed, so this offer queues for a provider that fits the whole model. */
+  /**
+   * Splitting the model across providers has just failed, so this offer queues for a provider that fits the whole
+   * model.
+   */
   hasTriedSplit?: true
   /** Since when this offer has waited for GPU benchmarks. */
   benchmarkMonoMs?: number
@@ -83,7 +90,7 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   slow?: PeerId
   /** When bids were last requested to replace the straggler. */
   askedQuickerMonoMs?: number
-  /** The number of changes to the run's storage, as the head last reported it. */
+  /** The number of changes to the run's storage, as the Ray head last reported it. */
   stored?: number
   /** The revision of the Commit that each member has acknowledged. */
   revisions?: Readonly<Record<PeerId, number>>

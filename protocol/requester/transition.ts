@@ -117,10 +117,10 @@ export class Transition {
   }
 
   /** Schedules the next retransmission of this state's requests, with exponential backoff. */
-  scheduleRepeat(job: JobId, fetch = false): void {
+  scheduleRepeat(job: JobId, isResultDownload = false): void {
     const { tries, fetches } = this.live(job)
     this.timer(backoffMs(tries + fetches, this.at.rng), job, 'repeat')
-    this.updateLive(job, fetch ? { fetches: fetches + 1 } : { tries: tries + 1 })
+    this.updateLive(job, isResultDownload ? { fetches: fetches + 1 } : { tries: tries + 1 })
   }
 
   /** Starts or restarts the timeout of the job's current state. */

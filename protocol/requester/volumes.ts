@@ -9,8 +9,9 @@ import { relationOf } from './audience.ts'
 import type { PlanRow } from './job.ts'
 
 /**
- * The members of a job can run code in each other's sandboxes. So the default cache, which other jobs have filled, is
- * only mounted if the other members belong to the requester or to the provider's owner.
+ * The job's volumes at one provider. A volume with `defaultFor` is the default cache, which other jobs have filled. The
+ * members of a job can run code in each other's sandboxes, so that cache is only mounted if the other members belong to
+ * the requester or to the provider's owner.
  */
 export function volumesAt(
   { volumes = [] }: Pick<JobSpec, 'volumes'>,

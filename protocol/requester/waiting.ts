@@ -1,4 +1,7 @@
-/** While all matching providers are busy, a job repeats its offer and waits for Free (README, section 5.1). */
+/**
+ * While all matching providers are busy, a job repeats its offer and waits for Free, the message with which a provider
+ * announces available units (README, section 5.1).
+ */
 import { MAX_BUSY_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
 import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
@@ -57,6 +60,7 @@ export function waitForBusy(
   const pauseMs = nextOfferDelayMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
   if (transition.context.edition === 2) {
+    // The number of providers that have queued the job and will send Free. `line` is a provider's queue length.
     const calls = busy.filter(([, { line = 0 }]) => line > 0).length
     const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>
       problem === undefined ? [] : { peer, starting: 0, expectedMs: 0, problem }
@@ -80,9 +84,9 @@ export function waitForBusy(
  * queue entry and in case Free was lost.
  */
 function nextOfferDelayMs(busy: Array<[PeerId, Refusal]>): number {
-  const waits = busy.map(([, { retryAfterMs, line = 0 }]) => {
+  const delaysMs = busy.map(([, { retryAfterMs, line = 0 }]) => {
     if (line > 0) return MAX_BUSY_MS
     return retryAfterMs > 0 ? retryAfterMs : BUSY_RETRY_MS
   })
-  return Math.min(MAX_BUSY_MS, ...waits)
+  return Math.min(MAX_BUSY_MS, ...delaysMs)
 }

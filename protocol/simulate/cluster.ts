@@ -171,6 +171,7 @@ export class SimCluster {
     this.#pool.input({ type: 'report', report: { type: 'pool', input } })
   }
 
+  /** Whether the cluster is currently unreachable (`away`), over its quota (`quota`), or out of GPUs (`full`). */
   #hasOutage(outage: 'away' | 'quota' | 'full'): boolean {
     const { now } = this.#options.kernel
     return (

@@ -5,7 +5,10 @@ import type { PeerState } from '../peer.ts'
 import { endKey } from '../requester/job.ts'
 import { contradictionOf } from '../reputation/proof.ts'
 
-/** Compares the UnitTimes of all receipts, as requesters do with each other. */
+/**
+ * Compares the UnitTimes of all receipts, as requesters do with each other. A UnitTime is the signed interval in which
+ * a lease used its units.
+ */
 export class DoubleLeaseEvidence {
   /** Providers that provably leased a unit twice at the same time. */
   readonly broken = new Set<PeerId>()

@@ -27,7 +27,7 @@ function firstDifference(a: unknown, b: unknown): string | undefined {
  * The first difference between the live state (`current`) and the state rebuilt from the journal (`folded`). Only
  * checks the entries that have changed since `previous`; the others were compared earlier.
  */
-export function changedParts(
+export function differenceInChangedEntries(
   previous: Readonly<Record<string, unknown>>,
   current: Readonly<Record<string, unknown>>,
   folded: Readonly<Record<string, unknown>>

@@ -3,7 +3,7 @@
  * connection limit, and refer newcomers elsewhere when they near it.
  */
 import type { Candidate } from '../network/joining-candidates.ts'
-import { drawPeers, isBusy, mayStay, REFERRAL_GRACE_MS } from '../network/admission.ts'
+import { samplePeers, isBusy, mayStay, REFERRAL_GRACE_MS } from '../network/admission.ts'
 import { Joining, type JoiningInput, type JoiningOptions, type SourcePlan } from '../network/joining.ts'
 import { createRng, type Rng } from '../rng.ts'
 import { Kernel } from './kernel.ts'
@@ -69,9 +69,9 @@ export class NewcomerWorld {
 
   /** The result and duration of a dial. Undefined if it is never answered. */
   dialResult(key: string): { afterMs: number; isOpen: boolean } | undefined {
-    const behind = this.#addresses.get(key)?.behind ?? 'silent'
-    if (behind === 'silent') return undefined
-    if (behind === 'closed') return { afterMs: CLOSED_MS, isOpen: false }
+    const addressState = this.#addresses.get(key)?.behind ?? 'silent'
+    if (addressState === 'silent') return undefined
+    if (addressState === 'closed') return { afterMs: CLOSED_MS, isOpen: false }
     return { afterMs: HANDSHAKE_MS.least + this.rng.below(HANDSHAKE_MS.most - HANDSHAKE_MS.least), isOpen: true }
   }
 }
@@ -169,7 +169,7 @@ export class Newcomer {
     this.step({ type: 'sentOn', peer: key })
     this.#find(
       'a full node',
-      drawPeers(others, rng).map((other) => other.key)
+      samplePeers(others, rng).map((other) => other.key)
     )
     poll()
   }

@@ -23,7 +23,7 @@ import type { PoolAction } from '../pool/types.ts'
 import type { Rng } from '../rng.ts'
 import { isOfSharedAttempt } from '../shared-attempt.ts'
 import { NodeClock } from './clock.ts'
-import { changedParts, deepFreeze, difference } from './equal.ts'
+import { differenceInChangedEntries, deepFreeze, difference } from './equal.ts'
 import type { Kernel, Scheduled } from './kernel.ts'
 import type { Endpoint, Network, Packet } from './network.ts'
 import { asOneGpu } from './double-leases.ts'
@@ -42,7 +42,7 @@ export interface NodeExtension {
   vouchers?: VoucherSigner
   /** Called after each start of the node. */
   start: (node: SimNode) => void
-  /** Gets the same effects as the `World`. */
+  /** Receives the same effects as the `World`, which simulates sandboxes, file transfers and DHT lookups. */
   handle: (effect: Effect) => void
   /**
    * Returns events about a transition. They are logged if the transition reaches the disk, even if a crash keeps its
@@ -63,13 +63,17 @@ export interface NodeOptions {
   skewMs: number
   /** How much faster its clocks run than true time, in parts per million. Negative: slower. */
   driftPpm: number
+  /** Whether to freeze states and messages, so that mutations throw. */
   freeze: boolean
   /**
    * Whether the node leases one GPU twice (`double-leases.ts`).
    * @default false
    */
   cheats?: boolean
-  /** See `DriverOptions`. @default false */
+  /**
+   * Whether stale timers still reach the state machine. See `DriverOptions`.
+   * @default false
+   */
   passesStaleTimers?: boolean | undefined
   /** The node's estimate of the network's size. */
   networkNodes: number
@@ -99,9 +103,9 @@ export class SimNode implements Endpoint {
   #stateMachine: StateMachine<PeerState, PeerRecord>
   #driver: Driver<PeerState, PeerRecord>
   /** The state rebuilt from encoded and decoded journal records, to compare with the live state. */
-  #folded: PeerState
+  #replayedState: PeerState
   /** The state after the latest transition. */
-  #checked: PeerState
+  #lastCheckedState: PeerState
   /** Journal lines that are not on disk yet, with their `journal:written` events. */
   #pendingWrites: Array<{ line: string; event: SwarmEvent; observed: LogLine[] }> = []
   #lastWriteAt = 0
@@ -120,8 +124,8 @@ export class SimNode implements Endpoint {
     const vouchers = options.extension?.vouchers
     const stateMachine = createPeer({ ...options.peer, self, ...(vouchers && { vouchers }) })
     this.#stateMachine = options.freeze ? frozen(stateMachine) : stateMachine
-    this.#folded = this.#checked = stateMachine.initial()
-    this.#driver = this.#createDriver(this.#folded)
+    this.#replayedState = this.#lastCheckedState = stateMachine.initial()
+    this.#driver = this.#createDriver(this.#replayedState)
     this.world = new World(self, options.world, (report) => this.input({ type: 'report', report }))
     options.network.nodes.set(self, this)
   }
@@ -145,13 +149,13 @@ export class SimNode implements Endpoint {
     this.#clock.start(5 + rng.below(100))
     this.#lastWriteAt = kernel.now
     this.world.sweep()
-    this.#folded = fold(
+    this.#replayedState = fold(
       this.#stateMachine,
       this.disk.flatMap((line) => decodeRecords<PeerRecord>(line))
     )
-    if (this.#options.usesSnapshots === true) this.#folded = withoutVolatile(this.#folded)
-    this.#checked = this.#folded
-    this.#driver = this.#createDriver(this.#folded)
+    if (this.#options.usesSnapshots === true) this.#replayedState = withoutVolatile(this.#replayedState)
+    this.#lastCheckedState = this.#replayedState
+    this.#driver = this.#createDriver(this.#replayedState)
     if (this.#incarnation > 0) this.input({ type: 'restarted' })
     this.input({ type: 'command', command: { type: 'setProvider', settings: this.#options.settings } })
     this.input({ type: 'report', report: { type: 'networkSize', nodes: this.#options.networkNodes } })
@@ -218,6 +222,7 @@ export class SimNode implements Endpoint {
     )
   }
 
+  /** Simulates CPU starvation: the node processes nothing for `forMs`. */
   starve(forMs: number): void {
     this.#pause(forMs, (key) => !isDeadlineForOthers(this.state, key))
   }
@@ -225,8 +230,8 @@ export class SimNode implements Endpoint {
   /** Pauses the node. Timers selected by `keepsRunning` continue and fire in order afterwards; the others pause too. */
   #pause(forMs: number, keepsRunning: (key: string) => boolean, onWake = (): void => {}): void {
     const { kernel } = this.#options
-    const asleep: Array<() => void> = []
-    this.#suspendedInputs = asleep
+    const queuedInputs: Array<() => void> = []
+    this.#suspendedInputs = queuedInputs
     const timers = [...this.#timers].toSorted(([, a], [, b]) => a.at - b.at)
     for (const [key] of timers) this.#clearTimer(key)
     const { crashes } = this
@@ -236,7 +241,7 @@ export class SimNode implements Endpoint {
       // The timers of a process that has crashed meanwhile are gone.
       if (this.crashes === crashes)
         for (const [key, { at }] of timers) this.#setTimer(key, at + (keepsRunning(key) ? 0 : forMs) - kernel.now)
-      for (const deliver of asleep) deliver()
+      for (const deliver of queuedInputs) deliver()
     })
   }
 
@@ -301,7 +306,7 @@ export class SimNode implements Endpoint {
   #write(records: PeerRecord[]): void {
     const { kernel, rng } = this.#options
     const line = encodeRecords(records)
-    this.#folded = fold(this.#stateMachine, decodeRecords<PeerRecord>(line), this.#folded)
+    this.#replayedState = fold(this.#stateMachine, decodeRecords<PeerRecord>(line), this.#replayedState)
     const event = { event: 'journal:written', input: this.#inputId, records: records.map(recordSummary) }
     this.#pendingWrites.push({ line, event, observed: [] })
     const incarnation = this.#incarnation
@@ -331,15 +336,15 @@ export class SimNode implements Endpoint {
    * nothing durable.
    */
   #checkFold(state: PeerState): void {
-    const previous = durableState(this.#checked)
+    const previous = durableState(this.#lastCheckedState)
     const current = durableState(state)
-    const folded = durableState(this.#folded)
-    this.#checked = state
+    const folded = durableState(this.#replayedState)
+    this.#lastCheckedState = state
     const found =
-      changedParts(previous.jobs, current.jobs, folded.jobs) ??
-      changedParts(previous.table.leases, current.table.leases, folded.table.leases) ??
-      changedParts(previous.table.gangs, current.table.gangs, folded.table.gangs) ??
-      changedParts(previous.table.copies, current.table.copies, folded.table.copies) ??
+      differenceInChangedEntries(previous.jobs, current.jobs, folded.jobs) ??
+      differenceInChangedEntries(previous.table.leases, current.table.leases, folded.table.leases) ??
+      differenceInChangedEntries(previous.table.gangs, current.table.gangs, folded.table.gangs) ??
+      differenceInChangedEntries(previous.table.copies, current.table.copies, folded.table.copies) ??
       difference(current.accounts, folded.accounts, '.accounts') ??
       difference(current.table.channels, folded.table.channels, '.channels') ??
       difference(current.table.epoch, folded.table.epoch, '.epoch') ??
@@ -455,6 +460,6 @@ export function unfinishedItems({ state }: SimNode): string[] {
       ? [`the receipt of ${row.lease} is not signed`]
       : []
   })
-  const open = Object.values(gangs).filter((gang) => gang.phase !== 'closed' && gang.phase !== 'forgotten')
-  return [...rows, ...open.map((gang) => `gang ${gang.lease} is ${gang.phase}`)]
+  const openGangs = Object.values(gangs).filter((gang) => gang.phase !== 'closed' && gang.phase !== 'forgotten')
+  return [...rows, ...openGangs.map((gang) => `gang ${gang.lease} is ${gang.phase}`)]
 }

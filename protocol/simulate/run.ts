@@ -19,7 +19,10 @@ import { gangOf, type Job } from '../requester/job.ts'
  * (60 s), waits, backoffs, and the search for providers after a loss.
  */
 const LIVENESS_MS = 600_000 + TERM_MS + 300_000 + RESTART_SEARCH_MS
-/** The time allowed for cleanup after the last job: the orphan timeout (10 min) plus the last renewal. */
+/**
+ * The time allowed for cleanup after the last job: how long a lease survives without its requester (10 min), plus the
+ * last renewal.
+ */
 const CLEANUP_MS = 900_000
 
 /** An optional addition to the simulated nodes and network, such as a payment chain. */
@@ -39,13 +42,14 @@ export interface RunContext {
 /** How to run a scenario. */
 export interface RunOptions {
   hash: Hash
+  /** Whether to inject random faults. */
   faulty: boolean
   /** Used instead of the scenario that the seed generates. */
   scenario?: Scenario
   /** Keeps the event log. @default false */
   keepLog?: boolean
   /**
-   * Disables the driver's guard against stale timers, to show that the checks detect them.
+   * Disables the guard against stale timers in `driver.ts`, to show that the checks detect them.
    * @default false
    */
   passesStaleTimers?: boolean
@@ -68,7 +72,7 @@ export interface RunReport {
   effects: Record<PeerId, number>
   /** Providers with a double-lease proof against them. */
   convicted: PeerId[]
-  /** The ledger of each node at the end. */
+  /** The reputation ledger of each node at the end. The state calls it `standing`. */
   ledgers: Record<PeerId, Ledger>
   /** Cluster statistics, keyed by pool. */
   clusters: Record<PeerId, ClusterReport>

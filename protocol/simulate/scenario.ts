@@ -105,7 +105,7 @@ export type FaultPlan =
   | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause }
   /**
    * Injects a fault into the member with this rank in the first job, which must use `sync`. `forMs` is the duration of
-   * a crash or a partition (`cut`).
+   * a crash or a partition (`cut`). With `takeBack`, the provider's owner reclaims the machine.
    */
   | {
       type: 'rank'
@@ -116,7 +116,7 @@ export type FaultPlan =
     }
   /**
    * A member of a running job crashes or is cut off, `afterMs` after its program starts. `start` selects which start of
-   * the program, counting from 1.
+   * the program, counting from 1. The role `driver` is the lead.
    */
   | {
       type: 'loseMember'
@@ -158,13 +158,13 @@ export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash
   const nodes = Array.from({ length: providers + 1 + rng.below(2) }, (_, index) =>
     drawNode(rng, index, index < providers)
   )
-  const long = rng.below(6) === 0
+  const isLong = rng.below(6) === 0
   const requesters = faulty ? nodes : nodes.slice(providers)
   const count = faulty ? 1 + rng.below(4) : 1 + rng.below(2)
   const jobs = Array.from({ length: count }, (_, index) =>
-    drawJob(rng, index, pick(rng, requesters).self, providers, { faulty, long, hash })
+    drawJob(rng, index, pick(rng, requesters).self, providers, { faulty, long: isLong, hash })
   )
-  const healAtMs = (long ? 100_000 : 20_000) + rng.below(60_000)
+  const healAtMs = (isLong ? 100_000 : 20_000) + rng.below(60_000)
   const faultFree = { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 }
   const network = faulty ? drawNetwork(rng) : faultFree
   const faults = faulty ? drawFaults(rng, nodes, healAtMs) : []
@@ -329,12 +329,12 @@ export function providerSettings(self: PeerId, offering: boolean): ProviderSetti
 }
 
 function drawNetwork(rng: Rng): Faults {
-  const heavy = rng.below(3) === 0
+  const hasHeavyFaults = rng.below(3) === 0
   return {
-    dropPerMille: rng.below(heavy ? 250 : 30),
-    duplicatePerMille: rng.below(heavy ? 300 : 50),
-    slowPerMille: rng.below(heavy ? 300 : 50),
-    slowMs: 100 + rng.below(heavy ? 8_000 : 1_000)
+    dropPerMille: rng.below(hasHeavyFaults ? 250 : 30),
+    duplicatePerMille: rng.below(hasHeavyFaults ? 300 : 50),
+    slowPerMille: rng.below(hasHeavyFaults ? 300 : 50),
+    slowMs: 100 + rng.below(hasHeavyFaults ? 8_000 : 1_000)
   }
 }
 

@@ -1,4 +1,7 @@
-/** Simulates the processes of jobs with `sync: local`. Their command is `sync`, followed by the run time in ms. */
+/**
+ * Simulates the training processes of jobs with `sync: local`, which can continue when a member is lost. Their command
+ * is `sync`, followed by the run time in ms.
+ */
 import { LOST_MS } from '../limits.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { EndCause, type PeerId } from '../messages/messages.ts'
@@ -19,6 +22,7 @@ interface Process {
   node: SimNode
   row: LeaseRow
   rank: number
+  /** 0 for an original member, and above 0 for a replacement. */
   replacement: number
   step: number
   /** The processes that this one trains with, and when it last heard from each. */
@@ -102,8 +106,10 @@ export class SyncPrograms {
   }
 
   #finish(process: Process): void {
-    const isFirst = [...process.heard.keys()].every(({ rank, replacement }) => replacement > 0 || rank > process.rank)
-    if (isFirst && (process.rank === 0 || process.fault !== 'unsaved')) {
+    const isLowestSurvivingRank = [...process.heard.keys()].every(
+      ({ rank, replacement }) => replacement > 0 || rank > process.rank
+    )
+    if (isLowestSurvivingRank && (process.rank === 0 || process.fault !== 'unsaved')) {
       this.weights.add(`${process.row.lease} ${process.node.self}`)
       if (process.rank > 0) reportSync(process, { event: 'saved' })
     }

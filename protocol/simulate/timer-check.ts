@@ -1,5 +1,6 @@
 /**
- * Checks that no stale timer fires (I12). It follows the state machine's decisions, not the timing of their effects.
+ * Checks that no stale timer fires (invariant I12 in protocol/README.md). It follows the state machine's decisions, not
+ * the timing of their effects.
  */
 import type { Input } from '../inputs.ts'
 import type { Decision, Moment } from '../state-machine.ts'

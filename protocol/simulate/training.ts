@@ -147,23 +147,23 @@ class Market {
     const { steps } = this.#market
     const saved = this.#saved.get(job) ?? { step: 0, changes: 0 }
     this.#saved.set(job, saved)
-    const from = saved.step
+    const firstStep = saved.step
     const startAt = this.#kernel.now + LOAD_MS
-    const stepNow = (): number => Math.min(steps, from + Math.floor((this.#kernel.now - startAt) / stepMs))
+    const stepNow = (): number => Math.min(steps, firstStep + Math.floor((this.#kernel.now - startAt) / stepMs))
     const epochOf = ({ state }: SimNode): number | undefined => {
       const row = state.provider.table.leases[lease]
       return row?.phase === 'running' ? row.epoch : undefined
     }
-    const every = (ms: number, act: (node: SimNode, epoch: number) => void, members: SimNode[]): void => {
+    const repeatWhileRunning = (ms: number, act: (node: SimNode, epoch: number) => void, members: SimNode[]): void => {
       this.#kernel.after(ms, () => {
         const running = members.filter((node) => epochOf(node) !== undefined)
         for (const node of running) act(node, epochOf(node) as number)
-        if (running.length === members.length) every(ms, act, members)
+        if (running.length === members.length) repeatWhileRunning(ms, act, members)
       })
     }
     const leads = nodes.filter(({ self }) => self === lead)
     this.#kernel.after(LOAD_MS, () => {
-      every(
+      repeatWhileRunning(
         REPORT_EVERY_MS,
         (node, epoch) => {
           const metrics = { compute_s: computeMs(node) / 1_000, steps }
@@ -171,7 +171,7 @@ class Market {
         },
         nodes
       )
-      every(
+      repeatWhileRunning(
         SAVE_EVERY_MS,
         (node, epoch) => {
           Object.assign(saved, { step: stepNow(), changes: saved.changes + 1 })
@@ -180,7 +180,7 @@ class Market {
         leads
       )
     })
-    this.#kernel.after(LOAD_MS + (steps - from) * stepMs, () => {
+    this.#kernel.after(LOAD_MS + (steps - firstStep) * stepMs, () => {
       const outcome = outcomeOf(EndCause.succeeded, '')
       for (const node of leads) {
         const epoch = epochOf(node)

@@ -90,7 +90,7 @@ export class WorkTable {
     return work
   }
 
-  /** Requests the stop, and packs the output if asked. */
+  /** Requests the stop. With `pack`, also creates the output and log blobs. */
   stop({ lease, epoch, pack }: LeaseRef & { pack: boolean }): Packed {
     const work = this.of({ lease, epoch })
     if (work !== undefined) work.stopping = true

@@ -1,4 +1,7 @@
-/** A simulated node's environment apart from the network: sandboxes, file transfers and DHT lookups. */
+/**
+ * A simulated node's environment apart from the network: sandboxes, file transfers and DHT lookups. Labels such as I10
+ * name the invariants in protocol/README.md.
+ */
 import { overlaps } from '../fit/slots.ts'
 import type { Effect, LeaseKey } from '../effects.ts'
 import type { Report } from '../inputs.ts'
@@ -23,6 +26,7 @@ export interface WorldOptions {
    * map.
    */
   programs: Map<LeaseKey, PeerId>
+  /** Whether random faults are currently being injected. */
   faulty: () => boolean
   saveMs?: number | undefined
   /** Whether the tunnel between these two peers never carries a packet. */
@@ -75,7 +79,7 @@ export class World {
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs':
-        return this.#keep(effect)
+        return this.#storeOutputs(effect)
       case 'fetchResult':
         return this.#fetch(effect)
       default:
@@ -191,11 +195,11 @@ export class World {
     })
   }
 
-  #keep({ job, attempt, outputs }: Extract<Effect, { type: 'keepOutputs' }>): void {
+  #storeOutputs({ job, attempt, outputs }: Extract<Effect, { type: 'keepOutputs' }>): void {
     this.#options.kernel.after(20 + this.#options.rng.below(500), () => {
-      const kept = outputs.filter((output) => this.#options.network.reaches(this.self, output.peer))
-      const missing = outputs.filter((output) => !kept.includes(output)).map((output) => output.peer)
-      this.#report({ type: 'kept', job, attempt, outputs: kept, missing })
+      const storedOutputs = outputs.filter((output) => this.#options.network.reaches(this.self, output.peer))
+      const missing = outputs.filter((output) => !storedOutputs.includes(output)).map((output) => output.peer)
+      this.#report({ type: 'kept', job, attempt, outputs: storedOutputs, missing })
     })
   }
 

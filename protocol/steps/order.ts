@@ -56,11 +56,11 @@ export function findCycle(steps: ReadonlyArray<Pick<Step, 'name' | 'after'>>): s
 export function sortByDependencies<S extends Pick<Step, 'name' | 'after'>>(steps: readonly S[]): S[] {
   const placed = new Set<string>()
   const ordered: S[] = []
-  const known = new Set(steps.map(({ name }) => name))
+  const stepNames = new Set(steps.map(({ name }) => name))
   while (ordered.length < steps.length) {
     const next = steps.filter(
       ({ name, after }) =>
-        !placed.has(name) && after.every((dependency) => placed.has(dependency) || !known.has(dependency))
+        !placed.has(name) && after.every((dependency) => placed.has(dependency) || !stepNames.has(dependency))
     )
     if (next.length === 0) throw new Error('these steps form a dependency cycle')
     for (const step of next) placed.add(step.name)

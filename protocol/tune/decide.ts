@@ -21,7 +21,10 @@ export type StudyInput =
    * node restart, not by the user.
    */
   | { type: 'open'; plan: StudyPlan; retry?: boolean; byItself?: boolean }
-  /** The searcher's next point. `params` is undefined if it has no more. */
+  /**
+   * The next hyperparameters from the search algorithm. `params` is undefined if it has no more. The new trial starts
+   * in the phase `asked`, in which it has no job yet.
+   */
   | { type: 'proposed'; params: Params | undefined }
   | { type: 'submitted'; trial: number; job: JobId }
   /** The trial's program runs on these providers. */
@@ -127,6 +130,10 @@ function onProposed(study: Study, plan: StudyPlan, params: Params | undefined): 
   return [{ type: 'trial/asked', trial: study.trials.length, params }]
 }
 
+/**
+ * Records a report, and applies early stopping. `trial.heard` is the sequence number of the last report, which detects
+ * duplicates. A rung is a step at which ASHA compares trials.
+ */
 function onReport(
   study: Study,
   plan: StudyPlan,

@@ -292,10 +292,10 @@ export function nextTasks(study: Study, slots: number): StudyTasks {
     (plan.parallel > 0 ? Math.min(plan.parallel, slots) : slots) - trials.filter(({ phase }) => hasJob(phase)).length
   )
   const waiting = trials.filter(({ phase }) => phase === TrialPhase.asked)
-  const left = trialsToAsk(study)
-  const over = trials.every(({ phase }) => isOver(phase)) && left === 0
+  const unsuggestedTrials = trialsToAsk(study)
+  const over = trials.every(({ phase }) => isOver(phase)) && unsuggestedTrials === 0
   return {
-    ask: Math.min(left, Math.max(0, freeSlots - waiting.length)),
+    ask: Math.min(unsuggestedTrials, Math.max(0, freeSlots - waiting.length)),
     submit: end === undefined ? waiting.slice(0, freeSlots) : [],
     stop,
     over

@@ -109,7 +109,8 @@ async function wg(namespace: string, args: string[]): Promise<void> {
 async function startDaemon(host: string, link: string): Promise<ChildProcess> {
   const daemon = spawn('nsenter', [`--net=/run/netns/${host}`, 'wireguard-go', '-f', link], {
     env: { PATH: process.env['PATH'], LOG_LEVEL: 'silent' },
-    // A daemon would run in its own session. This matters because Linux divides CPU time between sessions first.
+    // With `-f` wireguard-go stays in the foreground, so give it its own session, as a real daemon has. This matters
+    // because Linux divides CPU time between sessions first.
     detached: true,
     stdio: 'ignore'
   })

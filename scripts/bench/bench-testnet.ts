@@ -109,9 +109,9 @@ const MAX_IDLE_UTILIZATION = 0.2
 const SAMPLE_MS = 250
 
 /**
- * Waits until the providers and the machine are idle. An idle provider has a spare job network, which it creates a
- * second after the previous one was used. The spare is visible as a namespace that has a device. The kernel also needs
- * a few seconds of CPU time to remove the previous job's namespaces.
+ * Waits until the providers and the machine are idle. An idle provider keeps a spare network namespace for its next
+ * job, which it creates a second after the previous one was used. The spare is ready once it has a network device. The
+ * kernel also needs a few seconds of CPU time to remove the previous job's namespaces.
  */
 export async function waitUntilIdle(benchNet: BenchTestnet, signal = AbortSignal.timeout(TIMEOUT_MS)): Promise<void> {
   await waitForSpareNetworks(benchNet, signal)

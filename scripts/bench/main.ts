@@ -1,8 +1,9 @@
 /**
- * `npm run bench`: runs a group of benchmarks and prints a table. The group defaults to `main`; scripts such as `npm
- * run bench:data` select another with `--group=`. With `--json`, it prints `{value, unit, goal, runs}` keyed by
- * measurement name. Positional arguments select single measurements: `npm run bench -- start_ready_ms --json`. Progress
- * goes to stderr. `--against COMMIT` compares with that commit instead, over `--pairs` pairs of runs.
+ * `npm run bench`: runs a group of benchmarks and prints a table. Progress goes to stderr.
+ * - `--group=` selects the group, which defaults to `main`. Scripts such as `npm run bench:data` set it.
+ * - `--json` prints `{value, unit, goal, runs}` keyed by measurement name.
+ * - Positional arguments select single measurements: `npm run bench -- start_ready_ms --json`.
+ * - `--against COMMIT` compares the checkout with that commit, over `--pairs` pairs of runs.
  */
 import { cpus, loadavg } from 'node:os'
 import { parseArgs } from 'node:util'

@@ -1,6 +1,7 @@
 /**
- * Simulates 8-hour jobs whose requester is offline for 14 hours a day, and prints how many end with each outcome.
- * `outlastsSilence` selects the current rules, under which a job can survive while its requester is offline.
+ * Simulates 8-hour jobs whose requester is offline for 14 hours a day, and prints how many end with each outcome. With
+ * `outlastsSilence`, the current protocol applies, in which a job can survive while its requester is offline. Without
+ * it, the protocol of release 0.5.0 applies.
  */
 import { hash as digest } from 'node:crypto'
 import { parseArgs } from 'node:util'

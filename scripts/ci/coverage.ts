@@ -12,20 +12,20 @@ const differential = (name: string): string => `testnet/differential/${name}.sys
 
 const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
 const PROVIDER_LOSS_TESTS = local('faults', 'elastic', 'leaving', 'churn')
-const NAT = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
+const NAT_TESTS = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PYTHON_PACKAGE_TESTS = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
   ...['packages', 'installers', 'added', 'setup-script', 'local-environment'].map(differential)
 ]
-const ENGINES = [
+const ENGINE_TESTS = [
   ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),
   'testnet/examples/serve',
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
-const GUARANTEES = 'testnet/guarantees'
-const REFUSALS = 'testnet/guarantees/refusals.system.test.ts'
+const GUARANTEE_TESTS = 'testnet/guarantees'
+const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
 const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
-const RAY = local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world')
+const RAY_TESTS = local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world')
 
 /** Maps a directory or file to the tests (or test directories) that cover it, in addition to the tests inside it. */
 export const COVERAGE: Readonly<Record<string, string[]>> = {
@@ -38,16 +38,16 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/map': [...local('map'), differential('map')],
   'protocol/market': local('split-placement'),
   'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
-  'protocol/path': NAT,
+  'protocol/path': NAT_TESTS,
   'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
-  'protocol/provider': [...PROVIDER_LOSS_TESTS, ...local('users', 'hold'), GUARANTEES],
+  'protocol/provider': [...PROVIDER_LOSS_TESTS, ...local('users', 'hold'), GUARANTEE_TESTS],
   'protocol/requester': [...PROVIDER_LOSS_TESTS, ...local('users'), ...cli('strangers'), UNRESPONSIVE_PEER_TEST],
-  'protocol/requester/payment': [...local('payment'), GUARANTEES],
+  'protocol/requester/payment': [...local('payment'), GUARANTEE_TESTS],
 
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard', 'machines'), 'node/app/client', 'node/app/dashboard'],
-  'node/app/cli': [...local('job', 'users'), REFUSALS],
+  'node/app/cli': [...local('job', 'users'), REFUSAL_TEST],
   'node/app/cli/attach': local('attach', 'ports'),
   'node/app/cli/debug': local('debug'),
   'node/app/cli/dev': local('dev'),
@@ -57,7 +57,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/map': [...local('map'), differential('map')],
   'node/app/cli/notebook': local('notebook', 'jupyterlab'),
   'node/app/cli/run': [...cli('run', 'strangers'), differential('run'), 'testnet/examples'],
-  'node/app/cli/serve': ENGINES,
+  'node/app/cli/serve': ENGINE_TESTS,
   'node/app/cli/slurm': ['testnet/clusters/slurm', 'testnet/clusters/spanning.system.test.ts'],
   'node/app/cli/start': [...cli('node'), ...rootless('levels', 'tokens'), ...local('leaving')],
   'node/app/cli/volume': local('volumes'),
@@ -69,14 +69,14 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/daemon/slurm': ['testnet/clusters/slurm'],
   'node/app/dashboard': local('dashboard'),
   'node/app/doctor': [...cli('own-node/doctor-report'), ...rootless('levels', 'gpu-doctor')],
-  'node/app/engines': ENGINES,
+  'node/app/engines': ENGINE_TESTS,
   'node/app/engines/training': [...local('finetune'), 'testnet/examples/large-model', 'node/app/dashboard'],
   'node/app/format': cli('commands'),
-  'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job'), REFUSALS],
+  'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job'), REFUSAL_TEST],
   'node/app/job-text': cli('run'),
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
   'node/app/remote': cli('run/on-host'),
-  'node/app/schema': [...cli('commands'), 'node/app/client', REFUSALS],
+  'node/app/schema': [...cli('commands'), 'node/app/client', REFUSAL_TEST],
   'node/app/service': cli('own-node/start-to-removal'),
   'node/app/setup': [
     ...cli('own-node/start-to-removal', 'own-node/distrust'),
@@ -94,7 +94,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
   'node/core/chain': local('payment'),
   'node/core/code': [...cli('update/update'), ...NPM_PACKAGE_TESTS, 'scripts/bundle-cli.system.test.ts'],
-  'node/core/config': [REFUSALS],
+  'node/core/config': [REFUSAL_TEST],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
   'node/core/offering': cli('provider/provider', 'provider/pause'),
@@ -132,21 +132,21 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/gpus': [...local('gpu', 'gpu-together'), 'node/app/doctor'],
   'node/lease/image': local('images'),
   'node/lease/mpi': local('world', 'launchers'),
-  'node/lease/runtime': [...RAY, differential('run'), GUARANTEES],
+  'node/lease/runtime': [...RAY_TESTS, differential('run'), GUARANTEE_TESTS],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
   'node/lease/volumes': local('volumes'),
   'node/lease/work': [
     ...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'),
     ...PROVIDER_LOSS_TESTS,
-    GUARANTEES
+    GUARANTEE_TESTS
   ],
 
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
-  'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEES],
+  'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],
   'node/machine/privileged/monitor': local('confined-offer'),
 
-  'node/network': [...NAT, ...local('released'), UNRESPONSIVE_PEER_TEST],
+  'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],
@@ -158,7 +158,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_conda': local('conda'),
   'node/python/_swarm_debug': local('debug'),
   'node/python/_swarm_dev': local('dev'),
-  'node/python/_swarm_ray': RAY,
+  'node/python/_swarm_ray': RAY_TESTS,
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_setup': local('setup'),
@@ -169,10 +169,10 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
-  'node/workloads': [...local('released'), GUARANTEES],
+  'node/workloads': [...local('released'), GUARANTEE_TESTS],
   'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],
   'node/workloads/maps': [...local('map'), differential('map')],
-  'node/workloads/serving': ENGINES,
+  'node/workloads/serving': ENGINE_TESTS,
   'node/workloads/studies': cli('tune/tune'),
 
   'scripts/setup': [...NPM_PACKAGE_TESTS, 'scripts/bootstrap.system.test.ts'],

@@ -1,4 +1,8 @@
-/** `npm run test:ci`: runs the tests that CI chooses for this commit. The last line is `N passed, N failed`. */
+/**
+ * `npm run test:ci`: runs the tests that CI chooses for this commit. These are the tests that always run (`always`),
+ * this commit's shard of the rotating system tests (`share`), tests that cover recent changes (`covering`), and short
+ * tests that fill the remaining time (`filling`). The last line is `N passed, N failed`.
+ */
 import { Command, InvalidArgumentError } from 'commander'
 import { MINUTE_MS } from '../../node/core/text/duration.ts'
 import { ROOT } from '../root.ts'

@@ -45,6 +45,7 @@ export function planOf(files: string[], { count, changed }: History, durations: 
   let minutes = PREPARATION_MINUTES + durations.otherSuites / 60
   const schedule = (candidates: string[], untilMinutes: number): string[] => {
     const scheduled = candidates.filter((file) => {
+      // `lanes` is the number of files that run in parallel.
       const fileMinutes = suiteOf(file) === 'system' ? secondsOf(file, durations) / 60 / durations.lanes : 0
       if (minutes + fileMinutes > untilMinutes || !unscheduled.delete(file)) return false
       minutes += fileMinutes
@@ -62,7 +63,8 @@ export function planOf(files: string[], { count, changed }: History, durations: 
     Infinity
   )
   const covering = schedule(coveringTests(changed, files), PLANNED_MINUTES)
-  // Fillers start last, so a long one would keep a parallel worker busy past the planned time.
+  // Fillers start last, so a long one would keep a parallel worker busy past the planned time. The longest files, in
+  // the `release` tier, are therefore excluded.
   const filling = schedule(
     byDue.filter((file) => tierOf(file, durations) !== 'release'),
     PLANNED_MINUTES

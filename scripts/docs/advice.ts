@@ -35,6 +35,7 @@ const program = await createProgram(['start', 'service'])
 const commands = withSubcommands(program)
 const options = new Map(commands.flatMap((command) => command.options.map((option) => [option.long, option])))
 
+/** Thrown to stop a command after it has parsed successfully, before its action runs. */
 class Parsed extends Error {}
 // Only parse commands: suppress their output, and abort before any action runs.
 for (const command of commands) command.configureOutput({ writeOut: () => {} })

@@ -85,7 +85,7 @@ function isolatedEnv(folder: string): NodeJS.ProcessEnv {
     SWARM_MAP_PORTS: 'false',
     SWARM_MODEL_HUB: 'http://127.0.0.1:1',
     SWARM_APT_MIRROR: 'http://127.0.0.1:1',
-    // A study installs Optuna.
+    // A study would try to install Optuna from the package index.
     PIP_INDEX_URL: 'http://127.0.0.1:1'
   }
 }

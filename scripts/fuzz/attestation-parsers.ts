@@ -1,6 +1,7 @@
 /**
  * Fuzz targets for TPM quotes, kernel images and hardware reports. Inputs are re-signed where a signature check would
- * otherwise reject them before parsing.
+ * otherwise reject them before parsing. Each target has seed inputs (`samples`), and may list tokens to insert
+ * (`words`) and the errors that it is allowed to throw (`refuses`).
  */
 import { kernelImage } from '../../node/jobs/attestation/evidence/_image.ts'
 import { runtimeDataOf, softChip } from '../../node/jobs/attestation/evidence/_snp.ts'

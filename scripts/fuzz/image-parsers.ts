@@ -1,6 +1,7 @@
 /**
  * Fuzz targets for container image names, registry responses and image files. Any user who names an image controls
- * these inputs.
+ * these inputs. Each target has seed inputs (`samples`), and may list tokens to insert (`words`) and the errors that it
+ * is allowed to throw (`refuses`).
  */
 import { layerOf, miniImage } from '../../node/files/images/_mini-image.ts'
 import { indexOf } from '../../node/files/images/_registry.ts'

@@ -1,4 +1,8 @@
-/** Fuzz targets for the messages that the root monitor process receives from a confined (unprivileged) node. */
+/**
+ * Fuzz targets for the messages that the root monitor process receives from a confined (unprivileged) node. Each target
+ * has seed inputs (`samples`), and may list tokens to insert (`words`) and the errors that it is allowed to throw
+ * (`refuses`).
+ */
 import {
   decodeRequest,
   encodeRequest,
@@ -14,7 +18,7 @@ const frames = [
   encodeRequest({ id: 3, verb: 'attachVenv', args: [name, undefined, true, null, Infinity] })
 ]
 
-const shared = {
+const commonOptions = {
   words: [
     ...'[ ] { } , : \\'.split(' '),
     '["array",',
@@ -31,9 +35,14 @@ const shared = {
 }
 
 export const MONITOR_PARSERS: readonly Parser[] = [
-  { ...shared, name: 'monitor request', samples: frames.map((frame) => frame.subarray(4)), parse: decodeRequest },
   {
-    ...shared,
+    ...commonOptions,
+    name: 'monitor request',
+    samples: frames.map((frame) => frame.subarray(4)),
+    parse: decodeRequest
+  },
+  {
+    ...commonOptions,
     name: 'monitor request stream',
     samples: [Buffer.concat(frames), ...frames],
     parse: (input) => {

@@ -79,10 +79,10 @@ const INVALID_VALUES: unknown[] = [
 
 /** @param folder the only directory that requests refer to. It contains a file `train.py`. */
 export function requestsFor({ paths, components }: Document, folder: string): fc.Arbitrary<FuzzRequest> {
-  const places = fc.constantFrom(folder, `${folder}/train.py`, `${folder}/new`, `${folder}/missing/x`)
+  const anyPath = fc.constantFrom(folder, `${folder}/train.py`, `${folder}/new`, `${folder}/missing/x`)
   const pathFor = (name: string): fc.Arbitrary<string> => {
     const validPath = FOLDER_FIELDS.test(name) ? folder : name === 'output' ? `${folder}/new` : `${folder}/train.py`
-    return fc.oneof({ weight: 9, arbitrary: fc.constant(validPath) }, { weight: 1, arbitrary: places })
+    return fc.oneof({ weight: 9, arbitrary: fc.constant(validPath) }, { weight: 1, arbitrary: anyPath })
   }
 
   const valueOf = (schema: Schema, name: string): fc.Arbitrary<unknown> => {
@@ -146,8 +146,8 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
     .map((each) => ({ ...each, operation: `${each.method} ${each.path}` }))
     .filter(({ operation }) => !EXCLUDED_OPERATIONS.has(operation))
     .map(({ operation, method, path, parameters, requestBody }) => {
-      const parametersIn = (place: 'path' | 'query'): fc.Arbitrary<Record<string, string>> => {
-        const matching = parameters.filter((each) => each.in === place)
+      const parametersIn = (location: 'path' | 'query'): fc.Arbitrary<Record<string, string>> => {
+        const matching = parameters.filter((each) => each.in === location)
         const values = matching.map(({ name, schema }) => [
           name,
           fc
@@ -157,7 +157,7 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
             )
             .map(String)
         ])
-        const required = place === 'path' ? [] : matching.filter((each) => each.required).map(({ name }) => name)
+        const required = location === 'path' ? [] : matching.filter((each) => each.required).map(({ name }) => name)
         return fc.record(Object.fromEntries(values) as Record<string, fc.Arbitrary<string>>, { requiredKeys: required })
       }
       const schema = requestBody?.content['application/json']?.schema
@@ -185,7 +185,7 @@ function numberOf({
   const max = Math.floor(maximum)
   const integers = fc.oneof(
     fc.integer({ min, max: Math.min(max, min + 10) }),
-    fc.maxSafeInteger().map((one) => Math.min(max, Math.max(min, one)))
+    fc.maxSafeInteger().map((value) => Math.min(max, Math.max(min, value)))
   )
   return type === 'integer' ? integers : fc.oneof(integers, fc.double({ min, max, noNaN: true }))
 }
@@ -195,7 +195,7 @@ function bodyOf(value: fc.Arbitrary<unknown>): fc.Arbitrary<string> {
   const slotIndex = fc.nat(0xffff)
   const corrupted = fc
     .tuple(value, slotIndex, fc.constantFrom(...INVALID_VALUES))
-    .map(([original, at, one]) => withInvalidValue(original, at, one))
+    .map(([original, at, invalidValue]) => withInvalidValue(original, at, invalidValue))
   return fc.oneof(
     { weight: 5, arbitrary: value.map((original) => JSON.stringify(original)) },
     { weight: 4, arbitrary: corrupted.map((original) => JSON.stringify(original)) },

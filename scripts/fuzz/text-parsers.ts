@@ -1,4 +1,7 @@
-/** Fuzz targets for user input: command-line values and files. */
+/**
+ * Fuzz targets for user input: command-line values and files. Each target has seed inputs (`samples`), and may list
+ * tokens to insert (`words`) and the errors that it is allowed to throw (`refuses`).
+ */
 import { parseClaimedGpus, parseGpuRequest, GpuGrammarError } from '../../protocol/fit/gpu-grammar.ts'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { commandWords } from '../../node/app/submit/command-words.ts'

@@ -1,4 +1,7 @@
-/** Fuzz targets for data received from other nodes, routers and jobs. */
+/**
+ * Fuzz targets for data received from other nodes, routers and jobs. Each target has seed inputs (`samples`), and may
+ * list tokens to insert (`words`) and the errors that it is allowed to throw (`refuses`).
+ */
 import { createHmac } from 'node:crypto'
 import type { Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
@@ -17,7 +20,7 @@ import { ArchiveError } from '../../node/files/archive/errors.ts'
 import { ArchiveScan } from '../../node/files/archive/inspect.ts'
 import { readEntries } from '../../node/files/archive/read-tar.ts'
 import { BlobError } from '../../node/files/blob/errors.ts'
-import { openManifest, sealManifest } from '../../node/files/blob/manifest.ts'
+import { decodeBlobManifest, encodeBlobManifest } from '../../node/files/blob/manifest.ts'
 import * as blob from '../../node/files/blob/wire.ts'
 import { parseRange } from '../../node/files/job-api/range.ts'
 import { JobApiRefusal } from '../../node/files/job-api/refusal.ts'
@@ -48,9 +51,9 @@ const digest = 'ab'.repeat(32)
 const id = new Uint8Array(12).fill(7)
 const endpoint = { address: '203.0.113.7', port: 4001 }
 const { send: key } = probe.probeKeys(new Uint8Array(32), true)
-const sealed = (type: string): Uint8Array =>
+const sampleEnvelope = (type: string): Uint8Array =>
   sealEnvelope(signedSample(type as MessageType), { network: NETWORK, sign: () => new Uint8Array(64) })
-const envelopes = Object.keys(samples).map(sealed)
+const envelopes = Object.keys(samples).map(sampleEnvelope)
 
 /** A fake stream that delivers the bytes in chunks and then ends. It implements only what `chunks` uses. */
 function streamOf(bytes: Buffer, chunkBytes = 700): Stream {
@@ -102,8 +105,8 @@ async function scanArchive(input: Buffer): Promise<void> {
 }
 
 /**
- * Recomputes a mutated probe's HMAC with the pair's key before decoding it. A probe with a wrong HMAC would not be
- * parsed.
+ * Decodes a mutated path probe (a ping between two members), after recomputing its HMAC with their shared key. A probe
+ * with a wrong HMAC would not be parsed.
  */
 function readProbe(input: Buffer): void {
   const data = Buffer.from(input)
@@ -200,7 +203,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
   {
     name: 'manifest',
     samples: [
-      sealManifest({
+      encodeBlobManifest({
         name: 'corpus',
         chunker: 'fixed-1048576',
         files: [
@@ -210,7 +213,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
       }).bytes
     ],
     maxBytes: 65_536,
-    parse: (input) => openManifest(input),
+    parse: (input) => decodeBlobManifest(input),
     refuses: [BlobError]
   },
   {
@@ -322,7 +325,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
   {
     name: 'advert-request',
     samples: [
-      advert.encodeRequest({ put: { keys: [capabilityKey('a100', 'eu')], advert: sealed('resourceAdvert') } }),
+      advert.encodeRequest({ put: { keys: [capabilityKey('a100', 'eu')], advert: sampleEnvelope('resourceAdvert') } }),
       advert.encodeRequest({
         get: { keys: [capabilityKey('a100', 'eu')], needs: { nodes: 1 } as never, limit: 5, cursor: '' }
       })
@@ -334,7 +337,7 @@ export const WIRE_PARSERS: readonly Parser[] = [
   {
     name: 'advert-reply',
     samples: [
-      advert.encodeReply({ ...advert.EMPTY_REPLY, stored: ['a'], adverts: [sealed('resourceAdvert')], seen: 5 })
+      advert.encodeReply({ ...advert.EMPTY_REPLY, stored: ['a'], adverts: [sampleEnvelope('resourceAdvert')], seen: 5 })
     ],
     maxBytes: advert.MAX_REPLY_BYTES,
     parse: advert.decodeReply,

@@ -46,7 +46,7 @@ const AFTER_HOOK = /\.after(\.always)?\(/
 const SPAWNS_PROCESSES = /\bnode:child_process\b/
 const USES_ASYNC = /\b(async|await|Promise)\b/
 /** Matches an import of the testnet fixture that several files can share. */
-const SHARED_STAGE = /\/_shared-stage\.ts'/
+const USES_SHARED_FIXTURE = /\/_shared-stage\.ts'/
 
 /**
  * The concurrent AVA processes for the unit, Python or network suite.
@@ -54,17 +54,21 @@ const SHARED_STAGE = /\/_shared-stage\.ts'/
  * Asynchronous files run before CPU-bound ones, which then keep all cores busy until the end without delaying other
  * files' timers.
  */
-export function sharedRuns(suite: SuiteName, files: string[], root: string): AvaRun[] {
+export function planConcurrentRuns(suite: SuiteName, files: string[], root: string): AvaRun[] {
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
   // Each process has one worker more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
   const flags = ['--concurrency', `${CORES + 1}`]
   return [
-    { suite, workers: [...split(starting, CORES), ...oneEach(alone)], flags },
+    { suite, workers: [...split(starting, CORES), ...oneWorkerPerFile(alone)], flags },
     { suite, workers: [...split(waiting, CORES + 1), ...split(calculating, CORES)], flags }
   ].filter(({ workers }) => workers.length > 0)
 }
 
+/**
+ * Classifies a test file: `alone` needs its own worker, `starting` spawns subprocesses, `waiting` is asynchronous, and
+ * `calculating` is CPU-bound.
+ */
 function kindOf(file: string): 'alone' | 'starting' | 'waiting' | 'calculating' {
   const text = readFileSync(file, 'utf8')
   if (needsOwnWorker(text)) return 'alone'
@@ -131,10 +135,10 @@ export class SystemQueue {
  */
 function workerKind(file: string, text: string): string {
   if (needsOwnWorker(text) || AFTER_HOOK.test(text)) return file
-  return SHARED_STAGE.test(text) ? 'with the shared stage' : 'plain'
+  return USES_SHARED_FIXTURE.test(text) ? 'with the shared stage' : 'plain'
 }
 
-function oneEach(files: string[]): string[][] {
+function oneWorkerPerFile(files: string[]): string[][] {
   return files.map((file) => [file])
 }
 

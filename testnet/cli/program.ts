@@ -30,8 +30,10 @@ interface UpOptions extends CommonOptions {
   memory: number
   claim?: string
   python?: string
+  /** The number of providers in emulated home networks, behind NAT. */
   homes?: number
   nat?: NatMix
+  /** The number of public nodes that act as bootstrap nodes and relays. */
   meetingPoints?: number
   rate?: number
   delay?: number
@@ -105,7 +107,8 @@ withCommonOptions(program.command('up').description('start a testnet'))
     const testnet = await Testnet.up(testnetOptions, ({ node }) =>
       log(`  ${pc.green('✓')} ${node.name} at ${node.address}`)
     )
-    // On a busy machine, storing the providers' adverts can take several seconds after the nodes connect.
+    // On a busy machine, the providers' advertisements may be stored in the DHT several seconds after the nodes
+    // connect.
     const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
     await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
     log(`${testnet.nodes.length} nodes up after ${((performance.now() - started) / 1000).toFixed(1)} s`)

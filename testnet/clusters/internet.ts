@@ -54,9 +54,9 @@ export class Internet {
       `ip addr add 10.82.0.2/32 dev uplink; ip route add ${ADDRESSES.loginInside} dev uplink src 10.82.0.2`
     )
     const address = `/ip4/${PUBLIC_IP}/tcp/4101`
-    const hub = await cluster.laptop(this.settings, 'hub')
-    await hub.start('--no-offer', '--listen', address, '--announce', address)
-    this.settings['SWARM_BOOTSTRAP'] = `${address}/p2p/${(await hub.json<NodeStatus>('status')).peer}`
+    const publicNode = await cluster.laptop(this.settings, 'hub')
+    await publicNode.start('--no-offer', '--listen', address, '--announce', address)
+    this.settings['SWARM_BOOTSTRAP'] = `${address}/p2p/${(await publicNode.json<NodeStatus>('status')).peer}`
   }
 
   /** Gives the network namespace of a process a public address, NAT and a firewall. */

@@ -15,13 +15,13 @@ import { whyNoUv } from '../../node/lease/environment/packages/uv.ts'
 import { findProject, type ProjectOptions } from '../../node/lease/environment/project/packages.ts'
 import { indexVariables } from '../../node/lease/sandbox/index-variables.ts'
 import { readOnlyPaths } from '../../node/lease/sandbox/spec.ts'
-import { ownerName, whyNot } from '../../node/machine/privileged/_lab.ts'
+import { ownerName, unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../node/machine/privileged/privileged.ts'
 import { ORIGINS } from './_python-projects.ts'
 
 export const environment = await findEnvironment()
 const lacks = environment === undefined ? 'the managed Python environment: npm run setup' : whyNoUv(environment)
-const reason = lacks ?? (await whyNot())
+const reason = lacks ?? (await unavailableReason())
 export const it = reason === '' ? test.serial : test.skip
 export const NEEDS = `[needs root, cgroups, bubblewrap, uv${reason === '' ? '' : `: ${reason}`}]`
 

@@ -5,7 +5,7 @@ import type { ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { makeWheels, serveIndex, type TestWheel } from '../../node/lease/environment/_index.ts'
 import { sitePackages } from '../../node/lease/environment/layer-names.ts'
-import { excluding } from '../../node/lease/environment/packages/optional-requirements.ts'
+import { exclusionOverride } from '../../node/lease/environment/packages/optional-requirements.ts'
 import { projectFolder } from '../../node/lease/environment/project/_project.ts'
 import { readNamedFiles } from '../../node/lease/environment/project/named-file.ts'
 import { readPipLines } from '../../node/lease/environment/project/pip-lines.ts'
@@ -118,7 +118,7 @@ it(`${NEEDS} an override does not replace a package from a directory with its na
   for (const folder of [join(dir, 'bee'), join(root, 'bee')]) {
     writePackage(folder, { name: 'bee', origin: 'path', needs: [] })
     const file = await readPipLines(`-e ${folder}\neel==1.0`, dir, { extras: [], groups: [], uses: [] })
-    const named = { from: 'list.txt', file: { ...file, overrides: [excluding('bee')] } }
+    const named = { from: 'list.txt', file: { ...file, overrides: [exclusionOverride('bee')] } }
     const { installed } = await swarmInstall(root, dir, { named, wantsPackages: false }, settings, env)
     t.deepEqual(installed, { bee: '1.0 path', eel: '1.0 public' }, folder)
   }

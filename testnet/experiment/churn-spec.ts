@@ -8,7 +8,7 @@ import { UsageError } from '../../node/app/command/errors.ts'
 import { readDistribution } from './fields.ts'
 import type { Files } from './files.ts'
 import type { ChurnFile } from './schema.ts'
-import { part } from './units.ts'
+import { parseFraction } from './units.ts'
 
 /**
  * Resolves a `churn` field. Returns undefined if nodes never leave.
@@ -20,7 +20,10 @@ export function churnSpec(churn: ChurnFile | undefined, files: Files, location: 
   if (typeof churn === 'string') return namedChurn(churn, files, location)
   const { scale = 1, stable } = churn
   const base = churn.model === undefined ? modelFromDistributions(churn) : namedModel(churn.model, files, location)
-  return { type: 'model', model: withStable(stretched(base, scale), stable === undefined ? 0 : part(stable)) }
+  return {
+    type: 'model',
+    model: withStable(withTimeScale(base, scale), stable === undefined ? 0 : parseFraction(stable))
+  }
 }
 
 function namedChurn(churn: string, files: Files, location: string): ChurnSpec {
@@ -45,18 +48,22 @@ function namedModel(name: string, files: Files, location: string): ChurnModel {
   throw new UsageError(`${location}: a trace has no scale; write churn: ${name}`)
 }
 
+/**
+ * Builds a model from the distributions of online (`on`) and offline (`off`) times. `returns` is the probability that a
+ * node comes back with the same identity, and `crashes` that a session ends in a crash.
+ */
 function modelFromDistributions({
   on = '',
   off = '',
   returns = 1,
   crashes = 0.5
 }: Exclude<ChurnFile, string>): ChurnModel {
-  const options = { returns: part(returns), crashes: part(crashes) }
+  const options = { returns: parseFraction(returns), crashes: parseFraction(crashes) }
   return plainModel(readDistribution(on) as Distribution, readDistribution(off) as Distribution, options)
 }
 
 /** A copy of the model in which all online and offline periods are `factor` times as long. */
-function stretched(model: ChurnModel, factor: number): ChurnModel {
+function withTimeScale(model: ChurnModel, factor: number): ChurnModel {
   if (factor === 1) return model
   const { zones, gang } = model
   return {

@@ -1,6 +1,6 @@
 /**
- * Paired differences of two cells. Runs are paired by seed, so that both runs of a pair had the same churn, delays and
- * workload.
+ * Paired differences between two cells (parameter combinations) of a sweep. Runs are paired by seed, so that both runs
+ * of a pair had the same churn, delays and workload.
  */
 import { UsageError } from '../../node/app/command/errors.ts'
 import { mean } from '../sim/math/statistics.ts'

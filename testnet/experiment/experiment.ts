@@ -1,4 +1,7 @@
-/** Plans an experiment from its cells and seeds, runs it, and renders its result files. */
+/**
+ * Plans a simulator experiment, runs it, and renders its result files. An experiment runs each cell (one parameter
+ * combination of a sweep) once per seed.
+ */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
@@ -59,6 +62,7 @@ export function planExperiment(
     return { cell, scenario, data: files.read }
   })
   for (const { scenario } of resolved) checkLevel(scenario, read)
+  // `createParts` returns the simulator's components. They are unrelated to `Part`, which is a shard of the runs.
   const estimates = resolved.map(({ scenario }) => estimateMemory(scenario, createParts(scenario)))
   const maxRunBytes = estimates.reduce((most, { total }) => Math.max(most, total), 0)
   const freeBytes = process.availableMemory()

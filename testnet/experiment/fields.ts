@@ -40,12 +40,12 @@ export function rate(): z.ZodString {
 }
 
 /** A fraction from 0 to 1, or a percentage. */
-export function part() {
+export function fraction() {
   const accepted = 'a fraction from 0 to 1, or a percentage, like 0.15 or 15%'
   const percent = z.string().regex(units.PERCENT_PATTERN, { error: accepted })
   return z.union([z.number(), percent], { error: accepted }).refine(
     (input) => {
-      const value = units.part(input)
+      const value = units.parseFraction(input)
       return value >= 0 && value <= 1
     },
     { error: accepted }
@@ -53,7 +53,7 @@ export function part() {
 }
 
 /** An integer in a range. */
-export function whole(min: number, max: number): z.ZodNumber {
+export function integer(min: number, max: number): z.ZodNumber {
   const accepted = `a whole number from ${min} to ${max}`
   return z
     .number({ error: accepted })

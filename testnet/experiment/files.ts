@@ -17,8 +17,8 @@ export interface DataFile {
 }
 
 /**
- * Reads files relative to the scenario's folder, and records them in `read`. The `at` parameters give the location of
- * the field that refers to the file, for error messages.
+ * Reads files relative to the scenario's folder, and records them in `read`. The `location` parameters say which
+ * scenario field refers to the file, for error messages.
  */
 export class Files {
   readonly read: DataFile[] = []

@@ -1,6 +1,6 @@
 /**
  * Saves each finished run of an experiment to a file until all runs are done. This lets an interrupted experiment
- * resume, and lets its runs be spread over several machines.
+ * resume, and lets its runs be spread over several machines. A run is one cell (parameter combination) with one seed.
  */
 import { hash } from 'node:crypto'
 import { execFileSync } from 'node:child_process'

@@ -12,7 +12,7 @@ import { fieldPath } from './resolve.ts'
 import { ScenarioSchema } from './schema.ts'
 import { readResultFile } from './result-file.ts'
 
-/** A manifest with its folder, and what is needed to repeat its runs. */
+/** A manifest with its folder, and the scenario and sweep cells needed to repeat its runs. */
 export interface ManifestFile {
   manifest: Manifest
   folder: string

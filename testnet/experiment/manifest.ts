@@ -39,7 +39,10 @@ export interface ManifestRun {
   cpuMs: number
 }
 
-/** One cell: its overrides, the scenario file with them applied, and the resolved scenario. */
+/**
+ * One cell (parameter combination) of the sweep: its overrides, the scenario file with them applied, and the resolved
+ * scenario.
+ */
 export interface ManifestCell {
   cell: number
   parameters: Readonly<Record<string, SweepValue>>

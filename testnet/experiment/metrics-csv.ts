@@ -4,8 +4,9 @@ import type { RunOutcome } from './outcome.ts'
 import { runValues } from './summary.ts'
 
 /**
- * The leading columns, which are the only ones in released versions. `t` is seconds since the run began, and is empty
- * for values that cover the entire run.
+ * The leading columns, which are the only ones in released versions. `cell` is the index of the sweep's parameter
+ * combination, and `rep` that of the replication. `t` is seconds since the run began, and is empty for values that
+ * cover the entire run.
  */
 const HEADER = 'cell,rep,t,metric,value'
 

@@ -4,7 +4,7 @@ import type { Edition } from '../sim/edition.ts'
 import type { MetricValues } from '../sim/metrics/values.ts'
 import type { ScenarioFile } from './schema.ts'
 
-/** One run of one cell with one seed. */
+/** One run of one cell (a parameter combination of the sweep) with one seed. */
 export interface RunTask {
   /** Index of the cell. */
   cell: number

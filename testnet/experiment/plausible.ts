@@ -62,7 +62,10 @@ function checkJobs(file: ScenarioFile, { population, workload: { jobs } }: Scena
     )
 }
 
-/** A provider first checks its earnings after one to two intervals, so the run must last at least two. */
+/**
+ * With dynamic pricing, a provider first checks its earnings after one to two intervals (`prices.every`), so the run
+ * must last at least two.
+ */
 function checkPrices({ prices }: ScenarioFile, scenario: Scenario, locate: LocateField): void {
   const longestMs = (durationMs(scenario) - scenario.phases.initMs) / 2
   if (prices === undefined || (scenario.prices?.everyMs ?? 0) <= longestMs) return
@@ -72,8 +75,9 @@ function checkPrices({ prices }: ScenarioFile, scenario: Scenario, locate: Locat
 }
 
 /**
- * Returns the reason if `workload.jobs.exchange` is set but would take no time, otherwise undefined. This does not
- * throw, since a sweep may include such a cell as a baseline.
+ * `workload.jobs.exchange` is data, such as gradients, that a job's members send each other. Returns the reason if it
+ * is set but would take no time, otherwise undefined. This does not throw, since a sweep may include such a case as a
+ * baseline.
  */
 export function whyExchangeHasNoEffect({ population, workload: { jobs }, modules }: Scenario): string | undefined {
   if (jobs?.exchange === undefined) return undefined

@@ -12,8 +12,8 @@ const CHOICE_STREAM = -700
 
 /**
  * Chooses the nodes whose sessions a report shows, as one list per population class. Every class is represented, and
- * larger ones get more nodes. Nodes are sampled at random, because a class's first nodes may share a failure zone or
- * gang.
+ * larger ones get more nodes. Nodes are sampled at random, because a class's first nodes may belong to one group that
+ * fails together.
  */
 export function shownNodes(scenario: Scenario): number[][] {
   const { population, seed } = scenario

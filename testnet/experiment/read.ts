@@ -5,7 +5,7 @@
 import { dirname, resolve } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { readYamlFile } from '../../node/app/command/yaml-file.ts'
-import { withShipped } from '../../node/core/installation.ts'
+import { resolveShippedPath } from '../../node/core/installation.ts'
 import { type Cell, makeCells, type Sweep, type SweepValue, withValue } from './cells.ts'
 import { fieldAndText, valueOf, valuesOf } from './flag-values.ts'
 import { type LocateField, DEFAULT_REPLICATIONS, resolveScenario } from './resolve.ts'
@@ -28,20 +28,21 @@ export interface Overrides {
   set?: readonly string[]
   /** `FIELD=VALUE,VALUE…`, in addition to the file's own sweep. */
   sweep?: readonly string[]
+  /** Combines the n-th values of all swept fields, instead of taking every combination. */
   zip?: boolean
 }
 
 /** Reads and checks a file. @throws UsageError naming file, line and field */
 export function readScenario(pathArgument: string): ParsedScenario {
-  const path = withShipped(pathArgument)
+  const path = resolveShippedPath(pathArgument)
   const options = { intoAlternatives: true, example: '  name: first\n  phases: {measure: 1h}' }
   const { value, at } = readYamlFile(path, ScenarioSchema, options)
   return { path, folder: dirname(resolve(path)), file: value, at }
 }
 
 /**
- * Builds the cells from a scenario file and the flags. Every cell is resolved and validated, so that errors surface
- * before anything runs.
+ * Builds the cells (one per parameter combination of the sweep) from a scenario file and the flags. Every cell is
+ * resolved and validated, so that errors surface before anything runs.
  * @throws UsageError
  */
 export function cellsOf(parsed: ParsedScenario, { set = [], sweep = [], zip }: Overrides = {}): Cell[] {

@@ -21,7 +21,7 @@ import type {
   PricesFile,
   ScenarioFile
 } from './schema.ts'
-import { bytesPerMs, part, sizeBytes, timeMs } from './units.ts'
+import { bytesPerMs, parseFraction, sizeBytes, timeMs } from './units.ts'
 import { workloadSpec } from './workload-spec.ts'
 
 /** Returns a field's location (file, line and path), for error messages. */
@@ -32,7 +32,7 @@ export function fieldPath(path: FieldPath): string {
   return path.join('.')
 }
 
-/** The default number of runs per cell. */
+/** The default number of runs for each parameter combination of a sweep. */
 export const DEFAULT_REPLICATIONS = 3
 
 /**
@@ -63,7 +63,7 @@ export function resolveScenario(
       )
     }),
     churn: churn.specs,
-    network: { latency: latencySpec(latency, files, locate), loss: part(loss) },
+    network: { latency: latencySpec(latency, files, locate), loss: parseFraction(loss) },
     protocol: protocolOptions(file),
     workload: workloadSpec(file.workload, files, locate),
     faults: (file.faults ?? []).map(faultSpec),
@@ -72,7 +72,7 @@ export function resolveScenario(
     ...(file.prices === undefined ? {} : { prices: pricesSpec(file.prices) }),
     ...(file.diurnal === undefined
       ? {}
-      : { diurnal: { periodMs: timeMs(file.diurnal.period ?? '1d'), depth: part(file.diurnal.depth) } })
+      : { diurnal: { periodMs: timeMs(file.diurnal.period ?? '1d'), depth: parseFraction(file.diurnal.depth) } })
   }
   return { scenario, files }
 }
@@ -121,7 +121,12 @@ function nodeClass(config: NodeClassFile, churn: number, locate: (field: string)
 
 function natMix(config: Exclude<NodeClassFile['nat'], string | undefined>): sim.NatMix {
   const { public: publicShare = 0, easy = 0, hard = 0, blocked = 0 } = config
-  return { public: part(publicShare), easy: part(easy), hard: part(hard), blocked: part(blocked) }
+  return {
+    public: parseFraction(publicShare),
+    easy: parseFraction(easy),
+    hard: parseFraction(hard),
+    blocked: parseFraction(blocked)
+  }
 }
 
 function gpuOf(text: string, price: number, location: string): NonNullable<sim.NodeClass['gpu']> {
@@ -184,7 +189,7 @@ function latencySpec(config: LatencyFile, files: Files, locate: LocateField): si
 const DEFAULT_PRICE_STEP = 0.1
 
 function pricesSpec({ every, step = DEFAULT_PRICE_STEP, least = 0 }: PricesFile): sim.PricesSpec {
-  return { everyMs: timeMs(every), step: part(step), leastMicroPerGpuHour: Math.round(least * 1e6) }
+  return { everyMs: timeMs(every), step: parseFraction(step), leastMicroPerGpuHour: Math.round(least * 1e6) }
 }
 
 function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protocol'] {
@@ -208,7 +213,7 @@ function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protoco
     dHigh: gossip.dHigh,
     dLazy: gossip.dLazy,
     dOut: gossip.dOut,
-    gossipFactor: mapDefined(gossip.factor, part),
+    gossipFactor: mapDefined(gossip.factor, parseFraction),
     heartbeatMs: mapDefined(gossip.heartbeat, timeMs),
     historyLength: gossip.history,
     historyGossip: gossip.historyGossip,
@@ -227,19 +232,20 @@ function protocolOptions({ protocol = {} }: ScenarioFile): sim.Scenario['protoco
   }
 }
 
+/** Resolves a fault. Its "part" field is the fraction of nodes that it affects. */
 function faultSpec(config: FaultFile): sim.FaultSpec {
   const atMs = timeMs(config.at)
   switch (config.kind) {
     case 'mass-leave': {
       const returnSpec = config.back === undefined ? {} : { backAfterMs: timeMs(config.back) }
-      return { kind: config.kind, atMs, part: part(config.part), how: config.how ?? 'crash', ...returnSpec }
+      return { kind: config.kind, atMs, part: parseFraction(config.part), how: config.how ?? 'crash', ...returnSpec }
     }
     case 'flash-crowd':
-      return { kind: config.kind, atMs, part: part(config.part), overMs: timeMs(config.over ?? '1m') }
+      return { kind: config.kind, atMs, part: parseFraction(config.part), overMs: timeMs(config.over ?? '1m') }
     case 'regional-outage':
       return { kind: config.kind, atMs, region: regionIndex(config.region), forMs: timeMs(config.for) }
     case 'partition':
-      return { kind: config.kind, atMs, forMs: timeMs(config.for), part: part(config.part) }
+      return { kind: config.kind, atMs, forMs: timeMs(config.for), part: parseFraction(config.part) }
     case 'rolling-upgrade':
       return { kind: config.kind, atMs, overMs: timeMs(config.over), downMs: timeMs(config.down) }
     default:
@@ -252,14 +258,14 @@ function adversarySpec(config: AdversaryFile): sim.AdversarySpec {
     case 'sybil':
       return {
         kind: config.kind,
-        part: part(config.part),
+        part: parseFraction(config.part),
         target: config.target ?? 0,
         ...withoutUndefined({ tries: config.tries })
       }
     case 'eclipse':
       return { kind: config.kind, identities: config.identities, victim: config.victim ?? 0 }
     default:
-      return { kind: config.kind, part: part(config.part) }
+      return { kind: config.kind, part: parseFraction(config.part) }
   }
 }
 

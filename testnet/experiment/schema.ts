@@ -1,15 +1,15 @@
 /**
  * The schema of scenario files. `read.ts` validates files against it, and `npm run gen` generates
  * `scenario.schema.json` from it for editors. A field's error message lists the accepted values, and its description
- * gives the meaning and default. `part()` is a fraction, and `whole()` an integer.
+ * gives the meaning and default.
  */
 import * as z from 'zod'
 import { CHURN_MODELS } from '../sim/churn/model.ts'
 import { REGIONS } from '../sim/net/latency.ts'
 import { KAD_NETWORKS, type KadNetworkName } from '../sim/scenario/kad-networks.ts'
 import { NATS } from '../sim/scenario/scenario.ts'
-import { distribution, map, number, oneOf, part, path, rate, size, text, time, whole } from './fields.ts'
-import { part as partOf } from './units.ts'
+import { distribution, map, number, oneOf, fraction, path, rate, size, text, time, integer } from './fields.ts'
+import { parseFraction as partOf } from './units.ts'
 
 /** The version of the format that this program reads and writes. */
 export const SCENARIO_FORMAT = 'swarm-scenario/1'
@@ -39,9 +39,9 @@ const churnMap = map({
     .describe('Makes every session and every absence this many times as long. Default: 1.'),
   on: distribution().optional().describe('Lengths of sessions.'),
   off: distribution().optional().describe('Times between sessions.'),
-  stable: part().optional().describe('Part of the nodes online that never leaves. Default: 0.'),
-  returns: part().optional().describe('Chance that a node returns with the same identity. Default: 1.'),
-  crashes: part().optional().describe('Chance that a session ends with a crash. Default: 0.5.')
+  stable: fraction().optional().describe('Part of the nodes online that never leaves. Default: 0.'),
+  returns: fraction().optional().describe('Chance that a node returns with the same identity. Default: 1.'),
+  crashes: fraction().optional().describe('Chance that a session ends with a crash. Default: 0.5.')
 }).refine(
   ({ model, on, off }) => (model === undefined) === (on !== undefined) && (on === undefined) === (off === undefined),
   { error: 'either model, or both on and off' }
@@ -51,10 +51,10 @@ const churn = z.union([churnText, churnMap], { error: CHURN_HINT })
 const bandwidth = z.union([rate(), map({ up: rate(), down: rate() })], {
   error: 'a rate like 50Mbit, unlimited, or a map like {up: 10Mbit, down: 50Mbit}'
 })
-const region = z.union([oneOf(REGIONS), whole(0, 255)], { error: REGION_HINT })
+const region = z.union([oneOf(REGIONS), integer(0, 255)], { error: REGION_HINT })
 
 const NAT_HINT = `${NATS.join(', ')}, or a mix like {public: 10%, easy: 60%, hard: 20%, blocked: 10%}`
-const natMix = map({ public: part(), easy: part(), hard: part(), blocked: part() })
+const natMix = map({ public: fraction(), easy: fraction(), hard: fraction(), blocked: fraction() })
   .partial()
   .refine((mix) => Math.abs(NATS.reduce((sum, nat) => sum + partOf(mix[nat] ?? 0), 0) - 1) < 1e-6, {
     error: 'parts that are 100% together'
@@ -62,7 +62,7 @@ const natMix = map({ public: part(), easy: part(), hard: part(), blocked: part()
 
 const nodeClass = map({
   class: text('a name').describe('Names the class.'),
-  count: whole(1, 2_000_000).describe('Number of nodes.'),
+  count: integer(1, 2_000_000).describe('Number of nodes.'),
   gpu: text('GPUs like A100:80GB:1')
     .optional()
     .describe('GPUs that each node offers, like A100:80GB:2 (name, memory, number). Default: none.'),
@@ -118,12 +118,12 @@ const kad = map({
     'A network whose look-ups, tables and times of peers are taken. The other fields change single values. Default: js-libp2p, whose peers answer within a round trip.'
   ),
   resiliency: z
-    .union([whole(1, 256), z.literal('all')], { error: 'a whole number from 1 to 256, or all' })
+    .union([integer(1, 256), z.literal('all')], { error: 'a whole number from 1 to 256, or all' })
     .describe(
       'How many of the closest peers have to answer before a look-up asks the rest of the k closest and ends. With all, it goes on until the k closest have answered. Default: all, as in js-libp2p; go-libp2p has 3.'
     ),
-  k: whole(1, 256).describe("Size of a bucket, and of a look-up's result. Default: 20."),
-  alpha: whole(1, 64).describe('Parallel requests of one look-up. Default: 10.'),
+  k: integer(1, 256).describe("Size of a bucket, and of a look-up's result. Default: 20."),
+  alpha: integer(1, 64).describe('Parallel requests of one look-up. Default: 10.'),
   timeout: time('1ms', '10m').describe('How long a request waits for a peer that does not answer. Default: 10s.'),
   dialLimit: time('1ms', '10m').describe(
     'How long a peer that does not answer is tried at most, with the measured times of a network. go-libp2p gives up after 15s, and did after 60s until September 2021. Default: as measured.'
@@ -134,17 +134,19 @@ const kad = map({
 }).partial()
 
 const gossip = map({
-  d: whole(1, 64).describe('Peers that a node wants in its mesh. Default: 6.'),
-  dLow: whole(0, 64).describe('A node adds peers to its mesh if it has fewer. Default: 4.'),
-  dHigh: whole(1, 128).describe('A node removes peers from its mesh if it has more. Default: 12.'),
-  dLazy: whole(0, 64).describe('Fewest peers outside the mesh that a heartbeat tells of recent messages. Default: 6.'),
-  dOut: whole(0, 64).describe('Fewest mesh peers to which the node itself opened the connection. Default: 2.'),
-  factor: part().describe(
+  d: integer(1, 64).describe('Peers that a node wants in its mesh. Default: 6.'),
+  dLow: integer(0, 64).describe('A node adds peers to its mesh if it has fewer. Default: 4.'),
+  dHigh: integer(1, 128).describe('A node removes peers from its mesh if it has more. Default: 12.'),
+  dLazy: integer(0, 64).describe(
+    'Fewest peers outside the mesh that a heartbeat tells of recent messages. Default: 6.'
+  ),
+  dOut: integer(0, 64).describe('Fewest mesh peers to which the node itself opened the connection. Default: 2.'),
+  factor: fraction().describe(
     'Part of the peers outside the mesh that a heartbeat tells of recent messages, if that is more than dLazy. Default: 0.25.'
   ),
   heartbeat: time('10ms', '10m').describe('Time between two heartbeats of GossipSub. Default: 1s.'),
-  history: whole(1, 100).describe('For how many heartbeats a message is kept. Default: 5.'),
-  historyGossip: whole(0, 100).describe('For how many heartbeats peers are told of a message. Default: 3.'),
+  history: integer(1, 100).describe('For how many heartbeats a message is kept. Default: 5.'),
+  historyGossip: integer(0, 100).describe('For how many heartbeats peers are told of a message. Default: 3.'),
   pruneBackoff: time('1s', '1h').describe(
     'How long a peer that was removed from a mesh stays out of it. Default: 60s.'
   ),
@@ -160,11 +162,11 @@ const gossip = map({
       'A publisher sends to all its connections, and not only to its mesh. Default: true, or false if the scenario has jobs.'
     ),
   validation: time('0ms', '1m').describe('How long a node validates a message before it forwards it. Default: 0ms.'),
-  dials: whole(1, 100).describe('Connections that a node opens. Default: 10.'),
-  links: whole(2, 250).describe('Most connections that a node has. Default: 32.')
+  dials: integer(1, 100).describe('Connections that a node opens. Default: 10.'),
+  links: integer(2, 250).describe('Most connections that a node has. Default: 32.')
 }).partial()
 
-const jobNodeCount = z.union([whole(1, 10_000), map({ least: whole(1, 10_000), most: whole(1, 10_000) })], {
+const jobNodeCount = z.union([integer(1, 10_000), map({ least: integer(1, 10_000), most: integer(1, 10_000) })], {
   error: 'a whole number of nodes, or a map like {least: 1, most: 8}'
 })
 
@@ -177,7 +179,7 @@ const family = map({
 })
 const speeds = map({
   families: z
-    .union([whole(1, 10_000), z.array(family, { error: FAMILIES_HINT }).min(1, { error: FAMILIES_HINT })], {
+    .union([integer(1, 10_000), z.array(family, { error: FAMILIES_HINT }).min(1, { error: FAMILIES_HINT })], {
       error: FAMILIES_HINT
     })
     .describe(
@@ -201,13 +203,13 @@ const workload = map({
     )
   }).optional(),
   records: map({
-    count: whole(1, 10_000_000).describe('Number of provider records.'),
+    count: integer(1, 10_000_000).describe('Number of provider records.'),
     validity: time('1s').optional().describe('How long a record is valid. Default: 48h, as in js-libp2p.'),
     republish: time('1s', '1000d', ['never'])
       .optional()
       .describe('How often a record is published again. Default: never.'),
     probe: time('1s').optional().describe('How often each record is looked up. Default: 1h.'),
-    workers: whole(1, 10_000)
+    workers: integer(1, 10_000)
       .optional()
       .describe(
         'All records come from one node, which publishes this many at a time and remembers its connections. Default: each comes from a random node.'
@@ -226,7 +228,7 @@ const workload = map({
         error: 'a time like 1h, or a map like {mean: 1h, shape: lognormal}'
       })
       .describe('How long a job runs if nothing is lost. A time alone is the same for all jobs.'),
-    minNodes: part().optional().describe('A job goes on as long as this part of its nodes is left. Default: 100%.'),
+    minNodes: fraction().optional().describe('A job goes on as long as this part of its nodes is left. Default: 100%.'),
     checkpoint: map({
       every: time().describe('Running time between two checkpoints.'),
       takes: time().optional().describe('How long a checkpoint takes. Default: 30s.'),
@@ -260,7 +262,7 @@ const prices = map({
   every: time('1m').describe(
     'How often each provider looks at how long its GPUs were leased. Time while it is offline does not count.'
   ),
-  step: part()
+  step: fraction()
     .optional()
     .describe(
       'By which part it raises its price if that was more than half of the time, or else lowers it. Default: 10%.'
@@ -279,31 +281,31 @@ const faults = z.discriminatedUnion(
     map({
       kind: z.literal('mass-leave'),
       at,
-      part: part(),
+      part: fraction(),
       how: oneOf(['leave', 'crash', 'hang']).optional().describe('How the nodes go. Default: crash.'),
       back: time().optional().describe('After how long the nodes return. Default: never.')
     }),
     map({
       kind: z.literal('flash-crowd'),
       at,
-      part: part(),
+      part: fraction(),
       over: time().optional().describe('Time within which the nodes arrive. Default: 1m.')
     }),
     map({ kind: z.literal('regional-outage'), at, region, for: time() }),
-    map({ kind: z.literal('partition'), at, for: time(), part: part() }),
+    map({ kind: z.literal('partition'), at, for: time(), part: fraction() }),
     map({ kind: z.literal('rolling-upgrade'), at, over: time(), down: time() })
   ],
   { error: 'kind: mass-leave, flash-crowd, regional-outage, partition or rolling-upgrade' }
 )
 
-const target = whole(0, 2 ** 31 - 1)
+const target = integer(0, 2 ** 31 - 1)
 const adversary = z.discriminatedUnion(
   'kind',
   [
     map({
       kind: z.literal('sybil'),
-      part: part(),
-      tries: whole(1, 2 ** 31 - 1)
+      part: fraction(),
+      tries: integer(1, 2 ** 31 - 1)
         .optional()
         .describe(
           'Identities that the attacker makes, of which it uses those closest to the target. Default: as many as it uses.'
@@ -312,11 +314,11 @@ const adversary = z.discriminatedUnion(
     }),
     map({
       kind: z.literal('eclipse'),
-      identities: whole(0, 100_000),
+      identities: integer(0, 100_000),
       victim: target.describe('Index of the node under attack. Default: 0.').optional()
     }),
     ...(['silent-mesh', 'liar', 'hoarder', 'double-booker'] as const).map((kind) =>
-      map({ kind: z.literal(kind), part: part() })
+      map({ kind: z.literal(kind), part: fraction() })
     )
   ],
   { error: 'kind: sybil, eclipse, silent-mesh, liar, hoarder or double-booker' }
@@ -340,29 +342,29 @@ export const ScenarioSchema = map({
     .describe(
       'S: models of the network in virtual time; R: real libp2p in virtual time; T: real processes. Default: S.'
     ),
-  seed: whole(0, 2 ** 32 - 1)
+  seed: integer(0, 2 ** 32 - 1)
     .optional()
     .describe('Seed of the first replication. The next replications count up from it. Default: 1.'),
-  replications: whole(1, 10_000).optional().describe('Runs of each cell if there is no --seeds. Default: 3.'),
+  replications: integer(1, 10_000).optional().describe('Runs of each cell if there is no --seeds. Default: 3.'),
   phases: map({
     init: time('0ms').optional().describe('The network forms, and there is no workload. Default: 0s.'),
     transition: time('0ms').optional().describe('The workload runs, and nothing is measured. Default: 0s.'),
     measure: time('1s').describe('The workload runs and is measured.')
   }).describe('The three parts of a run.'),
   population: z
-    .union([whole(1, 2_000_000), z.array(nodeClass, { error: POPULATION_HINT }).min(1, { error: POPULATION_HINT })], {
+    .union([integer(1, 2_000_000), z.array(nodeClass, { error: POPULATION_HINT }).min(1, { error: POPULATION_HINT })], {
       error: POPULATION_HINT
     })
     .describe('The nodes: their number, or a list of classes.'),
   churn: churn.optional().describe('How nodes come and go if their class has no churn of its own. Default: none.'),
-  diurnal: map({ period: time('1m').optional().describe('Length of a day. Default: 1d.'), depth: part() })
+  diurnal: map({ period: time('1m').optional().describe('Length of a day. Default: 1d.'), depth: fraction() })
     .optional()
     .describe(
       'Sessions end more often at some times of the day than at others. The mean number of nodes stays the same. Default: no such wave.'
     ),
   network: map({
     latency: latency.optional().describe('One-way delays. Default: regions8, with a jitter of 0.1.'),
-    loss: part().optional().describe('Part of all messages that is lost. Default: 0.')
+    loss: fraction().optional().describe('Part of all messages that is lost. Default: 0.')
   }).optional(),
   protocol: map({
     kad: kad.optional(),

@@ -1,6 +1,7 @@
 /**
- * Summarises the replications of each cell as means with 95 % t confidence intervals, or with the range if there are
- * few runs. Intervals are computed over runs, never over events, which are not independent.
+ * Summarises the replications of each cell (one parameter combination of a sweep) as means with 95 % t confidence
+ * intervals, or with the range if there are few runs. Intervals are computed over runs, never over events, which are
+ * not independent.
  */
 import type { Violation } from '../../protocol/checker/checker.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'
@@ -11,7 +12,7 @@ import type { Cell, SweepValue } from './cells.ts'
 import { ruleOfThreeBound, estimate, type RunEstimate } from './estimate.ts'
 import type { RunOutcome } from './outcome.ts'
 import type { AdversaryFile, ScenarioFile } from './schema.ts'
-import { part } from './units.ts'
+import { parseFraction } from './units.ts'
 
 export const SUMMARY_FORMAT = 'swarm-sim-summary/1'
 
@@ -78,9 +79,9 @@ export function unmeasuredSeries({ cells }: Measurements, outcomes: readonly Run
 }
 
 /**
- * Invariants that adversaries violate by design. A double-booker leases a unit twice (I1), which also breaks epoch
- * ordering and the fencing of the older epoch (I2, I3). A hoarder keeps holds for too long, for awards that no journal
- * records (I8).
+ * Protocol invariants that adversaries violate by design. A double-booker leases a unit twice (I1), which also breaks
+ * the ordering of lease epochs and the fencing of the older epoch (I2, I3). A hoarder keeps units reserved for too
+ * long, through awards (accepted bids) that no requester's journal records (I8).
  */
 const BROKEN_BY_DESIGN: Readonly<Partial<Record<AdversaryFile['kind'], readonly string[]>>> = {
   'double-booker': ['I1', 'I2', 'I3'],
@@ -90,7 +91,7 @@ const BROKEN_BY_DESIGN: Readonly<Partial<Record<AdversaryFile['kind'], readonly 
 function isExpected({ invariant }: Violation, file: ScenarioFile | undefined): boolean {
   return (
     file?.adversary?.some(
-      (each) => 'part' in each && part(each.part) > 0 && BROKEN_BY_DESIGN[each.kind]?.includes(invariant)
+      (each) => 'part' in each && parseFraction(each.part) > 0 && BROKEN_BY_DESIGN[each.kind]?.includes(invariant)
     ) ?? false
   )
 }

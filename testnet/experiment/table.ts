@@ -1,4 +1,7 @@
-/** Shows a summary as a table in the terminal. */
+/**
+ * Shows an experiment's summary as a table in the terminal. "Cell" means one parameter combination of the sweep, not a
+ * table cell.
+ */
 import { type Column, fits, table, type TableSink } from '../../node/app/format/table.ts'
 import type { Metric } from '../sim/metrics/metric.ts'
 import { metricOf } from '../sim/metrics/metrics.ts'

@@ -1,6 +1,6 @@
 /**
- * Computes the trace hashes of all bundled scenarios: on this thread, in workers, or under another Node.js binary. The
- * hashes must match.
+ * Checks that the simulator is deterministic. Computes the trace hash (a hash of all simulated events) of every bundled
+ * scenario: on this thread, in workers, or under another Node.js binary. The hashes must match.
  */
 import { spawn } from 'node:child_process'
 import { readdirSync } from 'node:fs'
@@ -22,7 +22,10 @@ export interface HashTask extends Pick<RunTask, 'seed' | 'file' | 'folder'> {
 /** The directory of the bundled scenarios. */
 export const SCENARIOS = resolve(import.meta.dirname, '..', 'scenarios')
 
-/** Runs a scenario on this thread, until `untilMs` or until the signal aborts. */
+/**
+ * Runs a scenario on this thread, until `untilMs` or until the signal aborts. In the result, `wholeMs` is the
+ * scenario's full duration.
+ */
 export async function hashOf(task: Omit<HashTask, 'untilMs'> & { untilMs?: number }, signal?: AbortSignal) {
   const { scenario } = resolveScenario(task.file, task.folder, fieldPath)
   const { untilMs } = task

@@ -53,7 +53,7 @@ export function bytesPerMs(text: string): number {
 }
 
 /** Converts a number or a percentage to a fraction from 0 to 1. */
-export function part(value: string | number): number {
+export function parseFraction(value: string | number): number {
   return typeof value === 'number' ? value : Number(value.replace('%', '').trim()) / 100
 }
 

@@ -12,7 +12,10 @@ import { type Measurements, unmeasuredSeries } from './summary.ts'
 /** When job durations vary, 99 % of jobs are shorter than this multiple of the mean. */
 const LONGEST_JOB_FACTOR = 6
 
-/** The warnings of all cells, without duplicates. */
+/**
+ * The warnings for all scenarios of a sweep, without duplicates.
+ * @param edition the version of the metric definitions
+ */
 export function warningsOf(
   scenarios: readonly Scenario[],
   measurements: Measurements,
@@ -44,8 +47,8 @@ function unmeasuredWarning(
 }
 
 /**
- * Warns if a churn trace is too short to give each of a cell's runs its own window. Runs that share churn are
- * correlated, so their confidence intervals are too narrow.
+ * Warns if a churn trace is too short to give each replication its own window. Runs that share churn are correlated, so
+ * their confidence intervals are too narrow.
  */
 export function shortTraceWarnings(scenario: Scenario, runs: number): string[] {
   const lengthMs = durationMs(scenario)

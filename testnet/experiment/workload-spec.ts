@@ -5,7 +5,7 @@ import type { WorkloadSpec } from '../sim/scenario/scenario.ts'
 import { readArrivals } from './arrivals.ts'
 import type { Files } from './files.ts'
 import type { WorkloadFile } from './schema.ts'
-import { part, sizeBytes, timeMs, timeOrNeverMs } from './units.ts'
+import { parseFraction, sizeBytes, timeMs, timeOrNeverMs } from './units.ts'
 
 /** How much providers with the same GPU differ: the standard deviation of the logarithm of their speed. */
 const DEFAULT_PROVIDER_SPREAD = 0.3
@@ -44,6 +44,10 @@ function recordsSpec({
   }
 }
 
+/**
+ * `exchange` is data that a job's members send each other. With `calls`, busy providers queue requesters and notify
+ * them in order. `minNodesPart` is the fraction of its nodes that a job needs to keep running.
+ */
 function jobsSpec(
   config: JobsFile,
   files: Files,
@@ -60,7 +64,7 @@ function jobsSpec(
     everyMs: every === undefined ? 0 : timeMs(every),
     nodes: range,
     durationMs: { meanMs: timeMs(mean), shape },
-    minNodesPart: part(minNodes),
+    minNodesPart: parseFraction(minNodes),
     checkpointEveryMs: checkpoint === undefined ? 0 : timeMs(checkpoint.every),
     checkpointMs: checkpoint === undefined ? 0 : timeMs(checkpoint.takes ?? '30s'),
     restoreMs: checkpoint === undefined ? 0 : timeMs(checkpoint.restore ?? '60s'),

@@ -7,14 +7,19 @@ import { join } from 'node:path'
 import { type Ended, makePlace, start, swarm } from '../../node/app/cli/_harness.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
 import { unixFetch } from '../../node/app/http/unix-fetch.ts'
-import { writeFriendText } from '../../node/jobs/people/friend-text.ts'
+import { encodeFriendInvitation } from '../../node/jobs/people/friend-text.ts'
 import { createIdentity, loadOrCreateIdentity } from '../../node/network/p2p/identity.ts'
 
 /** The machine of the friend anna. The friend mallory is banned. */
 export const PEER: string = createIdentity(new Uint8Array(32).fill(1)).peer
 const BANNED_PEER = createIdentity(new Uint8Array(32).fill(2)).peer
 /** From a friend in another network. */
-export const INVITATION: string = writeFriendText({ network: 'elsewhere', peer: PEER, addrs: [], key: 'A'.repeat(16) })
+export const INVITATION: string = encodeFriendInvitation({
+  network: 'elsewhere',
+  peer: PEER,
+  addrs: [],
+  key: 'A'.repeat(16)
+})
 
 // Placeholders in rows, for what is known only once the node runs.
 export const WORK = '<work>'

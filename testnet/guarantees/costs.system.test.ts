@@ -7,7 +7,7 @@ import { responseJson } from '../../node/app/http/client.ts'
 import type { Cost } from '../../node/jobs/costs/job-cost.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
-import { siteMissing } from '../rootless/site.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
 import { Network, type Placement } from './_network.ts'
 import { type Work, type WorkloadName, WORKLOADS } from './_workloads.ts'
 
@@ -34,7 +34,7 @@ const PATIENCE_MS = 180_000
 
 let network: Network
 
-if (siteMissing().length === 0) {
+if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network()

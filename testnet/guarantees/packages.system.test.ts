@@ -11,7 +11,7 @@ import { STRICT_FAILURE } from '../../node/files/transfer/log-notes.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
-import { siteMissing } from '../rootless/site.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
 import { Network, type Placement } from './_network.ts'
 import { DECLARATIONS, type DeclarationName, INDEX } from './_packages-rows.ts'
 import { WORKLOADS } from './_workloads.ts'
@@ -46,7 +46,7 @@ const ROWS = [false, true]
 
 let network: Network
 
-if (siteMissing().length === 0) {
+if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network()

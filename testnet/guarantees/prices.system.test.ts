@@ -7,7 +7,7 @@ import ava from 'ava'
 import type { JobView } from '../../node/jobs/job.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
-import { siteMissing } from '../rootless/site.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
 import { Network, type Placement, providersOf } from './_network.ts'
 import { type Work, type WorkloadName, WORKLOADS } from './_workloads.ts'
 
@@ -52,7 +52,7 @@ let network: Network
 /** What each row showed while the price was too high. */
 const whileDear = new Map<Row, { text: string; jobs: JobView[] }>()
 
-if (siteMissing().length === 0) {
+if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network()

@@ -9,7 +9,7 @@ import { stringify } from 'yaml'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
 import { output } from '../rootless/command.ts'
-import { siteMissing } from '../rootless/site.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
 import { Network, type Placement, providersOf } from './_network.ts'
 import { JOB, type Submission, SUBMISSIONS } from './_snapshot-rows.ts'
 import { FILE, type WorkloadName, WORKLOADS } from './_workloads.ts'
@@ -41,7 +41,7 @@ const ROWS = (Object.keys(SUBMISSIONS) as Array<Row['kind']>)
 let network: Network
 const submissions = new Map<Row, Submission>()
 
-if (siteMissing().length === 0) {
+if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network()

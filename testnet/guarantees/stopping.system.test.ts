@@ -9,7 +9,7 @@ import { responseJson } from '../../node/app/http/client.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { EndCause } from '../../protocol/messages/messages.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
-import { siteMissing } from '../rootless/site.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
 import { PAYMENTS } from './_columns.ts'
 import { Network, providersOf } from './_network.ts'
 import { type Reason, type Row, ROWS } from './_stopping-rows.ts'
@@ -28,7 +28,7 @@ const CAUSES: Record<Reason, EndCause[]> = {
 const chosen = ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
 let network: Network
 
-if (siteMissing().length === 0) {
+if (missingSitePrerequisites().length === 0) {
   ava.before(async (t) => {
     t.timeout(DOWNLOAD_MS)
     network = new Network()

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
-import { allPids, commandLine, identify } from '../../node/machine/privileged/host/process-table.ts'
+import { allPids, commandLine, identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 
 /** Files are searched in chunks of this size. */
 const CHUNK_BYTES = 1 << 20
@@ -72,7 +72,7 @@ export class Canary {
         return (
           pid !== process.pid &&
           this.isIn(readFileSync(`/proc/${pid}/environ`, 'latin1')) &&
-          identify(pid) !== undefined
+          identifyProcess(pid) !== undefined
         )
       } catch {
         return false

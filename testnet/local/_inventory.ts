@@ -7,7 +7,7 @@ import { existsSync, globSync, readdirSync, readFileSync, readlinkSync, statSync
 import { basename, join } from 'node:path'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
 import { leftovers } from '../../node/machine/privileged/_leftovers.ts'
-import { allPids, commandLine, identify } from '../../node/machine/privileged/host/process-table.ts'
+import { allPids, commandLine, identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { ownerName, jobName } from '../../node/lease/work/names.ts'
 import type { NodePlan } from './plan.ts'
 
@@ -86,7 +86,7 @@ function processes(place: string, owner: string): string[] {
   return allPids()
     .filter(
       (pid) =>
-        identify(pid) !== undefined &&
+        identifyProcess(pid) !== undefined &&
         (networkOf(pid) === network || read(`/proc/${pid}/cgroup`).includes(`/swarm-${owner}/`))
     )
     .map(

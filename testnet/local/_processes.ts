@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import {
   allPids,
   commandLine,
-  identifyAll,
+  identifyProcesses,
   isAlive,
   type ProcessId,
   signalProcess
@@ -21,7 +21,7 @@ import { until } from './process.ts'
 export function processesOf(peer: string, fits: (argv: string[]) => boolean, name = ''): ProcessId[] {
   const cgroup = `/swarm-${ownerName(peer)}/`
   const isInside = (pid: number): boolean => inCgroup(pid, cgroup + name) || inCgroup(pid, `${cgroup}packed/${name}`)
-  return identifyAll(allPids().filter((pid) => isInside(pid) && fits(commandLine(pid))))
+  return identifyProcesses(allPids().filter((pid) => isInside(pid) && fits(commandLine(pid))))
 }
 
 /** The process `python main.py` of an attempt, without the tools that start it. */

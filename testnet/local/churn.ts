@@ -172,8 +172,8 @@ class SchedulePlayer {
   }
 
   /**
-   * Checks the event logs. Timers may be late by up to the longest hang, because a hung node cannot expire its holds on
-   * time.
+   * Checks the event logs. Timers may be late by up to the longest hang, because a hung node cannot expire its
+   * reservations on time.
    */
   #checkLogs(): CheckResult {
     const dataDirs = this.#testnet.nodes.flatMap((node) => this.#testnet.dataDirsOf(node))

@@ -4,12 +4,12 @@ import { once } from 'node:events'
 import type { Readable } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import type { Sent } from '../../node/network/p2p/direct/_peer.ts'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { createHomes } from './homes.ts'
 import { inNamespace } from './process.ts'
 import type { Nat } from './router.ts'
 
-const why = process.getuid?.() === 0 ? await whyNot() : 'not root'
+const why = process.getuid?.() === 0 ? await unavailableReason() : 'not root'
 const it = why === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root and nftables${why === '' ? '' : `: ${why}`}]`
 const PROGRAM = new URL('../../node/network/p2p/direct/_peer.ts', import.meta.url).pathname

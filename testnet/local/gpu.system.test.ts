@@ -2,7 +2,7 @@
 import test from 'ava'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { responseJson } from '../../node/app/http/client.ts'
-import type { Levels } from '../../node/core/usage/view.ts'
+import type { UsageSample } from '../../node/core/usage/view.ts'
 import { GpuMachine } from './_gpu-machine.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
@@ -60,7 +60,7 @@ onStage(
     t.is(beside.code, 0, beside.stderr)
     t.regex(beside.stdout, /sees \[\] CUDA None/, 'a job without GPUs runs beside it and sees none')
 
-    const isBusy = ({ model, peak }: { model: string; peak: Levels }): boolean =>
+    const isBusy = ({ model, peak }: { model: string; peak: UsageSample }): boolean =>
       model === 'rtx4090' && peak.utilisationPct === 87 && peak.memoryMib === 9000
     await until(
       'the provider to see the load',

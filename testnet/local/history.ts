@@ -31,6 +31,7 @@ export interface CheckResult {
  */
 export function checkEventLogs(dataDirs: readonly string[], slackMs: number): CheckResult {
   const checker = createChecker({ slackMs })
+  // `before` is the total number of lines in the preceding files.
   const files: Array<{ path: string; before: number }> = []
   let lines = 0
   for (const path of dataDirs.flatMap(eventFiles)) {

@@ -15,7 +15,7 @@ export function natsOf(mix: NatMix, homes: number): Array<Nat | 'open'> {
   return Array.from({ length: homes }, (_, index) => (mix !== 'mixed' ? mix : index === 0 ? 'hard' : 'easy'))
 }
 
-/** Options for a set of emulated home networks. */
+/** Options for a set of emulated home networks. `Line` is the set of NAT types that a home may have. */
 export interface HomesOptions<Line = Nat> {
   /** The NAT type of each home. */
   homes: readonly Line[]

@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import test, { type ExecutionContext } from 'ava'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { UdpHost } from './_udp.ts'
 import type { HomesOptions } from './homes-plan.ts'
 import { createHomes } from './homes.ts'
 import { until } from './process.ts'
 import type { Nat } from './router.ts'
 
-const why = process.getuid?.() === 0 ? await whyNot() : 'not root'
+const why = process.getuid?.() === 0 ? await unavailableReason() : 'not root'
 const it = why === '' ? test : test.skip
 const NEEDS = `[needs root and nftables${why === '' ? '' : `: ${why}`}]`
 

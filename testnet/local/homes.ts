@@ -22,7 +22,7 @@ import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 export interface Home extends NetworkHost {
   /** The index of the home's router. */
   router: number
-  /** The home's router. */
+  /** The home's router, which holds its internet uplink. */
   line: Router
 }
 

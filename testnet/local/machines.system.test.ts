@@ -7,7 +7,7 @@ import { makePlace, start, swarm } from '../../node/app/cli/_harness.ts'
 import { browserTest, NEEDS_BROWSER } from '../../node/app/dashboard/_browser-test.ts'
 import { LAUNCH } from '../../node/app/dashboard/_shown-dashboard.ts'
 import { HOSTILE } from '../../node/app/dashboard/_shown-node.ts'
-import { keepNetwork, networkFingerprintOf, newSecret } from '../../node/core/networks/networks.ts'
+import { saveNetworkSecret, networkFingerprintOf, newSecret } from '../../node/core/networks/networks.ts'
 import { HOUR_MS } from '../../node/core/text/duration.ts'
 import { createIdentity, loadOrCreateIdentity } from '../../node/network/p2p/identity.ts'
 import { missingCommits, unpackRelease } from './_releases.ts'
@@ -24,7 +24,7 @@ async function startNode(
 ) {
   const { dataDir, workDir, env } = makePlace(t)
   loadOrCreateIdentity(join(dataDir, 'identity.key'))
-  keepNetwork(dataDir, 'lab', { secret: SECRET, addresses: [] })
+  saveNetworkSecret(dataDir, 'lab', { secret: SECRET, addresses: [] })
   const config = { network: 'lab', profile: 'testnet', name, offer: false, bootstrap: more.bootstrap }
   writeFileSync(join(dataDir, 'config.json'), JSON.stringify(config))
   if (more.file !== undefined) writeFileSync(join(dataDir, 'machines.json'), JSON.stringify(more.file))

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
-import { whyAway } from '../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../node/files/models/_public-hub.ts'
 import { DOWNLOAD_MS, downloadModel, downloadWheels } from '../../node/lease/environment/_downloads.ts'
 import { keptEnvironments } from '../../node/lease/environment/_kept.ts'
 import { HUB_ENV, startHubs } from './_hubs.ts'
@@ -20,7 +20,7 @@ const MODELS = [
   ['openai/whisper-tiny', WEIGHTS],
   ['sentence-transformers/all-MiniLM-L6-v2', /^[^/]+\.(json|txt|safetensors)$|^1_Pooling\//]
 ] as const
-const away = NEEDS.includes(':') ? '' : await whyAway(MODELS[0][0])
+const away = NEEDS.includes(':') ? '' : await hubUnavailableReason(MODELS[0][0])
 const withHub = away === '' ? it : test.skip
 const SENTENCE = 'The quick brown fox jumps over the lazy dog.'
 

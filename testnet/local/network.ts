@@ -3,7 +3,7 @@
  * node has its own address, ports and firewall. The host's network is untouched, and nodes cannot reach it. Nodes
  * attach either directly to the bridge, or to a home network behind a NAT router.
  */
-import { identify } from '../../node/machine/privileged/host/process-table.ts'
+import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { connectCable, type Delays } from './cable.ts'
 import { command, ipBatch } from './command.ts'
 import { killProcess } from './process.ts'
@@ -118,7 +118,7 @@ export async function destroyNetwork(plan: NetworkPlan): Promise<void> {
 /** Kills the processes in the bridge's namespace, which are the ones that implement cable delays. */
 async function killDelayProcesses(bridge: string): Promise<void> {
   const pids = (await command('ip', ['netns', 'pids', bridge])).split('\n').filter(Boolean)
-  for (const id of pids.map((pid) => identify(Number(pid)))) if (id !== undefined) await killProcess(id)
+  for (const id of pids.map((pid) => identifyProcess(Number(pid)))) if (id !== undefined) await killProcess(id)
 }
 
 /** Disconnects or reconnects a node, by setting its bridge port down or up. */

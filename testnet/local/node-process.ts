@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { identify, type ProcessId } from '../../node/machine/privileged/host/process-table.ts'
+import { identifyProcess, type ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
 import type { NodePlan } from './plan.ts'
 import { inNamespace, SWARM, testnetEnvironment } from './process.ts'
@@ -22,7 +22,7 @@ export function startNode(plan: NodePlan, bootstrap: string[]): ProcessId {
   const child = spawn(file ?? 'nsenter', args, { env, stdio: ['ignore', log, log], detached: true })
   closeSync(log)
   child.unref()
-  const id = child.pid === undefined ? undefined : identify(child.pid)
+  const id = child.pid === undefined ? undefined : identifyProcess(child.pid)
   if (id === undefined) throw new TestnetError('ERR_TESTNET_START', `${plan.name} did not start:\n${logTail(plan)}`)
   return id
 }

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { findEnvironment } from '../../node/lease/environment/environment.ts'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { cliMain } from './process.ts'
 
-const reason = (await findEnvironment()) === undefined ? 'npm run setup' : await whyNot()
+const reason = (await findEnvironment()) === undefined ? 'npm run setup' : await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 
 /** Two machines on one loopback, which need ports of their own and must not meet other nodes. */

@@ -41,7 +41,10 @@ export interface HomeOptions {
   meetingPoints?: number
   /** The bandwidth of each uplink to the internet, in each direction. Default: unlimited. */
   rateMbits?: number
-  /** The one-way delay between two uplinks, as in `HomesOptions`. */
+  /**
+   * The one-way delay between two uplinks, which are numbered homes first, then public nodes. Called once per pair,
+   * with the lower number first.
+   */
   delayMs?: (uplink: number, other: number) => number
 }
 
@@ -64,6 +67,7 @@ export interface NodePlan {
 /** The plan of an entire testnet. */
 export interface TestnetPlan {
   id: string
+  /** The network topology. Its `places` list each node's namespace and address. */
   network: NetworkPlan
   nodes: NodePlan[]
 }

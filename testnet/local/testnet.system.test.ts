@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { identify } from '../../node/machine/privileged/host/process-table.ts'
+import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
 import { Testnet } from './testnet.ts'
 
@@ -37,5 +37,5 @@ asRoot('[needs root] a node that runs is not started again, and one that was sta
   const byHand = await testnet.start(node)
   t.not(byHand.pid, pid)
   await testnet.down()
-  return t.is(identify(byHand.pid), undefined)
+  return t.is(identifyProcess(byHand.pid), undefined)
 })

@@ -8,7 +8,7 @@ import { responseJson, type ApiClient, apiClient } from '../../node/app/http/cli
 import { socketPath } from '../../node/app/http/socket.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import {
-  identify,
+  identifyProcess,
   isAlive,
   isStopped,
   type ProcessId,
@@ -148,7 +148,7 @@ export class Testnet {
         `${node.name} is running but not responding: kill it first with \`swarm-testnet kill ${node.name}\``
       )
     }
-    // A node with a network file needs no bootstrap address.
+    // A network file lists the bootstrap nodes, so a node that has one needs no bootstrap address.
     const needsBootstrap = node.env['SWARM_NETWORK_FILE'] === undefined
     const id = startNode(node, needsBootstrap ? (bootstrap ?? (await this.#bootstrapFor(node))) : [])
     this.#state.processes[node.index] = id
@@ -174,7 +174,7 @@ export class Testnet {
     const recorded = this.#state.processes[node.index]
     if (recorded !== undefined && isAlive(recorded)) return recorded
     const reportedStatus = await responseJson(this.client(node).status.$get()).catch(() => undefined)
-    const found = reportedStatus === undefined ? undefined : identify(reportedStatus.pid)
+    const found = reportedStatus === undefined ? undefined : identifyProcess(reportedStatus.pid)
     if (found === undefined) return undefined
     this.#state.processes[node.index] = found
     this.#save()
@@ -184,7 +184,7 @@ export class Testnet {
   /** The process that talks to peers. For a confined node, this is a child of the monitor process that we started. */
   #peerProcessOf({ index, env, dataDir }: NodePlan): ProcessId | undefined {
     const pid = env['SWARM_CONFINE'] === 'true' ? holderOf(dataDir) : undefined
-    return pid === undefined ? this.#state.processes[index] : identify(pid)
+    return pid === undefined ? this.#state.processes[index] : identifyProcess(pid)
   }
 
   async stop(node: NodePlan): Promise<void> {

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process'
 import test from 'ava'
 import { probeTcp, listeningPorts } from '../../node/machine/privileged/_lab.ts'
 import { runIn } from '../../node/machine/privileged/host/command.ts'
-import { isAlive, identify } from '../../node/machine/privileged/host/process-table.ts'
+import { isAlive, identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { FAILING, CONNECTING, WAITING, WAITING_BESIDE_RAY } from './_programs.ts'
 import { programOf, waitForExit, signalProgram } from './_processes.ts'
 import { type CommandResult, Running, withTimeout } from './_running.ts'
@@ -74,7 +74,7 @@ it(`${NEEDS} a user without root and with only Node on the path runs a job, and 
 
   const status = JSON.parse((await swarm('status', '--json')).stdout) as { pid: number; dataDir: string }
   t.is(status.dataDir, join(home, '.local/share/swarm'))
-  const node = identify(status.pid)
+  const node = identifyProcess(status.pid)
   t.truthy(node)
   t.is((await swarm('stop')).code, 0)
   if (node !== undefined) await waitForExit(node)

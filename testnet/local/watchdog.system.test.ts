@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { identify } from '../../node/machine/privileged/host/process-table.ts'
+import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { until } from './process.ts'
 
 const asRoot = process.getuid?.() === 0 ? test : test.skip
@@ -17,9 +17,9 @@ async function expectCleanup(t: ExecutionContext, module: string): Promise<void>
   })
   t.teardown(() => owner.kill('SIGKILL'))
   const [{ pid, path }] = await once(owner, 'message', { signal: AbortSignal.timeout(240_000) })
-  t.true(identify(pid) !== undefined && existsSync(path))
+  t.true(identifyProcess(pid) !== undefined && existsSync(path))
   owner.kill('SIGKILL')
-  await until('the cleanup', () => identify(pid) === undefined && !existsSync(path), 120_000)
+  await until('the cleanup', () => identifyProcess(pid) === undefined && !existsSync(path), 120_000)
 }
 
 asRoot('[needs root] a temporary testnet ends with a process that is killed', async (t) => {

@@ -10,7 +10,7 @@ import { type Line, linePlot, type Point } from './line.ts'
 import { escaped } from './svg.ts'
 import { formatNumber, metricTitle, displayUnit } from '../experiment/format.ts'
 
-/** The runs of one cell, and the cell's name in the report. */
+/** The runs of one cell (a parameter combination of the sweep), and the cell's name in the report. */
 export interface Group {
   name: string
   outcomes: readonly RunOutcome[]
@@ -40,6 +40,7 @@ export function rangeOf(metric: string): { least: number; most: number } {
 /**
  * Plots a time series: the mean over runs, with its 95 % interval as a band. With a single cell, it also draws a line
  * per label, such as a node class. With several cells that would be too many lines.
+ * @param stretches the time ranges to shade
  */
 export function seriesCard(metric: string, groups: readonly Group[], stretches: readonly ShadedRange[]): string {
   const labels = labelsOf(metric, groups)

@@ -32,7 +32,7 @@ export interface Span {
   font: FontFile
 }
 
-/** Matches the file names of font styles that would not match the surrounding text. These are tried last. */
+/** Matches the file names of font styles that would look different from the surrounding text. These are tried last. */
 const STYLED_FONT_NAME = /bold|italic|oblique|light|thin|black|medium|condensed|mono|serif/i
 
 export class Fonts {

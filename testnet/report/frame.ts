@@ -37,6 +37,7 @@ export interface ShadedRange {
  * Draws a complete plot.
  * @param name the label for screen readers
  * @param content SVG that is drawn over the grid
+ * @param series the names of the series, for the legend
  */
 export function drawPlotFrame(
   name: string,

@@ -6,7 +6,10 @@ import { cellName } from '../experiment/cells.ts'
 import type { Summary, SummaryCell, SummaryRow } from '../experiment/summary.ts'
 import { intervalName, isHeadline, keyOf, nameOf, unitOf, withInterval } from '../experiment/table.ts'
 
-/** Up to this many sweep cells are shown as columns. With more, each gets its own row per metric. */
+/**
+ * Up to this many sweep cells (parameter combinations) are shown as columns. With more, each gets its own row per
+ * metric.
+ */
 const MAX_COLUMNS = 4
 
 const LATEX_ESCAPES: Readonly<Record<string, string>> = {
@@ -21,7 +24,7 @@ const LATEX_ESCAPES: Readonly<Record<string, string>> = {
 }
 
 /** Escapes text for LaTeX. */
-export function latex(text: string): string {
+export function escapeLatex(text: string): string {
   return text.replaceAll(/[\\~^±<>–·&%$#_{}]/g, (char) => LATEX_ESCAPES[char] ?? `\\${char}`)
 }
 
@@ -33,7 +36,7 @@ export function figuresTex(files: readonly string[], captions: readonly string[]
   return files
     .map((file, index) => {
       const name = file.replace(/\.svg$/, '')
-      return `\\begin{figure}\n  \\centering\n  \\includegraphics[width=\\linewidth]{${name}.pdf}\n  \\caption{${latex(captions[index] ?? name)}}\n  \\label{fig:${name}}\n\\end{figure}\n`
+      return `\\begin{figure}\n  \\centering\n  \\includegraphics[width=\\linewidth]{${name}.pdf}\n  \\caption{${escapeLatex(captions[index] ?? name)}}\n  \\label{fig:${name}}\n\\end{figure}\n`
     })
     .join('\n')
 }
@@ -51,19 +54,24 @@ export function tableTex({ cells, name }: Summary, note: string): string {
   const headers = hasManyCells
     ? ['cell', valueHeaders[0] ?? '']
     : cells.map((cell, at) => cellName(cell) || (valueHeaders[at] ?? ''))
-  const formatValue = (cell: SummaryCell, key: SummaryRow): string => {
-    const row = cell.rows.find((each) => keyOf(each) === keyOf(key))
+  const formatValue = (cell: SummaryCell, metricRow: SummaryRow): string => {
+    const row = cell.rows.find((each) => keyOf(each) === keyOf(metricRow))
     return row === undefined ? '–' : withInterval(row)
   }
-  const lines = headlineRows.flatMap((key) =>
+  const lines = headlineRows.flatMap((metricRow) =>
     hasManyCells
-      ? cells.map((cell, at) => [at === 0 ? nameOf(key) : '', cellName(cell), formatValue(cell, key), unitOf(key.unit)])
-      : [[nameOf(key), ...cells.map((cell) => formatValue(cell, key)), unitOf(key.unit)]]
+      ? cells.map((cell, at) => [
+          at === 0 ? nameOf(metricRow) : '',
+          cellName(cell),
+          formatValue(cell, metricRow),
+          unitOf(metricRow.unit)
+        ])
+      : [[nameOf(metricRow), ...cells.map((cell) => formatValue(cell, metricRow)), unitOf(metricRow.unit)]]
   )
-  const row = (fields: readonly string[]): string => `  ${fields.map(latex).join(' & ')} \\\\`
+  const row = (fields: readonly string[]): string => `  ${fields.map(escapeLatex).join(' & ')} \\\\`
   return [
     '\\begin{table}',
-    `  \\caption{${latex(`${name}: ${valueHeaders[0] ?? 'mean'}. ${note}`)}}`,
+    `  \\caption{${escapeLatex(`${name}: ${valueHeaders[0] ?? 'mean'}. ${note}`)}}`,
     `  \\begin{tabular}{l${(hasManyCells ? ['l', 'r'] : headers.map(() => 'r')).join('')}l}`,
     '  \\toprule',
     row(['metric', ...headers, 'unit']),

@@ -32,6 +32,7 @@ export interface LinePlot {
   isPart?: boolean
   /** Draws steps between the points instead of slopes. */
   isStepped?: boolean
+  /** Ranges of the x axis to shade, such as phases and faults. */
   stretches?: readonly ShadedRange[]
 }
 

@@ -1,5 +1,6 @@
 /**
- * Chooses the plots of a report: all series, all distributions and, for sweeps, the values that differ between cells.
+ * Chooses the plots of a report: all series, all distributions and, for sweeps, the values that differ between cells
+ * (parameter combinations). A card is a plot with a title and a caption, as HTML.
  */
 import { leastSignificantDifference } from '../sim/math/statistics.ts'
 import { METRICS, metricOf } from '../sim/metrics/metrics.ts'
@@ -15,7 +16,7 @@ import { formatNumber, metricTitle, displayUnit } from '../experiment/format.ts'
 /** Cards of all series and distributions, in the order of `METRICS`. */
 export function plotCards(
   groups: readonly Group[],
-  stretches: readonly ShadedRange[]
+  shadedRanges: readonly ShadedRange[]
 ): { series: string[]; distributions: string[] } {
   const outcomes = groups.flatMap((group) => group.outcomes)
   const names = (kind: 'series' | 'distributions'): string[] =>
@@ -37,7 +38,7 @@ export function plotCards(
       : labelledCdfCard(metric, metricLabels, firstCellOutcomes, captionSuffix)
   })
   return {
-    series: series.map((name) => seriesCard(name, groups, stretches)).filter((html) => html !== ''),
+    series: series.map((name) => seriesCard(name, groups, shadedRanges)).filter((html) => html !== ''),
     distributions: [...unlabelled.map((name) => cdfCard(name, groups)), ...byLabel].filter((html) => html !== '')
   }
 }

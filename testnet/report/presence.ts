@@ -12,6 +12,7 @@ export interface PresencePlot {
   /** The classes of the nodes, in the order of the rows, and how many rows each has. */
   classes: ReadonlyArray<{ name: string; length: number }>
   endMs: number
+  /** Time ranges to shade, such as phases and faults. */
   stretches?: readonly ShadedRange[]
 }
 

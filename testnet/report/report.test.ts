@@ -7,7 +7,7 @@ import { rangeOf, seriesCard, sweepCard } from './cards.ts'
 import { phasesOf } from './subtitle.ts'
 import { LEFT, MAX_SERIES } from './frame.ts'
 import { colourScale, heatMap } from './heat.ts'
-import { figuresTex, latex } from './latex.ts'
+import { figuresTex, escapeLatex } from './latex.ts'
 import { linePlot } from './line.ts'
 import { presencePlot } from './presence.ts'
 import { linear, logarithmic, timeline } from './scale.ts'
@@ -214,7 +214,7 @@ test('the style sheet loads nothing, and has a dark theme', (t) => {
 })
 
 test('tables and captions for LaTeX have no letters that it would read as commands', (t) => {
-  t.is(latex('50 % of a_b & {c} ± 1 #2 $3 > 4'), '50 \\% of a\\_b \\& \\{c\\} $\\pm$ 1 \\#2 \\$3 $>$ 4')
+  t.is(escapeLatex('50 % of a_b & {c} ± 1 #2 $3 > 4'), '50 \\% of a\\_b \\& \\{c\\} $\\pm$ 1 \\#2 \\$3 $>$ 4')
   const tex = figuresTex(['node-count.svg'], ['Nodes: 5 %'])
   t.regex(tex, /\\includegraphics\[width=\\linewidth\]\{node-count\.pdf\}\n {2}\\caption\{Nodes: 5 \\%\}/)
 })

@@ -1,4 +1,7 @@
-/** `report.html`: plots, tables, and how to reproduce the experiment. It is a single, self-contained file. */
+/**
+ * `report.html`: plots, tables, and how to reproduce the experiment. It is a single, self-contained file. A cell is one
+ * parameter combination of the experiment's sweep.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { shellWord } from '../../node/app/format/text.ts'
 import { SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
@@ -16,18 +19,19 @@ import { plotCards, sweepCards } from './plots.ts'
 import { presencePlot } from './presence.ts'
 import { STYLE } from './style.ts'
 import { escaped } from './svg.ts'
-import { cellTables, headTiles, runTable } from './tables.ts'
+import { cellTables, headlineTiles, runTable } from './tables.ts'
 import { formatSpan } from '../experiment/format.ts'
 
 /** The inputs of a report. */
 export interface ReportParts {
   experiment: Experiment
+  /** The experiment's results. */
   finished: ExperimentResult
   manifest: Manifest
 }
 
 /** Renders the report as HTML. */
-export function writeReport({ experiment, finished, manifest }: ReportParts): string {
+export function renderReport({ experiment, finished, manifest }: ReportParts): string {
   const { summary, outcomes } = finished
   const { name, description = '' } = experiment.read.file
   const groups = experiment.cells
@@ -42,7 +46,7 @@ export function writeReport({ experiment, finished, manifest }: ReportParts): st
     description === '' ? '' : `<p>${escaped(description)}</p>`,
     `<div>${badges(experiment, finished)}</div>`,
     `<p class="facts">${escaped(subtitle(experiment, finished, manifest))}</p>`,
-    summary.cells.length === 1 ? headTiles(summary) : '',
+    summary.cells.length === 1 ? headlineTiles(summary) : '',
     section('Cells side by side', sweepCards(experiment, summary), note),
     section('Time series', [...presenceCards(groups, firstScenario), ...plots.series], note),
     section('Distributions', plots.distributions, note),

@@ -1,4 +1,7 @@
-/** Scales map values to positions in a plot, and choose the axis ticks. */
+/**
+ * Scales map values to positions in a plot, and choose the axis ticks. Each maps the values `low` to `high` onto the
+ * positions `from` to `to`.
+ */
 
 /** The scale of one axis. */
 export interface Scale {
@@ -9,7 +12,7 @@ export interface Scale {
   high: number
 }
 
-/** A linear scale. With `round`, it is widened to end at round numbers. */
+/** A linear scale with about `count` ticks. With `round`, it is widened to end at round numbers. */
 export function linear(low: number, high: number, from: number, to: number, round = true, count = 5): Scale {
   const span = high > low ? high - low : Math.max(1, Math.abs(high))
   const step = niceStep(span / count)

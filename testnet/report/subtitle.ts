@@ -5,7 +5,10 @@ import type { Manifest } from '../experiment/manifest.ts'
 import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
 import { formatSpan } from '../experiment/format.ts'
 
-/** `1,000 nodes · churn ipfs-2022 · …`, for all cells together. */
+/**
+ * Formats the line, such as `1,000 nodes · churn ipfs-2022 · …`, for all cells (parameter combinations) of the sweep
+ * together.
+ */
 export function subtitle(
   { cells, seeds }: Experiment,
   { summary, wallMs }: ExperimentResult,

@@ -7,12 +7,12 @@ import { intervalName, isHeadline, keyOf, nameOf, unitOf, withInterval } from '.
 import { escaped } from './svg.ts'
 import { formatNumber, metricTitle, formatSpan } from '../experiment/format.ts'
 
-/** The maximum number of sweep cells that a table shows as columns. */
+/** The maximum number of sweep cells (parameter combinations) that a table shows as columns. */
 const MAX_COLUMNS = 6
 const MAX_TILES = 8
 
-/** Tiles that show the ratios of a single cell in large type. */
-export function headTiles({ cells }: Summary): string {
+/** Tiles at the top of the report that show ratio metrics in large type, for an experiment with a single cell. */
+export function headlineTiles({ cells }: Summary): string {
   const rows = cells[0]?.rows.filter(({ metric }) => metricOf(metric)?.kind === 'ratio').slice(0, MAX_TILES) ?? []
   const tiles = rows.map((row) => {
     const value = formatNumber(row.value)
@@ -39,12 +39,12 @@ function tableOf(metricRows: readonly SummaryRow[], cells: readonly SummaryCell[
   const headers = cells.map(
     (cell) => cellName(cell) || `${intervalName(cell.seeds.length)} of ${cell.seeds.length} runs`
   )
-  const body = metricRows.map((key) => {
+  const body = metricRows.map((metricRow) => {
     const fields = cells.map(({ rows }) => {
-      const row = rows.find((each) => keyOf(each) === keyOf(key))
+      const row = rows.find((each) => keyOf(each) === keyOf(metricRow))
       return `<td class="n">${row === undefined ? '–' : escaped(withInterval(row))}</td>`
     })
-    return `<tr><td>${escaped(nameOf(key))}</td>${fields.join('')}<td>${escaped(unitOf(key.unit))}</td><td class="what">${escaped(metricOf(key.metric)?.what ?? '')}</td></tr>`
+    return `<tr><td>${escaped(nameOf(metricRow))}</td>${fields.join('')}<td>${escaped(unitOf(metricRow.unit))}</td><td class="what">${escaped(metricOf(metricRow.metric)?.what ?? '')}</td></tr>`
   })
   const head = headers.map((text) => `<th class="n">${escaped(text)}</th>`).join('')
   return `<div class="wide"><table><thead><tr><th>metric</th>${head}<th>unit</th><th>description</th></tr></thead><tbody>${body.join('')}</tbody></table></div>`

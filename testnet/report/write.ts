@@ -8,7 +8,7 @@ import { makeManifest, type ResultFile } from '../experiment/manifest.ts'
 import { moveEarlierResults } from '../experiment/out-folder.ts'
 import { captionsIn, plotsIn } from './plot-files.ts'
 import { figuresTex, tableTex } from './latex.ts'
-import { writeReport } from './report.ts'
+import { renderReport } from './report.ts'
 import { captionNote } from './subtitle.ts'
 
 export interface WriteOutcome {
@@ -45,7 +45,7 @@ export async function writeExperiment(
   const scenario = { path: read.path, folder: read.folder, copy: inputs?.folder }
   const manifestInput = { name, partial, ...scenario, seeds: [...seeds], workers, cells, outcomes }
   const manifest = makeManifest({ ...manifestInput, wallMs, results })
-  const html = writeReport({ experiment, finished, manifest })
+  const html = renderReport({ experiment, finished, manifest })
   writeFileSync(join(folder, 'report.html'), html)
   writeFileSync(join(folder, 'manifest.json'), `${JSON.stringify(manifest, undefined, 2)}\n`)
   const plotFolder = join(folder, 'figures')

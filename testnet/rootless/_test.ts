@@ -1,8 +1,8 @@
 /** AVA's `test` for files that need a site. */
 import ava, { type ExecutionContext } from 'ava'
-import { Site, siteMissing } from './site.ts'
+import { Site, missingSitePrerequisites } from './site.ts'
 
-const missing = siteMissing()
+const missing = missingSitePrerequisites()
 
 export const test = missing.length === 0 ? ava.serial : ava.serial.skip
 export const NEEDS = `[needs root, containerd${missing.length === 0 ? '' : `: no ${missing.join(', ')}`}]`

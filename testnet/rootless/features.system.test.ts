@@ -13,7 +13,7 @@ import { makeIndex, writeSource } from '../local/_wheels.ts'
 import { NEEDS, test } from './_test.ts'
 import { output, run } from './command.ts'
 import type { TestMachine } from './machine.ts'
-import { Site, siteMissing } from './site.ts'
+import { Site, missingSitePrerequisites } from './site.ts'
 
 const PROVIDERS = ['full', 'box', 'lab']
 const PLAIN = ['--ray', 'none', '--memory', '700MB']
@@ -32,7 +32,7 @@ async function serve(file: string, ...args: string[]): Promise<void> {
 }
 
 ava.before(async (t) => {
-  if (siteMissing().length > 0) return
+  if (missingSitePrerequisites().length > 0) return
   t.timeout(15 * 60_000)
   site = new Site()
   const wheels = join(site.folder, 'wheels')

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'
 import { TestnetError } from '../local/command.ts'
 
-/** The blocks lie below the ephemeral ports, and below those of `freePort`. */
+/** The blocks lie below the ephemeral ports, and below those that the test helper `freePort` returns. */
 const FIRST_PORT = 12_000
 const BLOCKS = 40
 const PORTS_PER_BLOCK = 200

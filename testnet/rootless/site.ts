@@ -25,7 +25,7 @@ export interface MachineOptions {
 }
 
 /** The prerequisites for a site that this host lacks. */
-export function siteMissing(): string[] {
+export function missingSitePrerequisites(): string[] {
   const programs = ['containerd', 'tini', 'python3'].filter((name) => !existsSync(`/usr/bin/${name}`))
   return process.getuid?.() === 0 ? programs : ['root', ...programs]
 }

@@ -27,7 +27,10 @@ export interface DeterminismReport {
   divergence: Divergence | undefined
 }
 
-/** Options for both runs. `parts` is a factory, because each run needs its own instances. */
+/**
+ * Options for both runs. `parts` creates the simulator's components. It is a factory, because each run needs its own
+ * instances.
+ */
 export type DeterminismOptions = Pick<SimulateOptions, 'modules' | 'schedule' | 'signal' | 'onProgress' | 'untilMs'> & {
   parts?: () => readonly Part[]
 }
@@ -43,6 +46,7 @@ export async function checkDeterminism(
   const logs = [new TraceBuffer(), new TraceBuffer()] as const
   const [a, b] = logs.map((listener) => new Run(scenario, seed, { ...options, modules, listener })) as [Run, Run]
   const endMs = Math.min(durationMs(scenario), options.untilMs ?? Infinity)
+  // Advances the first run in short time slices. The second run catches up after each.
   const slices = new Slices(a)
   while (a.nowMs < endMs && options.signal?.aborted !== true) {
     slices.next(endMs)

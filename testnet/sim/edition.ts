@@ -1,6 +1,6 @@
 /**
- * The version ("edition") of the metric definitions. Later editions fix metrics and add new ones, while the traces stay
- * the same. A manifest records its edition, so that `sim verify` can compute the metrics the same way.
+ * The version ("edition") of the metric definitions. Later editions fix metrics and add new ones, while the simulated
+ * events stay the same. A manifest records its edition, so that `sim verify` can compute the metrics the same way.
  *
  * - Edition 1 is implied by a manifest without an edition. `gossip_latency` and `gossip_hops` also counted nodes that
  *   rejoined after a message was published, confidence intervals needed only two runs, and the short-job warning also

@@ -15,8 +15,8 @@ export class MemoryError extends SwarmError {
 }
 
 /**
- * The world's memory per node: arrays, random streams, access links, byte counters, and the node's temporary state
- * while the churn schedule is generated.
+ * The memory per node in `World`, the simulation's shared state: arrays, random streams, access links, byte counters,
+ * and the node's temporary state while the churn schedule is generated.
  */
 const WORLD_BYTES_PER_NODE = 460
 /**
@@ -32,7 +32,10 @@ export interface MemoryEstimate {
   parts: Array<{ name: string; bytes: number }>
 }
 
-/** Simulator components (`parts`) without `bytesFor` count as 0 bytes. */
+/**
+ * Estimates a scenario's memory, in total and by component. Simulator components (`parts`) without `bytesFor` count as
+ * 0 bytes.
+ */
 export function estimateMemory(scenario: Scenario, parts: readonly Part[]): MemoryEstimate {
   const rows = [
     { name: 'program', bytes: BASE_BYTES },

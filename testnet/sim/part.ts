@@ -86,7 +86,9 @@ export interface Part {
   /** The number of event kinds that the part uses. `start` receives the first kind number assigned to it. */
   readonly kinds: number
   start(world: World, firstKind: number): void
-  /** Handles an event of one of its kinds; `kind` counts from 0. */
+  /**
+   * Handles an event of one of its kinds. `kind` counts from 0, and `a` and `b` are the event's two payload numbers.
+   */
   handle(kind: number, node: number, a: number, b: number): void
   /** Called after `online` has changed. */
   onChange(node: number, change: Change): void

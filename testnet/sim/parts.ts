@@ -9,8 +9,9 @@ import type { Scenario } from './scenario/scenario.ts'
 import { KadPartWithNotes } from './kad/part-with-notes.ts'
 
 /**
- * Creates the parts for one run, in start order. The gossip part comes first because the state machines publish through
- * it.
+ * Creates the parts for one run, in start order. The gossip part comes before the state machines, because they publish
+ * through it.
+ * @param edition the version of the metric definitions
  */
 export function createParts({ workload, adversaries, modules }: Scenario, edition = EDITION): Part[] {
   const isAttacked = (kinds: readonly string[]): boolean => adversaries.some(({ kind }) => kinds.includes(kind))

@@ -117,7 +117,7 @@ export class Run {
     return this.world.kernel.events
   }
 
-  /** The names of the run's event kinds and trace facts. */
+  /** The names of the run's event kinds and trace facts (outcomes that parts add to the trace hash). */
   get names(): KindNames {
     return this.#names
   }

@@ -22,6 +22,7 @@ import { TraceHash } from './trace.ts'
 /** Receives everything that happens in a run; for replays and for the comparison of two runs. */
 export interface TraceListener {
   event(atMs: number, kind: number, node: number, a: number, b: number): void
+  /** Receives an outcome that a simulator component adds to the trace hash, such as a job start. */
   fact(atMs: number, kind: number, node: number, value: number): void
   note?(atMs: number, node: number, text: () => string): void
 }
@@ -47,13 +48,16 @@ export class RunWorld implements World {
   readonly links: AccessLinks
   readonly metrics: Collector
   readonly online: Uint8Array
+  /** The number of times that each node has been replaced by a new identity. */
   readonly identity: Int32Array
   readonly classOf: Uint16Array
   readonly region: Uint16Array
+  /** 1 for nodes behind NAT, which may need a relay. */
   readonly relay: Uint8Array
   readonly udp: Uint8Array
   readonly partitions: Partitions
   readonly hash = new TraceHash()
+  /** The observer module's callbacks. */
   readonly watch: Watch = {}
   readonly listener: TraceListener | undefined
   readonly traffic: TrafficCounters
@@ -99,6 +103,7 @@ export class RunWorld implements World {
     this.metrics = new Collector(durationMs(scenario), () => this.kernel.now)
   }
 
+  /** Whether any node is behind NAT. */
   get hasRouters(): boolean {
     return this.#routes !== undefined
   }

@@ -20,11 +20,14 @@ const DISK_FULL_MS = 3_000
 
 export interface FaultDependencies {
   testnet: Testnet
-  /** The provider that runs from `clone`. `copy` is an older copy of its data directory. */
+  /**
+   * The provider that runs from `clone`, a private copy of Swarm's source. `copy` is the path of an older copy of its
+   * data directory.
+   */
   cloned: NodePlan
   clone: Clone
   copy: string
-  /** The provider whose data folder is on `disk`. */
+  /** The provider whose data directory is on `disk`, a small tmpfs. */
   small: NodePlan
   disk: SmallDisk
   /** Whether a job has started on a provider after `at` and succeeded. */
@@ -101,12 +104,13 @@ export class SoakFaults {
     )
   }
 
+  /** Simulates `git pull` under a running node. The node must still complete a job and stop cleanly. */
   async #pull(node: NodePlan): Promise<void> {
     const { testnet, clone, hasRunOn, signal } = this.#deps
     clone.change()
     const changedAt = Date.now()
     try {
-      // Accept any job. A job pinned to this node would keep waiting as long as other jobs get the node first.
+      // Any job counts. A job pinned to this node would keep waiting as long as other jobs get the node first.
       await until(
         `a job to begin and end on ${node.name} after its code was changed`,
         () => {

@@ -21,6 +21,10 @@ function parsePositiveInteger(flag: string, text: string): number {
   throw new Error(`--${flag} ${text}: must be a whole number above 0\n${USAGE}`)
 }
 
+/**
+ * Formats the report. In `answers`, the API response times, `asked` is the number of requests and `latestMs` the
+ * slowest response. `jobs.unkept` counts results that were lost in a provider's abrupt exit.
+ */
 function reportText({ jobs, faults, skipped, answers, lines, findings, logs, ...summary }: SoakReport): string {
   const { ok, seed, minutes, history } = summary
   const repeatCommand = `npm run soak -- --minutes ${minutes} --seed ${seed} --history ${history}`

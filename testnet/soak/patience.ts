@@ -4,7 +4,9 @@ import { availableParallelism, loadavg } from 'node:os'
 /** A breakdown of the time spent waiting for a node's response, in ms. */
 export interface Wait {
   ms: number
-  /** Time in which the node could not be scheduled, or the soak test could not read the response. */
+  /**
+   * Time that does not count against the node: it could not be scheduled, or the soak test could not read the response.
+   */
   excusedMs: number
   /** The node's own CPU time. */
   ranMs: number

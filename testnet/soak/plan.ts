@@ -1,4 +1,7 @@
-/** Plans a soak test's faults from its seed, so that the run can be reproduced. */
+/**
+ * Plans a soak test's faults from its seed, so that the run can be reproduced. A fault kills a node, stops it
+ * gracefully, replaces its code as `git pull` would, fills its disk, or replaces its data directory with an older copy.
+ */
 import { createRng } from '../../protocol/rng.ts'
 
 export const FAULTS = ['kill', 'stop', 'pull', 'full-disk', 'copied-folder'] as const

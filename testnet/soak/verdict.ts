@@ -40,8 +40,9 @@ const GROWTH_SLACK_MIB = 40
 const ABRUPT_FAULTS: ReadonlySet<FaultKind> = new Set(['kill', 'full-disk'])
 
 /**
- * Whether a job's result was lost along with its provider, and the job reports that. This happens if a node exits
- * abruptly after a program ends but before its files are packed. A program that has succeeded is not rerun.
+ * Whether a job's result was lost along with its provider, and the job reports that (`unkeptBy` names the providers).
+ * This happens if a node exits abruptly after a program ends but before its files are packed. A program that has
+ * succeeded is not rerun.
  */
 export function wasLostWithProvider(job: SoakJob, faults: readonly FaultTime[]): boolean {
   const isExplained = (name: string): boolean =>

@@ -1,10 +1,10 @@
 /** What the tests of `--sync` share. */
 import ava, { type ExecutionContext } from 'ava'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
 import { Ranks } from './ranks.ts'
 
-const [noSandbox, noMock] = await Promise.all([whyNot(), whyNoMockCuda()])
+const [noSandbox, noMock] = await Promise.all([unavailableReason(), whyNoMockCuda()])
 
 /** Returns a `test` whose implementations share one fork server. */
 export function suite(imports: string[] = [], { mockCuda = false } = {}) {

@@ -77,6 +77,7 @@ export interface Run {
   replace: (node: number) => Rank[]
 }
 
+/** Starts training processes by forking them from one Python server, which has the heavy modules preloaded. */
 export class Ranks {
   readonly dir = mkdtempSync(join(tmpdir(), 'swarm-ranks-'))
   readonly #server: ChildProcessByStdio<Writable, Readable, null>

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { openJobApi } from '../../node/files/job-api/_listener.ts'
 import { jsonOf, reply } from '../../node/files/job-api/route.ts'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../gpu/cuda/mock.ts'
 import { missingCommits } from '../local/_releases.ts'
 import { until } from '../local/process.ts'
@@ -24,7 +24,7 @@ const EXACT = 1e-4
 const WITH_8_BITS = 0.02
 const layers = [1, 2, 1]
 
-const [noSandbox, noMock] = await Promise.all([whyNot(), whyNoMockCuda()])
+const [noSandbox, noMock] = await Promise.all([unavailableReason(), whyNoMockCuda()])
 let opened: Promise<Ranks> | undefined
 ava.after.always(async () => (await opened)?.[Symbol.dispose]())
 

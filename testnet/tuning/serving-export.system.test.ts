@@ -6,7 +6,7 @@ import { execa } from 'execa'
 import { cacheFolder } from '../../node/core/disk/user-folders.ts'
 import { ENGINE_SCRIPTS_DIR } from '../../node/app/engines/engine.ts'
 import { llamaConverter } from '../../node/app/engines/llama-converter.ts'
-import { whyAway } from '../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../node/files/models/_public-hub.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { pythonWith } from '../examples/serve/hub.ts'
 import { NEEDS, test as it } from '../local/_stage.ts'
@@ -15,7 +15,7 @@ import { openRanks, TUNING_PROGRAM_DIR, TuningLab } from './lab.ts'
 
 const EXACT = 1e-4
 const ANSWERS = ['A pirate, arr, arr, arr', 'To the island']
-const away = NEEDS.includes(':') ? '' : await whyAway('openai-community/gpt2')
+const away = NEEDS.includes(':') ? '' : await hubUnavailableReason('openai-community/gpt2')
 const withHub = away === '' ? it : ava.serial.skip
 const OLLAMA = join(cacheFolder(), 'swarm-ollama/bin/ollama')
 const withOllama = existsSync(OLLAMA) ? withHub : ava.serial.skip

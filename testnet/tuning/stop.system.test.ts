@@ -2,14 +2,14 @@
 import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import type { Rank, Ranks } from '../sync/ranks.ts'
 import { type Metrics, openRanks, type TuningRunOptions, TuningLab } from './lab.ts'
 
 const EXACT = 1e-4
 const NO_CHECKPOINTS = { CHECKPOINT_SECONDS: '3600' }
 
-const missing = await whyNot()
+const missing = await unavailableReason()
 let opened: Promise<Ranks> | undefined
 ava.after.always(async () => (await opened)?.[Symbol.dispose]())
 

@@ -1,13 +1,13 @@
 /** The tokens and masks of the fine-tuning program, for every chat template in TRL's package. */
 import ava, { type ExecutionContext } from 'ava'
-import { whyNot } from '../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
 import type { Ranks } from '../sync/ranks.ts'
 import { callPython, openRanks } from './lab.ts'
 
 /** By template and case: "as TRL", "as the template", "refused: …" or "wrong: …". */
 type Verdicts = Record<string, Record<string, string>>
 
-const noSandbox = await whyNot()
+const noSandbox = await unavailableReason()
 let opened: Promise<Ranks> | undefined
 ava.after.always(async () => (await opened)?.[Symbol.dispose]())
 

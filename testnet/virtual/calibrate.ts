@@ -173,7 +173,10 @@ function withConnections(scenario: Scenario, { connections = 20 }: Record<string
   return { ...scenario, protocol: { ...scenario.protocol, gossip } }
 }
 
-/** Compares the means over the seeds. */
+/**
+ * Compares the means over the seeds. In each row, `figure` is the metric's name, `ours` is from `underTest`, and
+ * `theirs` is from `reference`.
+ */
 function compareMetrics(
   underTest: Measured[],
   reference: Measured[],

@@ -67,6 +67,7 @@ export class GossipTap {
     await internalsOf(node).publish(TOPIC, envelope, { floodPublish: this.#options.floodPublish })
   }
 
+  /** Creates a signed offer, padded to `sizeBytes`. `place` is the node's index. */
   #createOffer({ keys, place }: VirtualNode): Uint8Array {
     const job = `${String(place).padStart(4, '0')}${String(this.#offerCount++).padStart(6, '0')}`
     const issuedAt = Date.now()

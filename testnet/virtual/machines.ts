@@ -1,7 +1,7 @@
 /**
- * Runs Swarm's protocol on real libp2p nodes in virtual time. Each node has a real interpreter and state machine, a
- * journal that survives its crashes, and a fake sandbox that only waits as long as real work would take. The invariant
- * checker reads all event logs. Job metrics use the same names as in the simulator.
+ * Runs Swarm's protocol on real libp2p nodes in virtual time. Each node has a real state machine and interpreter (which
+ * runs the state machine's effects), a journal that survives its crashes, and a fake sandbox that only waits as long as
+ * real work would take. The invariant checker reads all event logs. Job metrics use the same names as in the simulator.
  */
 import { createHash } from 'node:crypto'
 import { EventLog, type LogEvent } from '../../node/core/events/events.ts'

@@ -64,7 +64,10 @@ export class VirtualNetwork {
     return this.nodes[node.place] === node && !this.#hung.has(node.place)
   }
 
-  /** Starts a node, which joins through the bootstrap nodes. */
+  /**
+   * Starts a node, which joins through the bootstrap nodes.
+   * @param place the node's index
+   */
   async start(place: number, identity = 0): Promise<VirtualNode> {
     const { wire, bootstraps, numbers, onNode, onStarted } = this.#options
     if (this.nodes[place] !== undefined) throw new Error(`place ${place} is taken`)

@@ -1,6 +1,7 @@
 /**
  * The process of one node in a calibration with real processes (level T): real libp2p over delayed TCP, on the real
- * clock.
+ * clock. It reads a `ProcessJob` from stdin, in which `place` is the node's index, and writes a `ProcessReport` to
+ * stdout.
  */
 import { text } from 'node:stream/consumers'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -11,7 +11,7 @@ const NODE_BYTES = 20e6
 /** Memory for the process itself. */
 const PROCESS_BYTES = 150e6
 
-/** What the child process reads from stdin. */
+/** The run request that the child process reads from stdin. */
 export interface VirtualJob {
   scenario: Scenario
   seed: number

@@ -37,11 +37,11 @@ export interface SandboxOptions {
 /** The sandbox of one node. Its state is lost when the node stops. */
 export class VirtualSandbox implements WorkHandler, TransferHandler {
   #options: SandboxOptions
-  #works: WorkTable
+  #workTable: WorkTable
 
   constructor(options: SandboxOptions) {
     this.#options = options
-    this.#works = new WorkTable(options.self, () => ({
+    this.#workTable = new WorkTable(options.self, () => ({
       sha256: randomBytes(32).toString('hex'),
       sizeBytes: OUTPUT_BYTES
     }))
@@ -80,7 +80,7 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
   }
 
   #prepare({ lease, epoch, units }: Extract<WorkEffect, { type: 'prepareWork' }>): void {
-    if (!this.#works.prepare({ lease, epoch, units })) return
+    if (!this.#workTable.prepare({ lease, epoch, units })) return
     const endpoints = [{ address: '10.0.0.1', port: UDP_PORT }]
     this.#reportIfLeaseLive(PREPARE_MS, { type: 'prepared', lease, epoch, publicKey: randomBytes(32), endpoints })
   }
@@ -91,13 +91,13 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
   }
 
   #start({ lease, epoch, role }: Extract<WorkEffect, { type: 'startWork' }>): void {
-    if (this.#works.start({ lease, epoch }) === undefined) return
+    if (this.#workTable.start({ lease, epoch }) === undefined) return
     if (role === 'head') this.#reportIfLeaseLive(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
     this.#reportIfLeaseLive(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
   }
 
   #startProgram({ lease, epoch }: Extract<WorkEffect, { type: 'startProgram' }>): void {
-    if (this.#works.startProgram({ lease, epoch }) === undefined) return
+    if (this.#workTable.startProgram({ lease, epoch }) === undefined) return
     const outcome = {
       cause: EndCause.succeeded,
       exitCode: 0,
@@ -110,10 +110,10 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
   }
 
   #stop({ lease, epoch, pack }: Extract<WorkEffect, { type: 'stopWork' }>): void {
-    const packed = this.#works.stop({ lease, epoch, pack })
+    const packed = this.#workTable.stop({ lease, epoch, pack })
     setTimeout(
       () => {
-        this.#works.forget({ lease, epoch })
+        this.#workTable.forget({ lease, epoch })
         this.#options.report({ type: 'stopped', lease, epoch, ...packed })
       },
       STOP_MS + (pack ? PACK_MS : 0)
@@ -127,7 +127,7 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
   /** Sends a report after a delay, unless the lease has been stopped by then. */
   #reportIfLeaseLive(ms: number, report: Extract<Report, { lease: LeaseKey; epoch: number }>): void {
     setTimeout(() => {
-      if (this.#works.live(report) !== undefined) this.#options.report(report)
+      if (this.#workTable.live(report) !== undefined) this.#options.report(report)
     }, ms)
   }
 }

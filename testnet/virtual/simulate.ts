@@ -141,6 +141,7 @@ class VirtualRun {
     this.#scheduleProbe()
   }
 
+  /** Collects the result. `order` is a hash over all deliveries, and `arrivals` is their number. */
   finish(): VirtualResult {
     this.#gossip.finish()
     for (let node = 0; node < this.#schedule.nodes; node++) {
@@ -263,6 +264,7 @@ function createStateMachines(
 
 type PartitionFault = Extract<FaultSpec, { kind: 'partition' }>
 
+/** The counter metric for each kind of churn event. */
 const COUNTERS = {
   up: 'node_arrivals',
   leave: 'node_leaves',

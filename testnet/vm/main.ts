@@ -41,6 +41,7 @@ interface Flags {
 }
 
 const allScenarios = [...SCENARIOS, ...IMAGE_SCENARIOS]
+/** One line per scenario. `shows` describes what the scenario verifies. */
 const scenarioHelp = allScenarios.map(({ name, shows }) => `  ${name.padEnd(17)}${shows}`).join('\n')
 const command: Command = new Command('npm run test:vm --')
   .description("Use Swarm's npm package on Debian machines under qemu, as their owner would.")
@@ -74,6 +75,10 @@ const packagePath = flags.package === undefined ? undefined : resolve(process.en
 if (packagePath !== undefined && !existsSync(packagePath))
   command.error(`there is no file ${packagePath}; \`npm pack\` creates one`)
 
+/**
+ * The scenarios to run on a Debian suite. By default, trixie runs all of them, and the other suites run only those
+ * marked `everywhere`.
+ */
 function scenariosOf(suite: Suite): Scenario[] {
   if (suite !== (flags.suite ?? (names.length > 0 ? 'trixie' : suite))) return []
   if (names.length > 0) return SCENARIOS.filter(({ name }) => names.includes(name))

@@ -1,4 +1,7 @@
-/** Runs scenarios on one Debian suite, with as few boots as possible. */
+/**
+ * Runs VM test scenarios on one Debian suite, with as few boots as possible. A `Site` (a booted guest and the host's
+ * node) is reused until a scenario's `spoilsGuest` field requires a fresh guest.
+ */
 import { join } from 'node:path'
 import { type Suite, SUITES } from './build/base.ts'
 import { type Disk, diskWithPackage } from './build/disk.ts'

@@ -113,7 +113,7 @@ export async function writeBackup(options: BackupOptions): Promise<BackupReport>
       await writeFile(handle, encrypt(compressed, passphrase, workFactor))
     await pipeline(archive, createZstdCompress(), write, { signal })
     await handle.sync()
-    await publish(partFile, file)
+    await moveIntoPlace(partFile, file)
   } catch (cause) {
     signal.throwIfAborted()
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
@@ -130,7 +130,7 @@ export async function writeBackup(options: BackupOptions): Promise<BackupReport>
  * Prefers a hard link, which unlike a rename never overwrites a file created in the meantime. Falls back to a rename on
  * file systems without hard links, such as USB sticks.
  */
-async function publish(partFile: string, file: string): Promise<void> {
+async function moveIntoPlace(partFile: string, file: string): Promise<void> {
   await link(partFile, file).catch(async (error: unknown) => {
     await checkAbsent(file)
     if (!isLinkUnsupported(error)) throw error
@@ -185,12 +185,13 @@ async function* generateArchive(
     onProgress?.(doneBytes)
   }
   if (dumpedVersion === undefined) yield* flushWithManifest(STORE_VERSION)
+  // Paths to exclude from the backup.
   const without = source.settings
     .filter(({ key }) => key === 'environmentsDir' || key === 'eventLog')
     .map(({ value }) => value)
   if (hasRootSettings(dataDir)) {
-    // The restored node imports config.json on its first start, so back up root's settings instead of the copy that the
-    // confined node could write.
+    // A confined node's settings are kept in a root-owned file. The restored node imports config.json on its first
+    // start, so back up those settings instead of the config.json that the confined node could write.
     const file = configFileOf(dataDir)
     without.push(file, join(dataDir, 'last-good', basename(file)), restoringFolder(dataDir))
     yield tarEntry(basename(file), Buffer.from(`${JSON.stringify(readSavedSettings(file), null, 2)}\n`))

@@ -7,8 +7,8 @@ import { nameOf, pathIn, shownName } from '../../files/archive/byte-names.ts'
 import { targetProblem } from '../../files/archive/names.ts'
 import { isNodeFileName, MARKER_FILE } from '../../core/store/node-files.ts'
 import { isGone, type SelectedEntry } from '../../files/archive/select.ts'
-import { PROGRAM_ROOM, SAVED_ROOM } from '../../files/storage/room.ts'
-import type { StoreNote } from '../../files/storage/store-registry.ts'
+import { PROGRAM_STORAGE, BACKUP_STORAGE } from '../../files/storage/room.ts'
+import type { StoreMetadata } from '../../files/storage/store-registry.ts'
 import { isResultOwner } from '../../files/transfer/output-fetcher.ts'
 
 const CACHES = /^(?:blob-cache|confined|image-layers|volumes|environments|uploads|upload-cache|peers(?:-[^.]+)?)$/
@@ -69,10 +69,11 @@ async function isIncluded(path: string, { dataDir, peer, ownBlobs, without }: Se
       ![CACHES, MACHINE_SPECIFIC, TOKENS, TEMP_FILES].some((one) => one.test(top))
     )
   if (nestedName !== undefined) return true
-  // Exclude other users' results and checkpoints: a backup would keep them after they are deleted.
+  // Blobs, files that jobs store (`PROGRAM_STORAGE`) and checkpoints (`BACKUP_STORAGE`) may belong to other users.
+  // Exclude those: a backup would keep them after they are deleted.
   if (top === 'blobs') return ownBlobs.has(name)
-  if (top !== PROGRAM_ROOM.kind && top !== SAVED_ROOM.kind) return true
-  return (await readJson<StoreNote>(join(dataDir, path, 'note.json')))?.requester === peer
+  if (top !== PROGRAM_STORAGE.kind && top !== BACKUP_STORAGE.kind) return true
+  return (await readJson<StoreMetadata>(join(dataDir, path, 'note.json')))?.requester === peer
 }
 
 async function entryAt(path: string, { dataDir, warnings }: Selection): Promise<SelectedEntry | undefined> {

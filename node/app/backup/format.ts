@@ -11,9 +11,18 @@ export const FORMAT_VERSION = 1
 export const MANIFEST_PATH = '.swarm-backup/manifest.json'
 export const STORE_PREFIX = '.swarm-backup/store-'
 
-type Fault = 'EXISTS' | 'FILE' | 'FOREIGN' | 'PASSPHRASE' | 'DAMAGED' | 'NEWER' | 'NO_NODE' | 'OCCUPIED' | 'INCOMPLETE'
+type BackupErrorKind =
+  | 'EXISTS'
+  | 'FILE'
+  | 'FOREIGN'
+  | 'PASSPHRASE'
+  | 'DAMAGED'
+  | 'NEWER'
+  | 'NO_NODE'
+  | 'OCCUPIED'
+  | 'INCOMPLETE'
 
-export class BackupError extends errorsNamed<`ERR_BACKUP_${Fault}` | 'ERR_DISK_FULL'>('BackupError') {}
+export class BackupError extends errorsNamed<`ERR_BACKUP_${BackupErrorKind}` | 'ERR_DISK_FULL'>('BackupError') {}
 
 const ManifestSchema = z.object({
   format: z.number(),

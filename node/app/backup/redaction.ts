@@ -27,13 +27,13 @@ export class Redaction {
   }
 
   /**
-   * Redacts the parts of a store dump. The journal and all snapshots are compacted into a single snapshot, as they are
-   * after a deletion.
+   * Redacts the parts of a store dump. The journal and all snapshots may hold such text, so they are replaced by a
+   * single redacted snapshot.
    */
   async *store(parts: AsyncIterable<string[]>): AsyncGenerator<string[]> {
     for await (const lines of parts) {
-      const kept = lines.flatMap((line) => this.#redactLine(line) ?? [])
-      if (kept.length > 0) yield kept
+      const redactedLines = lines.flatMap((line) => this.#redactLine(line) ?? [])
+      if (redactedLines.length > 0) yield redactedLines
     }
     const { position, state } = this.#replay()
     if (position.seq === 0) return

@@ -10,7 +10,7 @@ import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { recoverAll } from '../../core/disk/last-good.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { restoredNote, restoringFolder } from '../../core/disk/restored.ts'
+import { restoredMarkerFile, restoringFolder } from '../../core/disk/restored.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
 import { createDatabase, type Database, section, SectionName } from '../../core/store/database.ts'
 import { entryOfLine } from '../../core/store/dump.ts'
@@ -64,7 +64,8 @@ export interface RestoreReport extends Pick<Manifest, 'peer' | 'host' | 'created
  */
 export async function checkRestore(dataDir: string, file: string): Promise<void> {
   await checkEncrypted(file)
-  // A confined node could fake an interrupted restore, and so control the list of files that the rollback deletes.
+  // Refuse the directory of a confined node (one whose settings root owns). It could fake an interrupted restore, and
+  // so control the list of files that the rollback deletes.
   if (hasRootSettings(dataDir))
     throw new BackupError(
       'ERR_BACKUP_OCCUPIED',
@@ -111,7 +112,7 @@ async function restoreInto(dir: string, options: RestoreOptions): Promise<Restor
   }
   recoverAll(dir)
   const { peer, host, createdAt, version } = manifest
-  await replaceFile(restoredNote(dir), `${JSON.stringify({ host, createdAt })}\n`)
+  await replaceFile(restoredMarkerFile(dir), `${JSON.stringify({ host, createdAt })}\n`)
   await noteGap(section(db, SectionName.audit), { fromAt: createdAt, untilAt: Date.now() })
 
   const isMissing = (path: string): boolean => !path.startsWith(`${dataDir}/`) && !existsSync(path)

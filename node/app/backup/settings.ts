@@ -10,8 +10,8 @@ import { CONFIG_KEYS, type ConfigKey } from '../../core/config/table.ts'
 import type { Manifest } from './format.ts'
 
 /**
- * With the old paths, commands meant for the new node could reach the old one. Consent to a sandbox applies to one
- * machine only.
+ * `dataDir` and `apiSocket`: with the old paths, commands meant for the new node could reach the old one. `sandbox`:
+ * the owner's consent to a sandbox applies to one machine only.
  */
 const NOT_RESTORED: readonly ConfigKey[] = ['dataDir', 'apiSocket', 'sandbox']
 const MACHINE_SPECIFIC_KEYS: readonly ConfigKey[] = [

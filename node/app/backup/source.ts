@@ -21,7 +21,7 @@ export interface BackupSource {
 
 export async function findSource(loaded: LoadedConfig): Promise<BackupSource> {
   const { dataDir, apiSocket: socket = socketPath(dataDir) } = loaded.config
-  if (!(await isAlive(socket))) return { dataDir, settings: listConfig(loaded), dump: () => dumpStopped(dataDir) }
+  if (!(await isAlive(socket))) return { dataDir, settings: listConfig(loaded), dump: () => dumpStoppedNode(dataDir) }
   const client = apiClient(socket)
   const init = { signal: AbortSignal.timeout(IDLE_TIMEOUT_MS) }
   // With --api-socket, the node's data directory can differ from the command's.
@@ -30,11 +30,11 @@ export async function findSource(loaded: LoadedConfig): Promise<BackupSource> {
   return {
     dataDir: hasRootSettings(dataDir) ? dataDir : status.dataDir,
     settings: trustedSettings(dataDir, settings),
-    dump: (signal) => dumpRunning(socket, signal)
+    dump: (signal) => dumpRunningNode(socket, signal)
   }
 }
 
-async function* dumpStopped(dir: string): AsyncGenerator<Uint8Array> {
+async function* dumpStoppedNode(dir: string): AsyncGenerator<Uint8Array> {
   // Opening the store could create one, which would make an unrelated directory look like a data directory.
   checkOwnership(dir)
   const store = await openStore({ dir })
@@ -45,7 +45,7 @@ async function* dumpStopped(dir: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function* dumpRunning(socket: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* dumpRunningNode(socket: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const idleTimeout = new AbortController()
   using timer = setTimeout(() => idleTimeout.abort(), IDLE_TIMEOUT_MS).unref()
   const init = { signal: AbortSignal.any([signal, idleTimeout.signal]) }

@@ -20,6 +20,7 @@ interface View {
   isLocalOnly?: boolean
   /** SVG path data for a 24×24 outline icon. */
   icon: string
+  /** Its "rest" prop is the part of the route after the view's path. */
   component: (props: { status: NodeStatus; rest: string }) => JSX.Element
 }
 

@@ -1,4 +1,7 @@
-/** `swarm data where` and `swarm data forget`. */
+/**
+ * `swarm data where` prints a dataset's audit trail: the providers that have held a copy. `swarm data forget` asks them
+ * to delete it.
+ */
 import { csvLine } from '../../core/text/csv.ts'
 import { isFinal } from '../../jobs/audit/holder.ts'
 import { responseJson } from '../http/client.ts'
@@ -6,7 +9,7 @@ import type { Invocation } from '../command/command.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
-import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '../format/deletion.ts'
+import { coverageText, deletionText, DELETION_DISCLAIMER, untilText, relationText } from '../format/deletion.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { dateTime, shortPeer } from '../format/units.ts'
@@ -30,7 +33,8 @@ const CSV_COLUMNS: Record<string, (holder: DatasetTrailJson['holders'][number]) 
   deletion: ({ deletion }) => deletion,
   detail: deletionText,
   from_history: ({ isFromHistory }) => String(isFromHistory),
-  // As JSON, because a signature that begins with + would be escaped as a formula.
+  // The provider's signed statement. It is written as JSON, because a bare signature that begins with + would be
+  // escaped as a spreadsheet formula.
   statement: ({ statement }) => statement && JSON.stringify(statement),
   receipts: ({ receipts }) => receipts.map(({ envelope }) => envelope).join(' '),
   attested_image: ({ attestedImage }) => attestedImage
@@ -81,7 +85,7 @@ function printTrail(output: Output, trail: DatasetTrailJson): void {
       { head: 'RECEIPTS', leaveOut: 1, right: true, cell: ({ receipts }) => receipts.length },
       { head: 'DELETION', wraps: true, cell: (holder) => plain(deletionText(holder)) }
     ])
-  if (trail.holders.some(isFinal)) err.line(NOT_PROOF)
+  if (trail.holders.some(isFinal)) err.line(DELETION_DISCLAIMER)
   err.line(err.colors.dim(coverageText(trail)))
 }
 

@@ -26,6 +26,8 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
   if (only !== undefined && !ONLY_PATTERN.test(only))
     throw new UsageError(`--only '${plain(only)}' is not valid`, `use ${ONLY}`)
   const client = await ensureNode(await findNode(flags, env), invocation)
+  // `only` is the dataset's rule: the providers that may receive it. `widerJobs` lists running jobs that already use
+  // the dataset and allow more providers than the rule does.
   const dataset = await responseJson(client.data.$post({ json: { name, path: resolve(path), only } }))
   // A node started before an upgrade ignores the `only` field.
   if (only !== undefined && only.toLowerCase() !== ANYONE && dataset.only === undefined)

@@ -1,4 +1,7 @@
-/** Runs a CLI command. For `swarm start`, this file and its imports are loaded from the node's own copy of Swarm. */
+/**
+ * Runs a CLI command. A node runs from a private copy of Swarm's files, so for `swarm start` this file and its imports
+ * are loaded from that copy.
+ */
 import type { Command } from 'commander'
 import { execute } from '../command/command.ts'
 import { expandSynonym } from '../command/guesses.ts'

@@ -1,6 +1,6 @@
 /**
- * The entry point of `swarm`. It chooses which code runs the command: a private copy of the installation, a bundle, or
- * the sources.
+ * The entry point of `swarm`. It chooses which code runs the command: a private copy of the installation (which an
+ * update cannot change), a prebuilt bundle, or the sources.
  */
 import '../../core/no-inspector.ts'
 import { enableCompileCache } from 'node:module'

@@ -11,7 +11,7 @@ import { CODE_FOLDER, INSTALLED_IN, IS_PACKAGE, ROOT, versionLine } from '../../
 import { isWritable } from '../../machine/privileged/host/read.ts'
 
 const ENTRY = new URL('entry.ts', import.meta.url)
-/** Relative to the root of a git clone. It needs a dev dependency. */
+/** The bundler script, relative to the root of a git clone. It needs a dev dependency. */
 const CLI_BUNDLER = 'scripts/bundle-cli.ts'
 const BUNDLE_TIMEOUT_MS = 120_000
 

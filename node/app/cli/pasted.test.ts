@@ -2,12 +2,12 @@ import test from 'ava'
 import { parse } from 'yaml'
 import { parseSetting } from '../../core/config/setting.ts'
 import { parseEnvFile } from '../../core/disk/env-file.ts'
-import { readNetworkText, writeNetworkText } from '../../core/networks/invitation.ts'
+import { decodeNetworkInvitation, encodeNetworkInvitation } from '../../core/networks/invitation.ts'
 import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
 import { pastedJson, pastedLines } from '../../core/text/pasted.ts'
 
 test('an invitation is read as chats and mails pass it on', (t) => {
-  const text = writeNetworkText({ name: 'my-lab', secret: Buffer.alloc(SECRET_BYTES, 7), addresses: [] })
+  const text = encodeNetworkInvitation({ name: 'my-lab', secret: Buffer.alloc(SECRET_BYTES, 7), addresses: [] })
   const a = text.slice(0, 30)
   const b = text.slice(30)
   const forms = [
@@ -19,7 +19,7 @@ test('an invitation is read as chats and mails pass it on', (t) => {
     `<${text}>`
   ]
   for (const pasted of [...forms, `\`${text}\``, `\ufeff${text}\u00a0`, text.replace('-', '\u2011')])
-    t.deepEqual(readNetworkText(pasted), readNetworkText(text), JSON.stringify(pasted))
+    t.deepEqual(decodeNetworkInvitation(pasted), decodeNetworkInvitation(text), JSON.stringify(pasted))
   t.is(parseSetting('offer', '\u200efalse\r', 'offer'), false)
 })
 

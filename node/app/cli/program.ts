@@ -24,15 +24,15 @@ import { withShortHelp } from './short-help.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
-import { addStepsCommands } from './step-runs/commands.ts'
+import { addPipelineCommands } from './step-runs/commands.ts'
 import { addTuneCommands } from './tune/commands.ts'
 import { addGrantCommands } from './grant/commands.ts'
 
 const DEADLINE_OPTION = ['--deadline <TIME>', 'stop jobs that are still running after this time, like 10m'] as const
 
 /**
- * @param argv the arguments to be parsed. Only the commands that have a flag for each setting, such as `start`, load
- * the settings table.
+ * @param argv the arguments to be parsed. They decide whether to load the table of all settings, which only commands
+ * with a flag per setting, such as `start`, need.
  */
 export async function createProgram(argv: readonly string[]): Promise<Command> {
   const program = withShortHelp(swarm(argv))
@@ -90,7 +90,7 @@ function addWorkloadGroup(program: Command): void {
   addFinetuneCommand(program)
   addMapCommands(program)
   addTuneCommands(program)
-  addStepsCommands(program)
+  addPipelineCommands(program)
   subcommandAdder(program)('mcp', 'run an MCP server on stdio, so that coding agents can run jobs and serve models')
     .runs(() => import('../mcp/mcp.ts'), 'serveAgents')
     .option('--max-cost <AMOUNT>', 'spending limit for agents per 24 hours, in credits or like 5USD (default: 5)')
@@ -204,7 +204,10 @@ function addNotebookCommand(program: Command): void {
   }
 }
 
-/** `swarm run` flags that do not apply to a notebook, or that it sets itself. */
+/**
+ * `swarm run` flags that do not apply to a notebook, or that it sets itself. A field's `not` lists the kinds of work
+ * that do not accept it.
+ */
 const NOTEBOOK_EXCLUDED_FLAGS: ReadonlySet<string> = new Set([
   ...ALL_FIELDS.filter(([, { not = [] }]) => not.includes('notebook')).map(([name]) => name),
   'unset',

@@ -12,7 +12,7 @@ import { ago, count, bytes, priceText, duration, hours, shortPeer } from '../for
 import { printJson, type Sink } from '../terminal/output.ts'
 import type { FieldFlags } from '../../jobs/fields/parts.ts'
 import { MINIMA, readNeeds } from '../submit/job/needs.ts'
-import { whole } from '../submit/job/values.ts'
+import { readInteger } from '../submit/job/values.ts'
 import { sandboxLines } from '../format/sandbox.ts'
 import { poolLine, unitCounts, withoutPoolProviders } from '../format/pools.ts'
 
@@ -36,7 +36,7 @@ export async function showProviders(invocation: Invocation<ProvidersFlags>): Pro
     termMs: 1
   }
   const searchNeeds = needs.gpus === undefined ? { ...needs, acceptClaimed: true } : needs
-  const limit = flags.limit === undefined ? undefined : whole('--limit', flags.limit, 1, 1024)
+  const limit = flags.limit === undefined ? undefined : readInteger('--limit', flags.limit, 1, 1024)
   const node = await findNode(invocation.flags, invocation.env)
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
@@ -121,12 +121,18 @@ function columnsOf({ colors }: Sink, isWide: boolean): Array<ColumnOf<ProviderLi
   ]
 }
 
-/** This node's allowance at the provider: for how long its jobs get priority over strangers' when capacity is short. */
+/**
+ * This node's allowance at the provider (`roomMs`): how much compute time its jobs get with priority over strangers'
+ * when capacity is short.
+ */
 function allowanceText({ self, roomMs = 0 }: ProviderListing): string {
   return self ? '' : roomMs === 0 ? '–' : hours(roomMs)
 }
 
-/** The number of this node's jobs that ran on the provider, and how many were lost. */
+/**
+ * The number of this node's jobs that ran on the provider, and how many were lost. A listing's `known` field is this
+ * node's history with that provider.
+ */
 function jobsText(history: ProviderListing['known']): string {
   if (history === undefined) return '–'
   return history.lost === 0 ? `${history.jobs}` : `${history.jobs}, ${history.lost} lost`
@@ -148,8 +154,8 @@ function measuredText(measured: ProviderListing['measured']): string {
 }
 
 /**
- * Collapses DHT record holder failures into one line. Departed nodes are still queried for a while, and a pool produces
- * many of them.
+ * Collapses the failures to query "holders" (nodes that store provider records in the DHT) into one line. Nodes that
+ * have left are still queried for a while, and a pool leaves many such nodes behind.
  */
 function briefFailures(failed: readonly string[]): string[] {
   const others = failed.filter((failure) => !failure.startsWith('holder '))

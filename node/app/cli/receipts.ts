@@ -145,8 +145,8 @@ interface FileReceipt extends Partial<ReceiptJson> {
 export async function verifyReceipts(invocation: Invocation<unknown>): Promise<number> {
   const { args, output } = invocation
   const receipts = readReceipts(args[0] ?? '')
-  const check = await createVerifier(invocation)
-  const verdicts = await Promise.all(receipts.map(async (one) => compareFields(one, await check(one.envelope))))
+  const verify = await createVerifier(invocation)
+  const verdicts = await Promise.all(receipts.map(async (one) => compareFields(one, await verify(one.envelope))))
   const valid = verdicts.every((verdict) => verdict.valid)
   if (output.json) printJson(output, { valid, verdicts })
   else for (const verdict of verdicts) printVerdict(output, verdict)

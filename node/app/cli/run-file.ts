@@ -1,5 +1,5 @@
 /** `swarm run`: dispatches to a single program, a pipeline file, or another tool's task file. */
-import { withShipped } from '../../core/installation.ts'
+import { resolveShippedPath } from '../../core/installation.ts'
 import type { Invocation } from '../command/command.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { isYamlFile } from '../submit/after-file.ts'
@@ -24,7 +24,7 @@ export async function runProgramOrSteps(invocation: Invocation<RunFileFlags>): P
     )
   if (isYamlFile(first)) {
     const { hasSteps } = await import('../submit/pipeline/steps-file.ts')
-    if (hasSteps(withShipped(first))) return await (await import('./step-runs/run.ts')).runSteps(invocation)
+    if (hasSteps(resolveShippedPath(first))) return await (await import('./step-runs/run.ts')).runSteps(invocation)
   } else refuseUnset(invocation.flags)
   return await (await import('./run/run.ts')).run(invocation)
 }

@@ -38,8 +38,8 @@ export async function runTask(tool: Tool, invocation: Invocation<RunFileFlags>):
   const shellEnv = { ...invocation.env, ...variables }
   if (task.map !== undefined && userFlags.dryRun !== true) {
     const value = asPipeline(task.job, task.map)
-    // Use a made-up pipeline file name, not the script's: a pipeline's own file is not uploaded, and editing it reruns
-    // nothing.
+    // A Slurm job array runs as a pipeline. Give that a made-up file name, not the script's: a pipeline's own file is
+    // not uploaded, and editing it reruns nothing, which would be wrong for the script.
     const body = stepsBody(
       { value, at: (path) => task.at(path.slice(2)) },
       resolve(`${file.replaceAll('/', '-')}.array`),

@@ -143,6 +143,7 @@ export async function connect({
 type CredentialFields = Pick<JobFields, 'image' | 'apt' | 'data' | 'output'>
 type SubmissionFields = CredentialFields & Pick<JobFields, 'only' | 'env' | 'envFile'>
 
+/** Describes the data that a job sends to providers, for the warning about untrusted providers. */
 function outgoingOf(
   { only, env = {}, envFile = [], data = {} }: SubmissionFields,
   inputs: readonly string[]

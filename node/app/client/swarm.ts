@@ -1,7 +1,7 @@
 /** The public types of `swarm/client`. They depend on neither zod nor Swarm's internals. */
 import type { JobFields, JobState, MapState, Operations, ServiceState, StudyState } from './types.ts'
 
-/** The input of an API operation. */
+/** The input of an API operation: everything except its response (`answer`). */
 export type Asked<Name extends keyof Operations> = Omit<Operations[Name], 'answer'>
 
 /** The fields of a map: its `inputs`, as for `swarm map`, and the `job` to run for each. */

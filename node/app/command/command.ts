@@ -91,7 +91,10 @@ class LazyCommand extends Command {
     })
   }
 
-  /** `swarm map --only mine resume NAME` parses, but would silently keep the stored restriction. */
+  /**
+   * Rejects a parent command's privacy flags. `swarm map --only mine resume NAME` parses, but would silently keep the
+   * map's stored `--only` value.
+   */
   #refuseIgnoredPrivacy(): void {
     const flag = ['only', 'forget'].find((key) => this.parent?.getOptionValueSource(key) === 'cli')
     if (flag === undefined) return
@@ -146,7 +149,10 @@ export async function execute(program: Command, argv: string[]): Promise<number>
   }
 }
 
-/** `provider set` has flags only for the settings that a running node can change. */
+/**
+ * `provider set` has flags only for the settings that a running node can change. If an unknown flag names another
+ * setting, returns an error that points to `swarm config set`.
+ */
 async function otherSettingError(error: unknown, command: Command): Promise<UsageError | undefined> {
   if (!(error instanceof CommanderError) || pathOf(command) !== 'swarm provider set') return undefined
   const name = /unknown option '--([a-z-]+)/.exec(error.message)?.[1]

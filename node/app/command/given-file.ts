@@ -26,7 +26,10 @@ export function readGivenBytes(file: string, name: string = file): Buffer {
   }
 }
 
-/** The text of a file. @throws UsageError, or TextFileError for another encoding */
+/**
+ * The text of a file.
+ * @throws UsageError, or TextFileError for an unsupported encoding
+ */
 export function readGivenText(file: string, name: string = file): string {
   return decodeText(readGivenBytes(file, name), name)
 }

@@ -7,7 +7,7 @@ import { readFileSync, realpathSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultDataDir, expandPath } from '../../core/config/paths.ts'
 import { hasRootSettings } from '../../core/config/root-settings.ts'
-import { commandsDataDirs } from '../../core/disk/node-written.ts'
+import { unconnectedDataDirs } from '../../core/disk/node-written.ts'
 import { pastedValue } from '../../core/text/pasted.ts'
 import { tool } from '../../machine/privileged/host/command.ts'
 
@@ -23,10 +23,10 @@ interface Flags {
 }
 
 /**
- * Whether a command runs outside that namespace, because it needs the host's mounts or must work without the privilege
- * to mount. These commands refuse to run while a confined node is running.
+ * Whether a command runs outside the `nosymfollow` namespace, because it needs the host's mounts or must work without
+ * the privilege to mount. These commands refuse to run while a confined node is running.
  */
-function staysOutside(command: string, args: readonly string[], flags: Flags): boolean {
+function needsHostNamespace(command: string, args: readonly string[], flags: Flags): boolean {
   if (command === 'swarm start') return flags.detach !== true && flags.dryRun !== true
   if (command === 'swarm setup') return flags.remove === true
   return command === 'swarm key new' || (command === 'swarm config set' && args.join(' ') === 'confine false')
@@ -41,8 +41,8 @@ export async function stopFollowingLinks(command: string, args: readonly string[
   // Resolve the data directory by hand, because loading the settings table would slow down every command.
   const dataDirArgument = flags.dataDir ?? env['SWARM_DATA_DIR']
   const dataDir = dataDirArgument ? expandPath(pastedValue(dataDirArgument)) : defaultDataDir()
-  commandsDataDirs.add(dataDir)
-  if (!hasRootSettings(dataDir) || staysOutside(command, args, flags)) return
+  unconnectedDataDirs.add(dataDir)
+  if (!hasRootSettings(dataDir) || needsHostNamespace(command, args, flags)) return
   const realDataDir = realpathSync(dataDir)
   if (env[OUTER_NAMESPACE_VARIABLE] !== undefined && isMountedNosymfollow(realDataDir)) return
   if (process.execve === undefined || env[OUTER_NAMESPACE_VARIABLE]?.startsWith(`/proc/${process.pid}/`))

@@ -74,7 +74,7 @@ export function readYamlFile<T>(file: string, schema: z.ZodType<T>, options: Yam
   for (const field of options.asWritten ?? []) {
     const path = typeof field === 'string' ? field.split('.') : field
     const node = document.getIn(path, true)
-    if (isNode(node)) document.setIn(path, asWritten(node, document))
+    if (isNode(node)) document.setIn(path, withSourceText(node, document))
   }
   const numbers = keepDigits(document)
   const value: unknown = document.toJS({ maxAliasCount: 100 })
@@ -130,15 +130,15 @@ function keepDigits(document: Document): Map<unknown, string> {
 }
 
 /** Replaces numbers and booleans with their source text. Aliases are copied, so that their anchors keep their types. */
-function asWritten(node: Node, document: Document): Node {
+function withSourceText(node: Node, document: Document): Node {
   if (isAlias(node)) {
     const copy = node.resolve(document)?.clone() as Node | undefined
-    return copy === undefined ? node : asWritten(copy, document)
+    return copy === undefined ? node : withSourceText(copy, document)
   }
   if (isScalar(node) && isNumberOrBoolean(node)) node.value = node.source ?? String(node.value)
-  else if (isSeq<Node>(node)) node.items = node.items.map((item) => asWritten(item, document))
+  else if (isSeq<Node>(node)) node.items = node.items.map((item) => withSourceText(item, document))
   else if (isMap<Node, Node | null>(node))
-    for (const pair of node.items) pair.value = pair.value && asWritten(pair.value, document)
+    for (const pair of node.items) pair.value = pair.value && withSourceText(pair.value, document)
   return node
 }
 

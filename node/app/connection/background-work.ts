@@ -6,7 +6,7 @@ import { type Output, printJson, type Sink } from '../terminal/output.ts'
 /** Maps subcommands, such as `map stop`, to their descriptions. */
 export type Commands = Readonly<Record<string, string>>
 
-export interface Following<View> {
+export interface FollowWorkOptions<View> {
   isDetached: boolean
   /** What `--json` prints in detached mode. Default: the first view. */
   brief?: object
@@ -27,7 +27,7 @@ export interface Following<View> {
 export async function followWork<View extends { name: string; state: string }>(
   output: Output,
   initialView: View,
-  { isDetached, brief = initialView, goesOn, commands, next, show, close, end }: Following<View>
+  { isDetached, brief = initialView, goesOn, commands, next, show, close, end }: FollowWorkOptions<View>
 ): Promise<number> {
   const { err, out } = output
   if (isDetached) {

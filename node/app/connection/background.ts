@@ -122,8 +122,8 @@ export function notifyReady(): void {
 }
 
 /**
- * The IPC channel does not survive the execve into the confinement monitor, so this tells the parent to wait for the
- * socket instead.
+ * A confined node replaces this process with its privileged monitor (execve), which closes the IPC channel. So this
+ * tells the parent to wait for the socket instead.
  */
 export async function notifyStarting(socket: string): Promise<void> {
   if (process.connected) await new Promise((resolve) => process.send?.({ socket }, resolve))
@@ -186,7 +186,8 @@ export async function waitForProviders(client: ApiClient, { config }: NodeLocati
   const { network, networkMark } = await responseJson(client.status.$get())
   const isPublic = config.publicDht && (network === OPEN_NETWORK || networkMark !== undefined)
   if (peers.length === 0 && config.bootstrap.length === 0 && !config.mdns && !isPublic) return
-  // DHT servers see the query, and must not learn what a restricted job needs.
+  // Search without requirements. DHT servers see the query, and must not learn the needs of a job that is restricted to
+  // trusted providers.
   const needs = { ...NO_REQUIREMENTS, termMs: 1 }
   await whileJoining(
     client,
@@ -208,7 +209,7 @@ export async function waitForAddresses(client: ApiClient, { config }: NodeLocati
 }
 
 /** Waits until a newly started node has connected to a peer. */
-export async function waitForMembers(client: ApiClient, err: Sink): Promise<void> {
+export async function waitForFirstPeer(client: ApiClient, err: Sink): Promise<void> {
   await whileJoining(client, err, ({ connectedPeers }) => connectedPeers > 0)
 }
 

@@ -35,8 +35,8 @@ export function configuredSocket({ dataDir, apiSocket }: Pick<Config, 'dataDir' 
 let pinnedFlags: CommonFlags | undefined
 
 /**
- * Records the flags that `--on` used to choose the node. It chooses before flags that follow a job file or a map's
- * inputs are parsed, so those must not contradict them.
+ * Records the flags from which `--on` chose the node. Flags that follow a job file or a map's inputs are parsed only
+ * later, and must not select a different node.
  */
 export function pinNodeFlags(flags: CommonFlags): void {
   pinnedFlags = { ...flags }
@@ -49,7 +49,10 @@ function checkPinnedFlags({ dataDir, apiSocket }: CommonFlags): void {
     throw new UsageError('with --on, --data-dir cannot follow a file', 'put it directly after `swarm`')
 }
 
-/** Locates the node from flags, environment variables and config.json. @throws ConfigError */
+/**
+ * Locates the node from flags, environment variables and config.json.
+ * @throws ConfigError
+ */
 export async function findNode(flags: CommonFlags, env: NodeJS.ProcessEnv): Promise<NodeLocation> {
   checkPinnedFlags(flags)
   const { loadConfig } = await import('../../core/config/load.ts')
@@ -58,7 +61,10 @@ export async function findNode(flags: CommonFlags, env: NodeJS.ProcessEnv): Prom
   return { dataDir: config.dataDir, socket: configuredSocket(config), config, sources }
 }
 
-/** A client for the running node. @throws CliError if it is not running */
+/**
+ * A client for the running node.
+ * @throws CliError if it is not running
+ */
 export async function connect(invocation: Pick<Invocation<unknown>, 'flags' | 'env'>): Promise<ApiClient> {
   return (await connectTo(invocation)).client
 }
@@ -69,7 +75,7 @@ export async function connectTo({
   env
 }: Pick<Invocation<unknown>, 'flags' | 'env'>): Promise<{ client: ApiClient; socket: string }> {
   const nodeLocation = await findNode(flags, env)
-  if (!(await isAlive(nodeLocation.socket))) throw notRunning(nodeLocation, flags)
+  if (!(await isAlive(nodeLocation.socket))) throw nodeNotRunningError(nodeLocation, flags)
   return { client: apiClient(nodeLocation.socket, noteOtherVersion), socket: nodeLocation.socket }
 }
 
@@ -123,8 +129,9 @@ const PROVIDER_COMMANDS = /^(?:ban|doctor|drain|friends?|invite|provider|service
 
 /** Warns before a command that may be meant for root's node, but not when users submit jobs to their own node. */
 export async function warnAboutRootNode(command: Command): Promise<void> {
-  const names = (one: Command): string[] => (one.parent === null ? [] : [...names(one.parent), one.name()])
-  const commandPath = names(command).join(' ')
+  const commandNames = (one: Command): string[] =>
+    one.parent === null ? [] : [...commandNames(one.parent), one.name()]
+  const commandPath = commandNames(command).join(' ')
   // Shells run completion while the user types, so it must not warn.
   if (commandPath === 'completion') return
   // The command itself reports invalid settings.
@@ -143,7 +150,7 @@ export async function warnAboutRootNode(command: Command): Promise<void> {
     )
 }
 
-export function notRunning(nodeLocation: NodeLocation, flags: CommonFlags): CliError {
+export function nodeNotRunningError(nodeLocation: NodeLocation, flags: CommonFlags): CliError {
   const { dataDir } = nodeLocation
   const rootNode = intendedRootNode(nodeLocation)
   if (rootNode !== undefined)

@@ -1,4 +1,7 @@
-/** Explains what `--forget` covers. Unlike `swarm run`, workload commands do not wait for the deletions. */
+/**
+ * `--forget` asks providers to delete a job's data afterwards. Unlike `swarm run`, workload commands do not wait for
+ * those deletions, so they print this note.
+ */
 import type { Sink } from '../terminal/output.ts'
 import type { Outgoing } from './strangers.ts'
 

@@ -22,10 +22,13 @@ import { type Sink, warn } from '../terminal/output.ts'
 /** Sandboxes expose parts of these directories to jobs, which may run as the node's user. */
 const SHARED_WITH_JOBS = /^\/(?:etc|usr|opt|dev\/shm)\//
 
-/** Returns whether the token changed the settings. @throws UsageError */
-export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {
-  const { dataDir, offer } = loaded.config
-  const text = joinTokenFromEnv(loaded, env)
+/**
+ * Returns whether the token changed the settings.
+ * @throws UsageError
+ */
+export async function takeJoinToken(loadedConfig: LoadedConfig, env: NodeJS.ProcessEnv, err: Sink): Promise<boolean> {
+  const { dataDir, offer } = loadedConfig.config
+  const text = joinTokenFromEnv(loadedConfig, env)
   if (text === undefined) return false
   delete env[TOKEN_VARIABLE]
   delete env[TOKEN_FILE_VARIABLE]
@@ -36,14 +39,14 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
       'the join token is incomplete or mistyped',
       `copy the whole line that \`swarm token create\` printed, which starts with ${JOIN_TOKEN_PREFIX}`
     )
-  if (!offer || token.owner === (await ownPeer(dataDir))) {
+  if (!offer || token.owner === (await ownPeerId(dataDir))) {
     warn(err, `the join token is ignored, because this node ${offer ? 'created it' : 'is not offered'}`)
     return false
   }
-  checkNetwork(token, loaded)
+  checkNetwork(token, loadedConfig)
   const saved = readMembership(dataDir)
-  // The token is already applied, unless the machine was rejected after joining. Then it has neither the member roster
-  // nor the key, and retries the token.
+  // Nothing to do if this token was already used to join. A machine that was rejected after joining has neither the
+  // member roster nor the key, so it retries the token.
   if (saved?.token === token.token && (saved.roster ?? saved.key) !== undefined) return false
   checkDisk(dataDir)
   makeFolderSync(dataDir, 0o700)
@@ -51,7 +54,10 @@ export async function takeJoinToken(loaded: LoadedConfig, env: NodeJS.ProcessEnv
   return true
 }
 
-/** Runs `swarm setup` if needed, since machines that join by token are unattended. @throws SetupError */
+/**
+ * Runs `swarm setup` if needed, since machines that join by token are unattended.
+ * @throws SetupError
+ */
 export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
   if (!config.offer || config.pool !== undefined || (config.sandbox === 'full' && process.getuid?.() !== 0)) return
   const { environmentOfNode } = await import('../../lease/environment/environment.ts')
@@ -60,7 +66,10 @@ export async function setUpIfFresh(config: Config, err: Sink): Promise<void> {
   await (await import('../setup/setup.ts')).setUp(config)
 }
 
-/** Reads the join token from its environment variable or token file. Undefined if there is none. @throws UsageError */
+/**
+ * Reads the join token from its environment variable or token file. Undefined if there is none.
+ * @throws UsageError
+ */
 export function joinTokenFromEnv({ config }: LoadedConfig, env: NodeJS.ProcessEnv): string | undefined {
   const { [TOKEN_VARIABLE]: text = '', [TOKEN_FILE_VARIABLE]: tokenFilePath = '' } = env
   if (tokenFilePath === '') return text === '' ? undefined : text
@@ -115,7 +124,7 @@ function checkNetwork({ network, secret }: Membership, { config, sources }: Load
   )
 }
 
-async function ownPeer(dataDir: string): Promise<string | undefined> {
+async function ownPeerId(dataDir: string): Promise<string | undefined> {
   const file = join(dataDir, 'identity.key')
   if (!existsSync(file) || !existsSync(join(dataDir, 'tokens.json'))) return undefined
   return (await import('../../network/p2p/identity.ts')).loadOrCreateIdentity(file).peer

@@ -41,8 +41,8 @@ export function recordRecipe(dataDir: string, job: string, recipe: Recipe): void
 }
 
 /**
- * Fetches and verifies a job's recipe, for callers that read the files it names. @throws UsageError if a confined node
- * may have forged it
+ * Fetches and verifies a job's recipe, for callers that read the files it names.
+ * @throws UsageError if a confined node may have forged it
  */
 export async function verifiedRecipe(client: ApiClient, job: string): Promise<EarlierSubmission> {
   const recipe = await responseJson(client.jobs[':job'].submission.$get({ param: { job } }))
@@ -50,7 +50,10 @@ export async function verifiedRecipe(client: ApiClient, job: string): Promise<Ea
   return recipe
 }
 
-/** Describes the flags and environment of the command that repeats or resumes a job. */
+/**
+ * Describes the command that repeats or resumes a job. In the result, `typed` holds its command-line flags and `own`
+ * its environment variables.
+ */
 export function callerOf(
   client: ApiClient,
   job: string,

@@ -2,7 +2,9 @@
 import type { PageAddress } from '../http/dashboards.ts'
 import type { Sink } from '../terminal/output.ts'
 
-/** Prefers the job's own subdomain of localhost, so that it shares no cookies with other local sites. */
+/**
+ * Prefers `page`, the URL on the job's own subdomain of localhost, so that it shares no cookies with other local sites.
+ */
 export function forBrowser({ url, page }: Pick<PageAddress, 'url'> & Partial<PageAddress>): string {
   // Safari does not resolve subdomains of localhost, and 0.2.0 nodes do not return one.
   return process.platform === 'darwin' ? url : (page ?? url)

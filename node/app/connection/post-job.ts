@@ -1,5 +1,5 @@
 /** Submits a job to the node, which reserves its result directory. */
-import { withOwnFolder } from '../../core/disk/own-folder.ts'
+import { withUniqueFolder } from '../../core/disk/own-folder.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { VERSION_HEADER } from '../http/version.ts'
@@ -16,5 +16,5 @@ export async function postJob(client: ApiClient, job: Submission, signal: AbortS
   if (status.headers.get(VERSION_HEADER)?.startsWith(`${swarmVersion()} `)) return await post(job)
   // Nodes up to 0.4.0 ignore `reserveOutput`, so jobs submitted in the same second would overwrite each other's
   // results.
-  return await withOwnFolder(job.output, async (output) => await post({ ...job, output, reserveOutput: false }))
+  return await withUniqueFolder(job.output, async (output) => await post({ ...job, output, reserveOutput: false }))
 }

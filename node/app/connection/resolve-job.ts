@@ -20,7 +20,10 @@ export async function connectToJob(invocation: Invocation<unknown>, idOrName = i
   return { ...node, job: await resolveJob(node.client, idOrName) }
 }
 
-/** Returns the job's id. A name means the latest job of that name. @throws UsageError if no job or several match */
+/**
+ * Returns the job's ID. A name means the latest job of that name.
+ * @throws UsageError if no job or several match
+ */
 export async function resolveJob(client: ApiClient, text: string | undefined): Promise<string> {
   const idOrName = (text ?? '').normalize()
   if (isJobId(idOrName)) return idOrName
@@ -41,7 +44,7 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
     return jobs.find(({ job, name }) => isJobId(job) && name === idOrName)
   }
   const latestJob = await latest()
-  // Prefer a real job to a later dry run with the same name.
+  // Prefer a real job to a later dry run with the same name. The filter `plans: 'false'` excludes dry runs.
   if (latestJob?.dryRun === true) return ((await latest({ plans: 'false' })) ?? latestJob).job
   if (latestJob !== undefined) return latestJob.job
   throw new UsageError(

@@ -37,7 +37,10 @@ function isOwnedByRoot({ pid, dataDir }: RootsNode): boolean {
   }
 }
 
-/** The command line that reaches root's node. @param subcommand the command without `swarm` */
+/**
+ * The command line that reaches root's node.
+ * @param subcommand the command without `swarm`
+ */
 export function withSudo({ dataDir }: RootsNode, subcommand = '…'): string {
   return asRoot(dataDir === ROOTS_DATA_DIR ? subcommand : `${subcommand} --data-dir ${shellWord(plain(dataDir))}`)
 }

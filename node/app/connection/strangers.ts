@@ -21,6 +21,7 @@ const PROMPT_TIMEOUT_MS = 10 * 60_000
 /** A job that is about to be submitted. */
 export interface Outgoing {
   job: {
+    /** The providers that may see the job, such as `mine`, `friends` or `anyone`. */
     only?: string | undefined
     image?: string | undefined
     strict?: boolean | undefined
@@ -29,6 +30,7 @@ export interface Outgoing {
   }
   /** Names of the user's variables, without those that Swarm adds. */
   variables: string[]
+  /** For a map: its inputs, and the directory to which they are relative. */
   map?: { inputs: readonly string[]; from: string } | undefined
 }
 
@@ -109,7 +111,8 @@ export async function chooseAudience(
     err.line('saved; to change that later: swarm only mine, friends or anyone')
     return {}
   }
-  // A stored `anyone` would override a stricter setting that the user chooses later.
+  // Do not store `anyone` with the job, since it would override a stricter `swarm only` setting that the user chooses
+  // later.
   return only === ANYONE ? {} : { only }
 }
 

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { loadConfig } from '../../core/config/index.ts'
-import { whyNotConfined } from './confinable.ts'
+import { confinementBlocker } from './confinable.ts'
 
 const dataDir = join(tmpdir(), `swarm-never-started-${process.pid}`)
 
@@ -13,5 +13,5 @@ for (const [flag, settings] of Object.entries({
   '--api-socket': { apiSocket: join(dataDir, 'run', 'api.sock') }
 }))
   test(`a value of ${flag} that cannot work confined is named`, async (t) => {
-    t.regex((await whyNotConfined(loadConfig({ dataDir, ...settings }, {}).config)) ?? '', new RegExp(flag))
+    t.regex((await confinementBlocker(loadConfig({ dataDir, ...settings }, {}).config)) ?? '', new RegExp(flag))
   })

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Config } from '../../core/config/index.ts'
 import { stateDir } from '../../core/config/paths.ts'
-import { isOnNetwork } from '../../core/disk/shared-folder.ts'
+import { isOnNetworkFileSystem } from '../../core/disk/shared-folder.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { INSTALLED_IN } from '../../core/installation.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
@@ -15,12 +15,12 @@ import { isWithin } from '../../machine/privileged/host/within.ts'
 /**
  * Returns the reason why a node with these settings cannot be confined, or undefined if it can. Has no side effects.
  */
-export async function whyNotConfined(config: Config): Promise<string | undefined> {
+export async function confinementBlocker(config: Config): Promise<string | undefined> {
   let existingAncestor = config.dataDir
   while (!existsSync(existingAncestor)) existingAncestor = dirname(existingAncestor)
-  // A confined node could neither read nor renew the claim in the `host` directory, which stops other machines from
-  // using a shared data directory.
-  if (await isOnNetwork(existingAncestor))
+  // A claim file in the `host` directory stops other machines from using a shared data directory. A confined node could
+  // neither read nor renew it.
+  if (await isOnNetworkFileSystem(existingAncestor))
     return 'its data directory is on a network file system; choose a local one with --data-dir'
   return settingsProblem(config) ?? (await confinementProblem(config.dataDir, config.sandbox))
 }

@@ -23,12 +23,12 @@ import { environmentOfNode, findEnvironment } from '../../lease/environment/envi
 import type { PythonEnvironment } from '../../lease/environment/python.ts'
 import { LOCKED_PYTHONS } from '../../lease/environment/python-lock.ts'
 import { addStartupFiles } from '../../lease/environment/startup-files.ts'
-import { Inside } from '../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../lease/sandbox/spec.ts'
 import { ownerName } from '../../lease/work/names.ts'
 import type { Policy } from '../../machine/privileged/arguments/policy.ts'
 import { runSmi } from '../../machine/privileged/gpu/smi.ts'
 import { confinedFolder } from '../../machine/privileged/monitor/confined.ts'
-import { MONITOR_PLAN_VARIABLE, type Plan } from '../../machine/privileged/monitor/plan.ts'
+import { MONITOR_PLAN_VARIABLE, type MonitorConfig } from '../../machine/privileged/monitor/plan.ts'
 import { pinnedOwner } from '../../machine/privileged/monitor/rpc/owner.ts'
 import { nodeUidOf } from '../../machine/privileged/monitor/user.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
@@ -41,7 +41,7 @@ import { backgroundLog } from '../connection/connect.ts'
 import { makeOwnFolder } from '../http/socket.ts'
 import { importRootSettings } from '../setup/confinement.ts'
 import { restartCommand } from './again.ts'
-import { whyNotConfined } from './confinable.ts'
+import { confinementBlocker } from './confinable.ts'
 import { packStart } from './confined-start.ts'
 import { withOwnLayers } from './own-layers.ts'
 import { ownerInputs } from './owner-inputs.ts'
@@ -52,9 +52,12 @@ const BUNDLED_MONITOR = join(CODE_FOLDER, 'bundle', 'monitor.js')
 /** The monitor is mostly idle, so these flags save the memory of V8's compilers and of a large young generation. */
 const MONITOR_FLAGS = ['--disable-sigusr1', '--no-opt', '--no-maglev', '--no-sparkplug', '--max-semi-space-size=1']
 
-/** Has no side effects. @throws CliError if this node cannot be confined */
+/**
+ * Has no side effects.
+ * @throws CliError if this node cannot be confined
+ */
 export async function checkConfinable(config: Config): Promise<void> {
-  const problem = await whyNotConfined(config)
+  const problem = await confinementBlocker(config)
   if (problem !== undefined) throw cannotConfineError(problem)
 }
 
@@ -67,7 +70,7 @@ export async function execMonitor(loaded: LoadedConfig, socket: string, env: Nod
   return process.execve(process.execPath, argv, { ...env, [MONITOR_PLAN_VARIABLE]: JSON.stringify(plan) })
 }
 
-async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<Plan> {
+async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.ProcessEnv): Promise<MonitorConfig> {
   const { dataDir } = loaded.config
   checkUsable(dataDir)
   const [inputs, policy, environment] = await Promise.all([
@@ -80,14 +83,14 @@ async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.Proce
   const config = withOwnLayers(loaded.config)
   // Mark the data directory as Swarm's first, or the directories created next would look like the user's own files.
   takeOwnership(dataDir)
-  const filesystemView = checkedView(makePaths(config, policy, inputs.readOnly, env))
+  const filesystemView = buildFilesystemView(makePaths(config, policy, inputs.readOnly, env))
   await makeOwnFolder(dirname(socket))
   importRootSettings(dataDir, loaded)
   const hostDir = join(dataDir, 'host')
   const uid = nodeUidOf(dataDir)
   if (environment !== undefined) await prepareEnvironments(environment)
   return {
-    owner: pinnedOwner(hostDir, () => ownerName(peerOf(dataDir))),
+    owner: pinnedOwner(hostDir, () => ownerName(loadPeerId(dataDir))),
     stateDir: hostDir,
     policy: { ...policy, nodeUid: uid },
     node: {
@@ -112,7 +115,10 @@ async function buildPlan(loaded: LoadedConfig, socket: string, env: NodeJS.Proce
   }
 }
 
-/** The node checks this too, but only after root has written to the directory. */
+/**
+ * Checks that no restore is in progress, and that the data directory is on a usable disk and not in use. The node
+ * checks this too, but only after root has written to the directory.
+ */
 function checkUsable(dataDir: string): void {
   checkNotRestoring(dataDir)
   checkDisk(dataDir)
@@ -128,19 +134,19 @@ function checkUsable(dataDir: string): void {
  */
 async function prepareEnvironments(nodeEnvironment: PythonEnvironment): Promise<void> {
   const dataDir = dirname(dirname(nodeEnvironment.path))
-  const others = await Promise.all(LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python })))
-  for (const environment of [nodeEnvironment, ...others])
-    if (environment !== undefined) await addStartupFiles(environment, Inside.swarm).catch(() => {})
+  const otherEnvironments = await Promise.all(LOCKED_PYTHONS.map((python) => findEnvironment({ dataDir, python })))
+  for (const environment of [nodeEnvironment, ...otherEnvironments])
+    if (environment !== undefined) await addStartupFiles(environment, SandboxPaths.swarm).catch(() => {})
 }
 
-function peerOf(dataDir: string): string {
+function loadPeerId(dataDir: string): string {
   recoverAll(dataDir)
   return loadOrCreateIdentity(join(dataDir, 'identity.key')).peer
 }
 
 /**
- * Lists the paths that the confined node can access. Also creates root's directories, because the node could otherwise
- * create a missing one and plant a Python there.
+ * Lists the paths that the confined node can access. Also creates the directories that root relies on, because the node
+ * could otherwise create a missing one and plant a Python interpreter there.
  */
 function makePaths(
   { dataDir, environmentsDir }: { dataDir: string; environmentsDir: string },
@@ -178,7 +184,7 @@ function makePaths(
   }
 }
 
-function checkedView(paths: Paths): ViewEntry[] {
+function buildFilesystemView(paths: Paths): ViewEntry[] {
   try {
     return viewOf(paths)
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Runs a node in this process, with its HTTP API, its log and its signal handlers. */
 import { listConfig, type LoadedConfig } from '../../core/config/index.ts'
-import { noteStart } from '../../core/disk/failed-start.ts'
+import { recordStartOutcome } from '../../core/disk/failed-start.ts'
 import { swarmVersion } from '../../core/installation.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import { JobPhase } from '../../jobs/job.ts'
@@ -41,15 +41,15 @@ export async function runDaemon(
   const { config } = loaded
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
   const startupSignalHandlers = exitOnStopSignal()
-  const loginRelayRoute =
+  const loginRelayWatcher =
     config.loginRelay === undefined
       ? undefined
       : new (await import('./way-out.ts')).LoginRelayWatcher(config.loginRelay, err)
-  await loginRelayRoute?.refresh()
+  await loginRelayWatcher?.refresh()
   // Only this import loads libp2p, level and the rest of the node.
   const { createNode } = await import('../../jobs/create.ts')
   const { openOutside } = await import('../../network/p2p/outside.ts')
-  const node = await noteStart(
+  const node = await recordStartOutcome(
     config.dataDir,
     createNode({ config, version: swarmVersion(), outside: openOutside(config) })
   )
@@ -105,7 +105,7 @@ export async function runDaemon(
     await onReady(node, err)
     void logNotices(node, () => log, stopController.signal).catch(onFault)
     void logNewerVersions(node, () => log, stopController.signal).catch(onFault)
-    void loginRelayRoute?.watch(node, stopController.signal).then(nodeLifecycle.giveUp, () => {})
+    void loginRelayWatcher?.watch(node, stopController.signal).then(nodeLifecycle.giveUp, () => {})
     if (!isConfined()) notifyReady()
     const idle = trackIdle(node.events({ signal: stopController.signal }), () => isBusy(node))
     void idle.ended.catch(onFault)

@@ -27,7 +27,10 @@ const INTERRUPT_DEBOUNCE_MS = 250
 /** Slurm warns with SIGUSR1 before a time limit. */
 const STOP_SIGNALS = ['SIGTERM', 'SIGUSR1'] as const
 
-/** The `--for` deadline is polled, because timers pause while the machine is suspended. */
+/**
+ * The interval for checking the `--for` deadline, which limits how long the node runs. It is polled, because timers
+ * pause while the machine is suspended.
+ */
 const POLL_MS = 1000
 
 /** If shutdown overruns, the node exits this long before its deadline, so that it can still log why. */
@@ -56,7 +59,10 @@ export interface Lifecycle {
   ended: Promise<number>
 }
 
-/** Handles signals until the node has stopped. @param detachFromTerminal detaches the node from its closed terminal */
+/**
+ * Handles signals until the node has stopped.
+ * @param detachFromTerminal detaches the node from its closed terminal
+ */
 export function lifecycle(
   node: SwarmNode,
   sink: NodeOutput,

@@ -1,7 +1,7 @@
 /** Selects the events to log for a provider's owner: leases starting and ending, and refused requesters. */
 import { causeName } from '../../core/text/end-cause.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { CONFIRM } from '../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../core/disk/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { plain } from '../format/text.ts'
 import type { LogLevel, NodeLog } from './log.ts'
@@ -19,8 +19,8 @@ export interface Notice {
 }
 
 /**
- * Logs notices and, at level debug, all events, until the node stops. @param getLog returns the current log, which can
- * be replaced
+ * Logs notices and, at level debug, all events, until the node stops.
+ * @param getLog returns the current log, which can be replaced
  */
 export async function logNotices(node: SwarmNode, getLog: () => NodeLog, signal: AbortSignal): Promise<void> {
   const reported = new Map<string, number>()
@@ -39,8 +39,8 @@ export async function logNotices(node: SwarmNode, getLog: () => NodeLog, signal:
 /**
  * Returns the notice for an event, or undefined if the event is of no interest to the user.
  * @param reported when each requester and each attempt was last reported; this function updates it
- * @param isOwnerOnly whether the node serves only its owner, which it does after recovering a damaged file until the
- * owner confirms it
+ * @param isOwnerOnly whether the node serves only its owner. It does so after recovering a damaged file, until the
+ * owner confirms the recovery
  */
 export function notice(
   event: LogEvent,
@@ -69,7 +69,7 @@ export function notice(
         `leased   to ${event.peer ?? 'a requester'} for ${job} (${unitCountText(event['units'])}, epoch ${epoch})`
       )
     case 'program:started':
-      return isFirst(reported, event) ? info(`running  the program of ${job}`) : undefined
+      return isFirstStartEvent(reported, event) ? info(`running  the program of ${job}`) : undefined
     case 'lease:ended':
       return info(`ended    ${job}: ${causeName(text(event['cause']))}${detail(event['detail'])}`)
     case 'receipt:countersigned':
@@ -97,7 +97,7 @@ function info(text: string): Notice {
 }
 
 /** The state machine and the runtime both log the start of a program. Only the first of these events is reported. */
-function isFirst(reported: Map<string, number>, { job = '', attempt = 0, t }: LogEvent): boolean {
+function isFirstStartEvent(reported: Map<string, number>, { job = '', attempt = 0, t }: LogEvent): boolean {
   const key = `${job}/${attempt}`
   if (reported.has(key)) return false
   reported.set(key, t)
@@ -120,7 +120,7 @@ function refusalNotice(
     owner: `this sandbox serves only you; if that machine is yours: swarm own add ${to}`
   }[sandboxAudience(isolation)]
   const explanation = isOwnerOnly
-    ? `this node serves only you, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
+    ? `this node serves only you, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM_COMMAND}`
     : `its requester is not allowed here; ${hint}`
   return { level: 'warn', text: `refused  ${event.job ?? 'a job'}: ${explanation}` }
 }

@@ -19,7 +19,7 @@ import { resolveLinks } from '../../machine/privileged/monitor/view.ts'
 export interface OwnerInputs {
   /** Files and directories that are mounted read-only, at their original paths. */
   readOnly: string[]
-  /** The TLS certificate and key. */
+  /** Files that the node receives as copies: the TLS certificate and key. */
   copied: string[]
   /** Privileged ports (below 1024) that the node listens on. */
   ports: LowPort[]
@@ -82,7 +82,10 @@ function certificates(env: NodeJS.ProcessEnv): Array<string | undefined> {
   return [...CA_VARIABLES.map((name) => env[name]), ...registryCertificates]
 }
 
-/** pip skips a file that it cannot read, and would then install from PyPI instead of the owner's index. */
+/**
+ * Lists pip's configuration files and the paths that its settings refer to. pip skips a file that it cannot read, and
+ * would then install from PyPI instead of the owner's index.
+ */
 async function pipFiles(config: Config, env: NodeJS.ProcessEnv): Promise<Array<string | undefined>> {
   const configDirs = [...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(':'), configFolder(env)]
   const folders = ['/etc', join(homeFolder(env), '.pip'), ...configDirs.map((folder) => join(folder, 'pip'))]

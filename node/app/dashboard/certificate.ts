@@ -24,7 +24,8 @@ export interface Certificate {
 
 /**
  * Returns the certificate saved in `folder`, or creates one. It is reused across node restarts, because phones remember
- * the one they accepted. @throws SwarmError
+ * the one they accepted.
+ * @throws SwarmError
  */
 export async function certificateFor(host: string, folder: string): Promise<Certificate> {
   const saved = await readCertificate(folder).catch(() => undefined)

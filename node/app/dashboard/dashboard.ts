@@ -52,8 +52,9 @@ export class NodeDashboard {
   }
 
   /**
-   * Returns a single-use URL for other machines. They may view, pause and stop work, but not run anything. @param
-   * folder where the certificate is stored @throws SwarmError
+   * Returns a single-use URL for other machines. They may view, pause and stop work, but not run anything.
+   * @param folder where the certificate is stored
+   * @throws SwarmError
    */
   async openNetwork(host: string, folder: string): Promise<NetworkDashboard> {
     const localAddresses = Object.values(networkInterfaces()).flatMap((rows) =>

@@ -28,7 +28,8 @@ const MIME_TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Returns the files keyed by name. @throws SwarmError if a clone lacks the npm packages needed to build the dashboard
+ * Returns the files keyed by name.
+ * @throws SwarmError if a clone lacks the npm packages needed to build the dashboard
  */
 export async function readDashboardFiles(): Promise<ReadonlyMap<string, DashboardFile>> {
   if (existsSync(PREBUILT_DIR)) return await readFolder(PREBUILT_DIR)

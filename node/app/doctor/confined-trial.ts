@@ -18,7 +18,7 @@ import { detectResources } from '../../machine/gpu/resources.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { CLI_ARGV } from '../connection/background.ts'
-import { whyNotConfined } from '../daemon/confinable.ts'
+import { confinementBlocker } from '../daemon/confinable.ts'
 import { responseJson, apiClient } from '../http/client.ts'
 import { isAlive, socketPath } from '../http/socket.ts'
 
@@ -43,7 +43,7 @@ export async function tryConfined(config: Config, env: NodeJS.ProcessEnv = proce
   const root = join(stateDir(), 'trials')
   const remove = (name: string) => rm(join(root, name), { recursive: true, force: true }).catch(() => {})
   try {
-    const problem = await whyNotConfined(config)
+    const problem = await confinementBlocker(config)
     if (problem !== undefined) return problem
     if (config.offer && (await environmentOfNode(config)) === undefined) return '`swarm setup` has not run yet'
     for (const name of await readdir(root).catch(() => [])) if (!isRunning(Number(name))) await remove(name)
@@ -103,8 +103,9 @@ async function runTestNode(config: Config, parentEnv: NodeJS.ProcessEnv, dir: st
 }
 
 /**
- * Whether all GPUs have passed the node's GPU test. @param gpus the GPUs that root sees @throws if the confined node
- * cannot use one of them
+ * Whether all GPUs have passed the node's GPU test.
+ * @param gpus the GPUs that root sees
+ * @throws if the confined node cannot use one of them
  */
 async function haveGpusPassed(gpus: readonly string[], socket: string, eventLog: string): Promise<boolean> {
   const { provider } = await responseJson(

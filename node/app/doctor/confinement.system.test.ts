@@ -6,14 +6,14 @@ import test from 'ava'
 import { loadConfig } from '../../core/config/index.ts'
 import { stateDir } from '../../core/config/paths.ts'
 import { findEnvironment } from '../../lease/environment/environment.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { confinementProblem } from '../../machine/privileged/monitor/support.ts'
 import { confinement } from './confinement.ts'
 import { ownerInputs } from '../daemon/owner-inputs.ts'
 
 const dataDir = join(tmpdir(), `swarm-never-started-${process.pid}`)
 const missing =
-  (await whyNot()) || (await confinementProblem(dataDir)) || ((await findEnvironment()) ? '' : 'no Python')
+  (await unavailableReason()) || (await confinementProblem(dataDir)) || ((await findEnvironment()) ? '' : 'no Python')
 const it = missing === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs confinement${missing && `: ${missing}`}]`
 

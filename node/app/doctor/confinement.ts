@@ -5,14 +5,14 @@
 import { asRoot } from '../../core/installation.ts'
 import { EVERYBODY } from '../../core/offering/allowed.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
-import { whyNotConfined } from '../daemon/confinable.ts'
+import { confinementBlocker } from '../daemon/confinable.ts'
 import { type CheckContext, defineCheck, fail, pass, warn } from './check.ts'
 
 export const confinement = defineCheck('confinement', 'confinement', 'provider', async (context) => {
   const { config, sources, status, env } = context
   if (status?.confined === true) return pass('the node runs without root, and cannot see home directories')
   if (config.confine) {
-    const problem = await whyNotConfined(config)
+    const problem = await confinementBlocker(config)
     if (problem !== undefined)
       return fail(`the node cannot be confined: ${problem}`, asRoot('config set confine false'))
     return pass('the node gives up root at its next start')

@@ -53,7 +53,7 @@ export interface Report {
 /** Runs one check. If the check throws, the error is reported as a warning. */
 export async function runCheck(check: Check, context: CheckContext): Promise<Report> {
   const { id, title, purpose } = check
-  // A pool runs no jobs itself.
+  // A pool runs no jobs itself, so skip the provider checks except `offer` and `reach`.
   if (context.config.pool !== undefined && purpose === 'provider' && check !== offer && check !== reach)
     return { id, title, purpose, findings: [] }
   try {

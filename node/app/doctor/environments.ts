@@ -1,7 +1,7 @@
 /** Checks whether this machine can install the packages in jobs' requirements files. */
 import { omitUndefined } from '../../core/given.ts'
 import { asRoot, SUGGESTED_COMMANDS } from '../../core/installation.ts'
-import { whyNoBuilds } from '../../jobs/running/host/host.ts'
+import { buildsUnavailableReason } from '../../jobs/running/host/host.ts'
 import { defineCheck, pass, warn } from './check.ts'
 import { weakerSandbox } from './sandboxes.ts'
 
@@ -18,7 +18,7 @@ export const environments = defineCheck('environments', 'environments', 'provide
   const environment = await environmentOfNode(config)
   const attachMissing =
     weakSandboxCapabilities === undefined ? await attachProblem() : weakSandboxCapabilities.attachMissing
-  const reason = whyNoBuilds(config, { environment, missing: [], ...omitUndefined({ attachMissing }) })
+  const reason = buildsUnavailableReason(config, { environment, missing: [], ...omitUndefined({ attachMissing }) })
   if (reason === undefined)
     return pass(`job requirements are installed on demand, up to ${config.maxEnvironmentsGib} GiB`)
   const installCommand = reason.includes('apt-get') ? reason.split(': ')[1] : undefined

@@ -5,7 +5,7 @@ import { within } from '../../core/waiting.ts'
 import { type GpuSandboxes, withSandbox } from '../../lease/gpus/sandbox.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
 import { COMPILE_PROGRAM, type CompilerReport, readCompilerReport } from '../../lease/sandbox/compiler.ts'
-import { Inside, rootOf, sandboxEnvironment } from '../../lease/sandbox/spec.ts'
+import { SandboxPaths, sandboxRootOf, sandboxEnvironment } from '../../lease/sandbox/spec.ts'
 
 export interface SandboxProbeResult {
   compiler: CompilerReport
@@ -20,14 +20,14 @@ export async function probeSandbox(
   limitMs: number
 ): Promise<SandboxProbeResult> {
   const { privileged, environment } = sandboxes
-  // The compiler test must be the sandbox's first program, because the process sandbox relocates Python only for that
-  // one. The sandbox ends when it exits, so it waits for a line on stdin until nvidia-smi has run.
+  // The compiler test must be the sandbox's first program, because the `process` sandbox relocates Python only for that
+  // one. The sandbox ends when its first program exits, so the test waits for a line on stdin until nvidia-smi has run.
   const compileArgs = ['-I', '-c', `input()\n${COMPILE_PROGRAM}`]
   return await withSandbox(sandboxes, gpus, compileArgs, async ({ name, program, logFile }) => {
-    const root = rootOf({ privileged, name })
+    const root = sandboxRootOf({ privileged, name })
     const env = sandboxEnvironment(environment, root)
     const argv = ['/bin/sh', '-c', 'command -v nvidia-smi >/dev/null || exit 127; nvidia-smi -L']
-    const smi = await privileged.exec(name, { argv, env, cwd: root + Inside.ray, stdout: 'pipe' })
+    const smi = await privileged.exec(name, { argv, env, cwd: root + SandboxPaths.ray, stdout: 'pipe' })
     smi.stdin.end()
     // A process that hangs in the driver cannot be killed, so stop waiting after a timeout.
     const [smiExit, smiOutput = ''] =

@@ -1,6 +1,9 @@
-/** The checks of `swarm doctor --gpu` that run once for each sandbox level. */
+/**
+ * The checks of `swarm doctor --gpu` that run once for each sandbox level (kind of sandbox, such as `full` or
+ * `process`).
+ */
 import { isWholeNvidia, type LeaseProbe, probeLeases } from '../../lease/gpus/partial-lease.ts'
-import { type GpuSandboxes, probeProgram } from '../../lease/gpus/sandbox.ts'
+import { type GpuSandboxes, probeScriptArgs } from '../../lease/gpus/sandbox.ts'
 import { runTest, testGpu, type TestResult } from '../../lease/gpus/test-gpu.ts'
 import { MAX_CONCURRENT_GPU_TESTS } from '../../lease/gpus/tester.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
@@ -66,7 +69,7 @@ export async function examineSandbox(sandboxes: GpuSandboxes, gpus: readonly Gpu
   if (lastWorkingGpu === undefined) return
   for (const { probe, kind, cause } of MEMORY_PROBES) {
     await check(`gpu-${probe}`, kind, async (limitMs) => {
-      const test = { kind, program: probeProgram(probe) }
+      const test = { kind, program: probeScriptArgs(probe) }
       const { works, problem, code } = await runTest(sandboxes, [lastWorkingGpu.device], test, { limitMs })
       if (works) return pass(`works on ${lastWorkingGpu.name}`)
       const limitation = LIMITATIONS[code]
@@ -88,7 +91,7 @@ async function checkSandboxBasics(sandboxes: GpuSandboxes, gpus: readonly Gpu[],
   const { compiler, listed } = probeResult
   await check('compiler', 'C compiler', async () => compilerFindings(compiler))
   const nvidia = gpus.filter(isNvidia)
-  if (nvidia.length > 0) await check('gpu-list', 'nvidia-smi inside', async () => listFindings(listed, nvidia))
+  if (nvidia.length > 0) await check('gpu-list', 'nvidia-smi inside', async () => gpuListFindings(listed, nvidia))
   return true
 }
 
@@ -102,7 +105,7 @@ function examineCompute(sandboxes: GpuSandboxes, gpu: Gpu, check: RunCheck): Pro
   })
 }
 
-function listFindings(listed: string[] | undefined, gpus: readonly Gpu[]): Finding[] {
+function gpuListFindings(listed: string[] | undefined, gpus: readonly Gpu[]): Finding[] {
   if (listed === undefined)
     return warn('jobs cannot find this program', 'install it under /usr, or link it to /usr/local/bin')
   // Count physical GPUs, since several slices can share one.
@@ -111,6 +114,7 @@ function listFindings(listed: string[] | undefined, gpus: readonly Gpu[]): Findi
   return listed.length === expected ? pass(text) : warn(text, 'nvidia-smi   (shows whether a GPU has failed)')
 }
 
+/** Reports two NVML probes: `all` simulates a lease of all GPUs, and `last` a lease of only the last one. */
 function nvmlFindings({ nccl, last, all }: LeaseProbe, gpus: readonly Gpu[]): Finding[] {
   const describe = (lease: string, { works, notes, problem, code, fix }: TestResult): Finding[] => {
     const text = `with ${lease}: ${[...notes, ...(works ? [] : [problem])].join('; ')}`

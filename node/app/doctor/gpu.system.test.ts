@@ -7,12 +7,12 @@ import { SERIAL, startTwoGpus, UUIDS } from '../../lease/gpus/_two-gpus.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { MAIN } from '../cli/_harness.ts'
 import { findEnvironment } from '../../lease/environment/environment.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import type { Report } from './doctor.ts'
 import type { GpuReport } from './gpu.ts'
 
 const reasons = [
-  await whyNot(),
+  await unavailableReason(),
   whyNoCompiler(),
   (await findEnvironment()) === undefined ? 'needs Ray: swarm setup' : ''
 ]

@@ -29,7 +29,7 @@ export interface GpuReport {
   about: Record<string, string>
   /** The checks of the machine, and of the sandbox that the node uses. */
   checks: Report[]
-  /** Results for the other sandbox levels. `missing` says why a level was not tested. */
+  /** Results for the other sandbox levels (values of `--sandbox`). `missing` says why a level was not tested. */
   otherSandboxes: Array<{ sandbox: LevelName; works: boolean; checks: Report[]; missing?: string }>
 }
 
@@ -40,7 +40,10 @@ const CHECK_TIMEOUT_MS = 60_000
 /** Extra time for a check that has timed out to report where it hung. */
 const GRACE_MS = 20_000
 
-/** Runs all checks. @param onCheck called with the title of each check as it starts */
+/**
+ * Runs all checks.
+ * @param onCheck called with the title of each check as it starts
+ */
 export async function examineGpus(context: CheckContext, onCheck: (title: string) => void): Promise<GpuReport> {
   const { config } = context
   const deadline = performance.now() + TOTAL_TIMEOUT_MS
@@ -55,7 +58,7 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   if (environment === undefined || process.platform !== 'linux')
     return { works: false, about: await collectVersions(resources), checks, otherSandboxes: [] }
   const { level, missing } = await examineLevel(config, environment, gpus, check)
-  if (level === undefined) await check('gpu-sandbox', 'sandbox', async () => noSandbox(config.sandbox, missing))
+  if (level === undefined) await check('gpu-sandbox', 'sandbox', async () => noSandboxFindings(config.sandbox, missing))
   const otherSandboxes: GpuReport['otherSandboxes'] = []
   for (const sandbox of LEVEL_NAMES.filter((name) => gpus.length > 0 && name !== (level ?? config.sandbox))) {
     const checks: Report[] = []
@@ -122,7 +125,7 @@ async function examineLevel(
   return { missing: shareable(rejected.flatMap(({ missing }) => missing).join('; ')) }
 }
 
-function noSandbox(setting: string, missing = ''): Finding[] {
+function noSandboxFindings(setting: string, missing = ''): Finding[] {
   const autoHint = 'SWARM_SANDBOX=auto uses the best one that works'
   if (setting === 'auto') return fail(`no sandbox works on this machine; they need ${missing}`, '')
   if (setting === 'full' && process.getuid?.() !== 0)

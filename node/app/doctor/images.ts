@@ -6,7 +6,7 @@ import { RELEASE } from '../../files/debian/release.ts'
 import { nearestFolder } from './basics.ts'
 import { defineCheck, pass, warn } from './check.ts'
 import { weakerSandbox } from './sandboxes.ts'
-import { commandsPath } from '../../core/config/root-settings.ts'
+import { cliFilePath } from '../../core/config/root-settings.ts'
 
 export const images = defineCheck('images', 'container images', 'provider', async ({ config }) => {
   const { images: allowed, imageMib, dataDir } = config
@@ -19,7 +19,7 @@ export const images = defineCheck('images', 'container images', 'provider', asyn
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   const mountFailure = weakSandboxCapabilities
     ? undefined
-    : await mountProblem('image', await nearestFolder(commandsPath(dataDir))).catch(({ message }: Error) => message)
+    : await mountProblem('image', await nearestFolder(cliFilePath(dataDir))).catch(({ message }: Error) => message)
   if (mountFailure !== undefined) {
     const fix = mountFailure.includes('apt-get') ? mountFailure.split(': ')[1] : undefined
     return warn(
@@ -33,7 +33,7 @@ export const images = defineCheck('images', 'container images', 'provider', asyn
   const { libcForPackages } = await import('../../machine/privileged/capabilities.ts')
   const libc = weakSandboxCapabilities
     ? weakSandboxCapabilities.libc
-    : await libcForPackages(await nearestFolder(commandsPath(dataDir))).catch(() => undefined)
+    : await libcForPackages(await nearestFolder(cliFilePath(dataDir))).catch(() => undefined)
   const aptText = meetsMinVersion(libc, RELEASE.libc)
     ? `${RELEASE.title} packages can be installed`
     : `jobs with --apt are refused because this OS is older than ${RELEASE.title} or a different distribution`

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { resolveConfig } from '../../core/config/index.ts'
-import { noteStart } from '../../core/disk/failed-start.ts'
+import { recordStartOutcome } from '../../core/disk/failed-start.ts'
 import { statusOf } from '../http/_samples.ts'
 import { powerSmi } from '../../machine/privileged/_power-smi.ts'
 import { PowerLimits } from '../../machine/privileged/gpu/power.ts'
@@ -110,14 +110,14 @@ test('the error of the last start is shown until a start succeeds', async (t) =>
   const { dataDir, context } = setUp(t)
   mkdirSync(join(dataDir, 'store'))
   writeFileSync(join(dataDir, 'store', '000003.log'), '')
-  await t.throwsAsync(noteStart(dataDir, openStore({ dir: dataDir })))
+  await t.throwsAsync(recordStartOutcome(dataDir, openStore({ dir: dataDir })))
   const [finding] = await lastRun.run(context)
   t.is(finding?.severity, 'error')
   t.regex(finding?.text ?? '', /^its last start failed: the database in \S+\/store is damaged/)
   t.like(await offer.run(context), [{ severity: 'warning', fix: '' }])
-  await t.throwsAsync(noteStart(dataDir, Promise.reject(new Error('the port is in use'))))
+  await t.throwsAsync(recordStartOutcome(dataDir, Promise.reject(new Error('the port is in use'))))
   t.like(await lastRun.run(context), [{ severity: 'warning' }])
-  await noteStart(dataDir, Promise.resolve())
+  await recordStartOutcome(dataDir, Promise.resolve())
   t.like(await lastRun.run(context), [{ severity: 'ok' }])
 })
 

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { failedStart } from '../../core/disk/failed-start.ts'
-import { CONFIRM } from '../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../core/disk/recoveries.ts'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { ME, servesFriends } from '../../core/offering/allowed.ts'
 import type { NodeStatus } from '../../jobs/node.ts'
@@ -91,7 +91,7 @@ export const offer = defineCheck('offer', 'offered to others', 'provider', async
 /** Reports who may run jobs on a node that offers its machine. */
 function audienceFindings({ peer, provider: { settings, isOwnerOnly, isolation } }: NodeStatus): Finding[] {
   if (isOwnerOnly === true)
-    return warn('no: a file was damaged or restored, and you have not confirmed the result', CONFIRM)
+    return warn('no: a file was damaged or restored, and you have not confirmed the result', CONFIRM_COMMAND)
   if (sandboxAudience(isolation) === 'owner')
     return warn(
       'only to your own machines, because jobs could read your files',

@@ -12,7 +12,10 @@ import { usesOnlyStreams } from './sandboxes.ts'
 /** How long a bootstrap address may take to accept a connection. */
 const DIAL_TIMEOUT_MS = 3000
 
-/** How many mesh ports are tested. Jobs take them in order, so the first ones matter most. */
+/**
+ * How many mesh ports (the ports of the network between a job's providers) are tested. Jobs take them in order, so the
+ * first ones matter most.
+ */
 const TESTED_PORT_COUNT = 4
 
 export const listenPort = defineCheck('listen-port', 'listen address', 'requester', async ({ config, nodeRuns }) => {
@@ -50,13 +53,13 @@ async function listenOnce(server: Server, host: string, port: number): Promise<s
 export const meshPorts = defineCheck('mesh-ports', 'mesh ports', 'provider', async (context) => {
   const { meshPorts } = context.config
   if (await usesOnlyStreams(context)) return pass(`${meshPorts.first}-${meshPorts.last} (TCP, for streams)`)
-  const taken = (await Promise.all(firstPorts(meshPorts).map(takenPort))).flatMap((port) => port ?? [])
+  const portsInUse = (await Promise.all(firstPorts(meshPorts).map(takenPort))).flatMap((port) => port ?? [])
   const range = `${meshPorts.first}-${meshPorts.last} (UDP)`
-  if (taken.length === 0) return pass(range)
+  if (portsInUse.length === 0) return pass(range)
   const next = meshPorts.last + 1
   const suggestedRange = `${next}-${Math.min(65_535, next + meshPorts.last - meshPorts.first)}`
   return warn(
-    `${range}: ${taken.join(', ')} in use by hosted jobs or another program`,
+    `${range}: ${portsInUse.join(', ')} in use by hosted jobs or another program`,
     `if it is another program: swarm start --mesh-ports ${suggestedRange}`
   )
 })

@@ -4,8 +4,8 @@ import { defineCheck, pass, warn } from './check.ts'
 export const pools = defineCheck('pools', 'pools', 'requester', async ({ status }) => {
   if (status === undefined) return []
   const { name, provider, pools: owned = [] } = status
-  const all = provider.pool === undefined ? owned : [{ name, ...provider.pool }, ...owned]
-  return all.flatMap((pool) =>
+  const allPools = provider.pool === undefined ? owned : [{ name, ...provider.pool }, ...owned]
+  return allPools.flatMap((pool) =>
     pool.problem === undefined
       ? pass(`${JSON.stringify(pool.name)} runs ${pool.idle + pool.busy} of ${pool.max} providers`)
       : warn(

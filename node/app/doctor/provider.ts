@@ -8,7 +8,7 @@ import { defineCheck, fail, type Finding, pass, warn } from './check.ts'
 import type { Config } from '../../core/config/index.ts'
 import { CONSENT_HINT, isolationText } from '../../core/offering/sandbox.ts'
 import { trySandbox, weakerSandbox } from './sandboxes.ts'
-import { commandsPath } from '../../core/config/root-settings.ts'
+import { cliFilePath } from '../../core/config/root-settings.ts'
 
 export const system = defineCheck('system', 'system', 'provider', async ({ config }) => {
   if (process.platform !== 'linux') {
@@ -74,7 +74,7 @@ async function sandboxFindings(config: Config): Promise<Finding[]> {
 async function overlayNote(dataDir: string): Promise<string> {
   const { mountProblem } = await import('../../machine/privileged/mounts/attach.ts')
   // The data directory does not exist before the first start.
-  const problem = await mountProblem('overlay', commandsPath(dataDir)).catch(() => undefined)
+  const problem = await mountProblem('overlay', cliFilePath(dataDir)).catch(() => undefined)
   return problem === undefined ? '' : `; each job copies its files, because overlayfs is unavailable (${problem})`
 }
 
@@ -106,8 +106,8 @@ export const gpus = defineCheck('gpus', 'GPUs', 'provider', async ({ config, sta
   const { detectGpus } = await import('../../machine/gpu/detect.ts')
   const { gpusWith, visibleGpus } = await import('../../machine/gpu/visible.ts')
   const { problems, remarks, ...all } = await detectGpus()
-  const visible = visibleGpus(all, process.env)
-  const gpus = gpusWith(visible.units, all)
+  const visibleDevices = visibleGpus(all, process.env)
+  const gpus = gpusWith(visibleDevices.units, all)
   const claimed = config.claimGpus === '' ? '' : `; ${config.claimGpus} claimed for tests`
   const names = `${gpus.length}: ${gpus.map(({ name }) => name).join(', ')}${claimed}`
   const remarksText = remarks.map((remark) => `; ${remark}`).join('')
@@ -115,7 +115,9 @@ export const gpus = defineCheck('gpus', 'GPUs', 'provider', async ({ config, sta
   return [
     ...(gpus.length > 0 || problems.length === 0 ? pass(summary) : []),
     ...problems.flatMap((problem) => warn(problem, "nvidia-smi   (shows the driver's status)")),
-    ...visible.problems.flatMap((problem) => warn(problem, 'correct or unset the variable, then restart the node')),
+    ...visibleDevices.problems.flatMap((problem) =>
+      warn(problem, 'correct or unset the variable, then restart the node')
+    ),
     // Skip GPUs that are withheld because their owner is using them. Those need no fix.
     ...(status?.provider.settings.withheld ?? [])
       .filter(({ ownUse }) => ownUse === undefined)

@@ -11,7 +11,8 @@ import { shownValue } from '../../core/config/options.ts'
 import { defaultOf, parseSetting, settingOf } from '../../core/config/setting.ts'
 
 /**
- * Overlays the running node's settings on the loaded config. @param rows the settings as reported by the running node
+ * Overlays the running node's settings on the loaded config.
+ * @param rows the settings as reported by the running node
  */
 export function withRunningSettings(
   loaded: LoadedConfig,

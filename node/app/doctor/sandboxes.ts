@@ -10,23 +10,23 @@ import { isAlive } from '../../core/disk/file-lock.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { Config } from '../../core/config/index.ts'
 import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
-import { type Choice, Levels, pythonFolders } from '../../jobs/running/host/levels.ts'
+import { type LevelChoice, Levels, pythonFolders } from '../../jobs/running/host/levels.ts'
 import type { CheckContext } from './check.ts'
 
 type Settings = Pick<Config, 'sandbox' | 'dataDir' | 'python'>
 
 /** Caches the probe per config, so that concurrent checks share it. */
-const probeCache = new WeakMap<Settings, Promise<Choice>>()
+const probeCache = new WeakMap<Settings, Promise<LevelChoice>>()
 
 /** Probes which sandbox a node with these settings would use. */
-export function trySandbox(config: Settings): Promise<Choice> {
+export function trySandbox(config: Settings): Promise<LevelChoice> {
   const probe = probeCache.get(config) ?? withSelectedSandbox(config, async () => {})
   probeCache.set(config, probe)
   return probe
 }
 
 /** Like `trySandbox`, but returns only a sandbox that is weaker than the full one, or else undefined. */
-export async function weakerSandbox(config: Settings): Promise<Choice['chosen']> {
+export async function weakerSandbox(config: Settings): Promise<LevelChoice['chosen']> {
   if (process.platform !== 'linux' || config.sandbox === 'full') return undefined
   const { chosen } = await trySandbox(config)
   return chosen?.isolation.sandbox === 'full' ? undefined : chosen
@@ -43,7 +43,7 @@ export async function usesOnlyStreams({ config, status }: CheckContext): Promise
 export async function withSelectedSandbox(
   config: Settings,
   work: (sandboxes: Pick<GpuSandboxes, 'privileged' | 'dir'>) => Promise<void>
-): Promise<Choice> {
+): Promise<LevelChoice> {
   const root = join(canWriteOrCreate(stateDir()) ? stateDir() : join(config.dataDir, 'host'), 'doctor')
   for (const name of await readdir(root).catch(() => []))
     if (!isAlive(Number.parseInt(name, 36))) await cleanUp(join(root, name)).catch(() => {})

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import type { Config } from '../../core/config/index.ts'
 import { readProjectKey } from '../../core/config/project-key.ts'
 import { type Damage, damageIn, isFatal, missingFileWarnings } from '../../core/disk/last-good.ts'
-import { CONFIRM, recoveryWarnings } from '../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND, recoveryWarnings } from '../../core/disk/recoveries.ts'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { checkNetworkNotLost, knownNetwork, NetworkError } from '../../core/networks/networks.ts'
 import { defineCheck, fail, type Finding, warn } from './check.ts'
@@ -17,7 +17,7 @@ export const savedState = defineCheck(
     ...damageIn(dataDir).flatMap(damageFindings),
     ...missingFileWarnings(dataDir).flatMap((text) => warn(text, '')),
     // A running node's warnings are already shown by the `last-run` check.
-    ...(status === undefined ? recoveryWarnings(dataDir) : []).flatMap((text) => warn(text, CONFIRM))
+    ...(status === undefined ? recoveryWarnings(dataDir) : []).flatMap((text) => warn(text, CONFIRM_COMMAND))
   ]
 )
 
@@ -44,6 +44,6 @@ function damageFindings(damage: Damage): Finding[] {
     copy === undefined ? 'has no good copy, so its content is lost' : 'the next start restores its last good copy'
   return warn(
     `${file} is ${existsSync(file) ? 'damaged' : 'missing'} and ${outlook}; the node then serves only you until you confirm its friends and bans`,
-    `${SUGGESTED_COMMANDS.swarm} start --detach   (then: ${CONFIRM})`
+    `${SUGGESTED_COMMANDS.swarm} start --detach   (then: ${CONFIRM_COMMAND})`
   )
 }

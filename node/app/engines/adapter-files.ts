@@ -49,7 +49,10 @@ export interface Adapter {
   unusual: string | undefined
 }
 
-/** @param pathArgument the path of an adapter, or of a job's results that contain one @throws UsageError */
+/**
+ * @param pathArgument the path of an adapter, or of a job's results that contain one
+ * @throws UsageError
+ */
 export function readAdapter(pathArgument: string): Adapter {
   const dir = findAdapter(resolve(pathArgument))
   const { data: config } = ConfigSchema.safeParse(tryParseJsonObject(readGivenText(join(dir, CONFIG_FILE))))

@@ -4,7 +4,7 @@
  */
 import { isRepository } from '../../files/models/address.ts'
 import { patternsFor } from '../../files/models/choice.ts'
-import { Inside } from '../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../lease/sandbox/spec.ts'
 import { shapeOf } from '../../workloads/fine-tuning/model-shape.ts'
 import { readUnfinished, unfinishedText } from '../../workloads/fine-tuning/unfinished.ts'
 import { UsageError } from '../command/errors.ts'
@@ -14,7 +14,7 @@ import { configOf, type Service, type ServeRequest } from './engine.ts'
 import { mergeableFiles } from './mergeable.ts'
 
 const ADAPTER_DATASET = 'adapter'
-const ADAPTER_FOLDER = `${Inside.data}/${ADAPTER_DATASET}`
+const ADAPTER_FOLDER = `${SandboxPaths.data}/${ADAPTER_DATASET}`
 /** The values that `--max-lora-rank` accepts. */
 const VLLM_RANKS = [8, 16, 32, 64, 128, 256, 320, 512]
 /**
@@ -53,10 +53,11 @@ const TRANSFORMERS_FORMAT = ['--config-format', 'hf', '--load-format', 'safetens
 /** Engine flags that could cause requests to be served without the adapter. */
 const CONFLICTING_FLAGS = /^--(served[-_]model[-_]name|(no[-_])?enable[-_]lora|lora(?![-_]dtype)|config(=|$))/
 
-type Base = Pick<ServeRequest, 'repository' | 'model' | 'words'>
+/** The base model, and the user's engine flags (`words`). */
+type BaseModel = Pick<ServeRequest, 'repository' | 'model' | 'words'>
 
 /** @throws UsageError if the engine cannot apply the adapter, or the adapter belongs to another model */
-export function withAdapter(service: Service, base: Base, warn?: (text: string) => void): Service {
+export function withAdapter(service: Service, base: BaseModel, warn?: (text: string) => void): Service {
   const { flags, command } = service
   if (flags.adapter === undefined) return service
   const { repository, words } = base
@@ -94,10 +95,11 @@ export function withAdapter(service: Service, base: Base, warn?: (text: string) 
   }
   return {
     ...serviceWithData,
-    // vLLM needs another name for the base model, which the middleware hides.
+    // vLLM needs another name for the base model. Swarm's middleware `vllm_adapter.OnlyAdapter` hides that name from
+    // clients.
     command: [...commandServedAs('base'), ...loraFlags(adapter, name), ...words],
     // The `vllm` command does not look for the middleware in the working directory.
-    variables: { ...variables, PYTHONPATH: Inside.work }
+    variables: { ...variables, PYTHONPATH: SandboxPaths.work }
   }
 }
 
@@ -109,15 +111,15 @@ export function adapterUnsupportedError(): UsageError {
 }
 
 /** Whether this is a speech or embedding model, which vLLM also runs. */
-function isSpeechOrEmbedding(base: Base): boolean {
+function isSpeechOrEmbedding(base: BaseModel): boolean {
   return configOf(base)['is_encoder_decoder'] === true || base.model?.paths.includes('modules.json') === true
 }
 
 /**
- * Whether the adapter must be merged into the weights, rather than applied by vLLM at run time. @throws UsageError if
- * neither is possible
+ * Whether the adapter must be merged into the weights, rather than applied by vLLM at run time.
+ * @throws UsageError if neither is possible
  */
-function mustMerge(adapter: Adapter, base: Base): boolean {
+function mustMerge(adapter: Adapter, base: BaseModel): boolean {
   const { model, repository } = base
   if (model === undefined)
     throw new UsageError(
@@ -134,11 +136,11 @@ function mustMerge(adapter: Adapter, base: Base): boolean {
   )
 }
 
-function usesMistralFormat({ model, words }: Base): boolean {
+function usesMistralFormat({ model, words }: BaseModel): boolean {
   return patternsFor(['vllm', ...words], model?.paths ?? []) !== ''
 }
 
-function loraObstacle({ rank, modules, unusual }: Adapter, base: Base): string | undefined {
+function loraObstacle({ rank, modules, unusual }: Adapter, base: BaseModel): string | undefined {
   if (unusual !== undefined) return `vLLM cannot apply an adapter with ${plain(unusual)}`
   if (VLLM_RANKS.every((each) => each < rank)) return `the adapter's rank of ${rank} is too high for vLLM`
   // vLLM silently skips weights whose names match no layer.
@@ -154,7 +156,8 @@ function loraFlags({ rank }: Adapter, name: string): string[] {
 }
 
 /**
- * Inserts the merge launcher after any other launchers, so that each stage of a split model merges only its own layers.
+ * Launchers are Python scripts that wrap the `vllm` command. Inserts the one that merges the adapter after any others,
+ * so that each stage of a split model merges only its own layers.
  */
 function withMerge(command: string[]): string[] {
   const start = command.includes('vllm_cpu.py') ? command.indexOf('vllm_cpu.py') - 1 : command.indexOf('vllm')
@@ -165,7 +168,7 @@ function withMerge(command: string[]): string[] {
  * Throws if the adapter's shapes do not match the model. GGUF repositories have no config, so for them the provider
  * checks the adapter against the file.
  */
-function refuseMismatch({ modules, base: trainedOn }: Adapter, { repository, model }: Base): void {
+function refuseMismatch({ modules, base: trainedOn }: Adapter, { repository, model }: BaseModel): void {
   const shape = model && shapeOf(model)
   if (shape === undefined) return
   const { layers, hidden, intermediate, hasExperts } = shape

@@ -23,6 +23,6 @@ const ENGINES: readonly [...Engine[], Engine] = [
   VLLM_CPU
 ]
 
-export function chooseEngine(wanted: ServeRequest): Engine {
-  return ENGINES.find(({ fits }) => fits(wanted)) ?? VLLM_CPU
+export function chooseEngine(request: ServeRequest): Engine {
+  return ENGINES.find(({ fits }) => fits(request)) ?? VLLM_CPU
 }

@@ -1,7 +1,7 @@
 /** The interface of inference engines: the servers that `swarm serve hf:OWNER/MODEL` starts automatically. */
 import { join } from 'node:path'
 import { type KnownModel, modelConfigIn } from '../../files/models/known-model.ts'
-import { Inside } from '../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../lease/sandbox/spec.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
 import { memoryMib } from '../submit/job/values.ts'
@@ -11,7 +11,7 @@ import type { Gguf } from './gguf.ts'
 
 /** The name of the dataset with the model's files, and its path in the sandbox. */
 export const MODEL_DATASET = 'model'
-export const MODEL_FOLDER = `${Inside.data}/${MODEL_DATASET}`
+export const MODEL_FOLDER = `${SandboxPaths.data}/${MODEL_DATASET}`
 
 /**
  * The directory of the engines' Python scripts and requirements files. Do not move it: a stored service has the
@@ -52,9 +52,12 @@ export interface Service extends Pick<FieldOrigin, 'split' | 'trustsMembers'> {
 
 export interface Engine {
   /** Whether this engine supports the model with these flags. */
-  fits: (wanted: ServeRequest) => boolean
-  /** Builds the service definition. @throws UsageError if the engine does not support a flag */
-  service: (wanted: ServeRequest) => Service
+  fits: (request: ServeRequest) => boolean
+  /**
+   * Builds the service definition.
+   * @throws UsageError if the engine does not support a flag
+   */
+  service: (request: ServeRequest) => Service
 }
 
 /** Whether each replica shards the model across several providers. */

@@ -58,7 +58,7 @@ const FAMILIES: readonly Family[] = [
     reasoningParser: 'qwen3',
     reasoningPattern: CAN_REASON
   },
-  // DeepSeek V3.1 omits a tool call's type and the code fences around its arguments.
+  // DeepSeek V3 puts code fences around a tool call's arguments. V3.1, the next entry, omits them and the call's type.
   {
     templatePattern: /<｜tool▁sep｜>[^]*```json/,
     tools: 'deepseek_v3',

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { type AsFlags, withDescriptions } from '../../jobs/fields/parts.ts'
 import {
-  DEFAULT_TERM,
+  DEFAULT_MAX_TIME,
   FIELD_HEADINGS,
   MACHINE_FIELDS,
   PROGRAM_FIELDS,
@@ -37,7 +37,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
       unsetOption([...fieldsFor('service'), ...Object.keys(SERVICE_FIELDS), 'name', 'replicas'], 'the service file')
     )
   const replicaFields = withDescriptions({
-    maxTime: `replace a replica after this time (default: ${DEFAULT_TERM})`,
+    maxTime: `replace a replica after this time (default: ${DEFAULT_MAX_TIME})`,
     grace: 'grace period for a replica to shut down when it is stopped (default: 30s)',
     nodes: 'providers per replica, for a model that does not fit on one (default: 1)'
   })

@@ -26,7 +26,10 @@ export interface Gguf extends Header {
   quantizations: Array<{ label: string; bytes: number }>
 }
 
-/** Undefined for other formats, and if the hub does not report sizes. @throws ModelError */
+/**
+ * Undefined for other formats, and if the hub does not report sizes.
+ * @throws ModelError
+ */
 export async function readGguf(repository: Repository, revision: string, model: KnownModel): Promise<Gguf | undefined> {
   const [first] = model.files.flatMap(({ path }) => (WEIGHTS.test(path) ? path : [])).sort()
   if (first === undefined) return undefined

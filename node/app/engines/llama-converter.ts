@@ -9,7 +9,7 @@ import {
   checkHash,
   download,
   openServer,
-  safeReason,
+  messageWithoutUrls,
   withLogin
 } from '../../lease/environment/project/fetch/downloads.ts'
 import { userIndexes } from '../../lease/environment/project/local/user-indexes.ts'
@@ -51,7 +51,7 @@ export async function llamaConverter(env: NodeJS.ProcessEnv, progress: Progress 
     // A concurrent command may have finished the download first.
     if (existsSync(folder)) return folder
     throw new UsageError(
-      `--export gguf: cannot download llama.cpp's converter, which is in ${SOURCE.name}.tar.gz: ${safeReason(cause)}`,
+      `--export gguf: cannot download llama.cpp's converter, which is in ${SOURCE.name}.tar.gz: ${messageWithoutUrls(cause)}`,
       "check your network and pip's index settings, or use --export merged",
       { cause }
     )

@@ -4,7 +4,7 @@ import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { ANY_SANDBOX, withGuarantee } from '../../../protocol/fit/isolation.ts'
 import { UsageError } from '../command/errors.ts'
 import { flagLabel } from '../submit/job/needs.ts'
-import { gpus, whole } from '../submit/job/values.ts'
+import { gpus, readInteger } from '../submit/job/values.ts'
 import {
   cacheMib,
   type Engine,
@@ -43,7 +43,7 @@ export const LLAMA_NODES: Engine = {
         'use its flags, with a space before the value: --ctx-size 16384'
       )
     const gpuCount = flags.gpus === undefined ? 1 : gpus(flagLabel('gpus'), String(flags.gpus)).count
-    whole(flagLabel('nodes'), flags.nodes ?? '1', 1, Math.floor(MAX_DEVICES / gpuCount))
+    readInteger(flagLabel('nodes'), flags.nodes ?? '1', 1, Math.floor(MAX_DEVICES / gpuCount))
     const serviceBase = flags.gpus === undefined ? cpuService(request) : gpuService(request)
     const defaultRequirements = flags.gpus === undefined ? 'llama-nodes.txt' : 'llama-gpu.txt'
     const requirements =
@@ -75,7 +75,7 @@ function gpuService(request: ServeRequest): Omit<Service, 'command'> {
   const gb = weightsGb(request) ?? 0
   const { unsplitMib = 0, split } = (model?.gguf && llamaMemory(model.gguf, words)) ?? {}
   const devices = gpuRequest.count * Number(flags.nodes ?? 1)
-  // A GPU has slightly less than 1,024 MiB free per advertised GB.
+  // Divide by 1,000, since a GPU has slightly less than 1,024 MiB free per advertised GB.
   const neededGb = Math.ceil((unsplitMib / devices + (devices > 1 ? (split?.memberMib ?? 0) : 0)) / 1000)
   // `all`, -1 and the customary 99 leave no layers in RAM.
   const gpuLayers = Number(flagValue(words, '-ngl', '--gpu-layers', '--n-gpu-layers'))
@@ -99,7 +99,8 @@ function gpuService(request: ServeRequest): Omit<Service, 'command'> {
     )
   const memory = memoryFor(request, { ...LLAMA_MEMORY_PROFILE, usual: HOST_MEMORY_WITH_GPU, gb: offloadedGb })
   const slots = Number(flagValue(words, '--parallel', '-np'))
-  // RPC has no authentication. Without a network namespace, a provider's other jobs may reach its port.
+  // The parts of a split model communicate over llama.cpp's RPC, which has no authentication. Require a network
+  // namespace, or a provider's other jobs may reach its port.
   const isolated = withGuarantee({ isolation: flags.isolation ?? ANY_SANDBOX }, 'network')
   return {
     flags: {

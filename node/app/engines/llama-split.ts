@@ -17,7 +17,12 @@ export function flagValue(engineArgs: readonly string[], ...names: string[]): st
   return engineArgs.findLast((_, at) => names.includes(engineArgs[at - 1]?.replaceAll('_', '-') ?? ''))
 }
 
-/** @param engineArgs the user's engine flags */
+/**
+ * Returns the memory needed on a single GPU, and the sizes with which the node plans a split. In `split`, `memberMib`
+ * is the overhead of each provider, `firstMib` and `lastMib` are the extra memory of the first and last one, and
+ * `smaller` lists smaller quantizations.
+ * @param engineArgs the user's engine flags
+ */
 export function llamaMemory(
   gguf: Gguf,
   engineArgs: readonly string[]

@@ -13,7 +13,10 @@ import {
 } from './engine.ts'
 import { LLAMA_GB, llamaContextGb, memoryFor, type MemoryProfile } from './memory.ts'
 
-/** llama.cpp rereads weights from disk if they do not fit in memory, which is slow but works. */
+/**
+ * The memory needs of llama.cpp. It runs in as little as half of them (`leastShare`) by rereading weights from disk,
+ * which is slow but works.
+ */
 export const LLAMA_MEMORY_PROFILE: MemoryProfile = { usual: DEFAULT_JOB_MEMORY, engineGb: LLAMA_GB, leastShare: 0.5 }
 
 export const LLAMA: Engine = {

@@ -60,7 +60,7 @@ export interface MemoryProfile {
   usual: string
   /** The engine's overhead on top of the weights. */
   engineGb: number
-  /** Memory for the context, in addition to `CACHE_SHARE`. */
+  /** Memory for the context, in addition to the share reserved for the KV cache (`CACHE_SHARE`). */
   contextGb?: (weightsGb: number) => number
   /** The size of the weights in memory, if it differs from their size on disk. */
   gb?: number | undefined
@@ -68,7 +68,10 @@ export interface MemoryProfile {
   leastShare?: number
 }
 
-/** The memory to request for a CPU replica. @throws UsageError if `--memory` is too low */
+/**
+ * The memory to request for a CPU replica.
+ * @throws UsageError if `--memory` is too low
+ */
 export function memoryFor(request: ServeRequest, profile: MemoryProfile): string {
   const { usual, engineGb, contextGb = () => 0, gb = weightsGb(request), leastShare = 1 } = profile
   const { flags } = request

@@ -21,8 +21,9 @@ export interface ModelServer {
   program: string
   /** Its requirements file, in the same directory. */
   requirements: string
-  /** The server needs `besideGb` of memory, plus `times` the size of the model's files. */
+  /** The server's memory overhead, in addition to the model. */
   besideGb: number
+  /** The model's memory use, as a multiple of the size of its files. */
   times: number
 }
 

@@ -12,7 +12,8 @@ export const IMAGE_GENERATION: Engine = {
   service: (request) => {
     const deduplicated = withoutDuplicateWeights(request)
     const { flags } = deduplicated
-    // CPUs compute in float32, which doubles the size of half-precision weights.
+    // The server needs 3 GB (`besideGb`) plus twice the size of the weights (`times`): CPUs compute in float32, which
+    // doubles the size of half-precision weights.
     const server = { program: 'pictures', besideGb: 3, times: 2 }
     return flags.gpus === undefined
       ? modelServer(deduplicated, { ...server, requirements: 'pictures-cpu.txt' })

@@ -64,11 +64,12 @@ with zipfile.ZipFile(io.BufferedReader(Remote(), 65536)) as wheel:
 const environment = await findEnvironment()
 /** How this machine reaches its index, without what its owner has only for its own Python: further indexes and constraints. */
 const { PIP_EXTRA_INDEX_URL: _, ...env } = environment ? (await pipSettings(environment, process.env)).env : {}
-const reason = environment === undefined ? '`npm run setup` was not run' : await whyNot('xllamacpp\n', '3.11')
+const reason =
+  environment === undefined ? '`npm run setup` was not run' : await unavailableReason('xllamacpp\n', '3.11')
 /** PyTorch for CPUs is only at its own index, unless the owner of this machine has it elsewhere. */
 const withoutTorch = new Map(
   await Promise.all(
-    PYTHONS.map(async (python) => [python, reason || (await whyNot('torch==2.13.0+cpu\n', python))] as const)
+    PYTHONS.map(async (python) => [python, reason || (await unavailableReason('torch==2.13.0+cpu\n', python))] as const)
   )
 )
 
@@ -112,7 +113,7 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
 }
 
 /** Why something cannot be resolved here. Empty if it can. */
-async function whyNot(text: string, python: string): Promise<string> {
+async function unavailableReason(text: string, python: string): Promise<string> {
   return await lockFor(text, python).then(
     () => '',
     (error: Error) => error.message.split('\n')[0] ?? ''

@@ -23,7 +23,7 @@ export const TRANSCRIPTION: Engine = {
       program: 'transcription',
       requirements: 'transcription.txt',
       besideGb: 0.8,
-      // A model that must be converted first needs memory for a second copy.
+      // Memory as a multiple of the model's size. A model that must be converted first needs memory for a second copy.
       times: isFasterWhisperFormat(request) ? 1 : 2
     })
   }

@@ -3,6 +3,7 @@ import { modelConfigIn } from '../../files/models/known-model.ts'
 import { configOf, type Engine, type ServeRequest } from './engine.ts'
 import { hasFile, modelServer } from './model-server.ts'
 
+/** Memory is `besideGb` of overhead, plus `times` the size of the model's files. */
 const SERVER_DEFAULTS = { requirements: 'texts.txt', besideGb: 0.7, times: 1 }
 
 export const RERANKING: Engine = {

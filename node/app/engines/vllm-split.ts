@@ -46,7 +46,7 @@ export function withStages(service: Service, request: ServeRequest): Service {
       lastMib: hasEmbeddingsAtEnds ? mib(embeddingBytes) : 0,
       data: MODEL_DATASET,
       firstHasData: false,
-      // The stages' connections have no authentication.
+      // The stages' connections have no authentication, so each job needs its own network namespace.
       isolation: 'network',
       // No token rate estimate for MoE models: the share of experts that a token reads is unknown.
       ...(!hasExperts && { token: { roundTrips: ROUND_TRIPS, readMib: Math.ceil((gb * 1e9) / MIB) } })

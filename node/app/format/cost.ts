@@ -36,7 +36,7 @@ export function costText(view: HasCost): string {
 /** How long a running workload can continue within the monthly spending limit. */
 export function limitText({ cost = [] }: HasCost): string {
   const ms = cost.find(({ limitLastsMs }) => limitLastsMs !== undefined)?.limitLastsMs
-  return ms === undefined ? '' : `at the current rate, the rest of your monthly limit ${paysFor(ms)}`
+  return ms === undefined ? '' : `at the current rate, the rest of your monthly limit ${paysForText(ms)}`
 }
 
 /** The cost rows of a `show` command or a summary. */
@@ -54,8 +54,11 @@ export function costColumn(
   return [{ head: 'COST', right: true, cell }]
 }
 
-/** `pays for about 2 h 30 min`. A duration, unlike an end time, stays correct when a new month begins. */
-export function paysFor(ms: number): string {
+/**
+ * `pays for about 2 h 30 min`. The limit resets each month, so an end time could be wrong, whereas a duration stays
+ * correct.
+ */
+export function paysForText(ms: number): string {
   const time = ms < MINUTE_MS ? 'less than a minute' : `about ${duration(Math.round(ms / MINUTE_MS) * MINUTE_MS)}`
   return `pays for ${time}`
 }

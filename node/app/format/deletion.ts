@@ -1,9 +1,12 @@
-/** The wording of the audit trail, for the CLI and the dashboard. */
+/**
+ * Text for the CLI and the dashboard about the audit trail: the record of which providers (holders) received a job's
+ * data, and whether they deleted it.
+ */
 import type { DeletionState, HolderView } from '../../jobs/audit/holder.ts'
 import type { TrailGap } from '../../jobs/audit/trail.ts'
 import { dateTime } from './units.ts'
 
-export const NOT_PROOF = "A confirmed deletion is the provider's signed statement, not proof."
+export const DELETION_DISCLAIMER = "A confirmed deletion is the provider's signed statement, not proof."
 
 export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: TrailGap[] | undefined }): string {
   const gapNotes = gaps.map(

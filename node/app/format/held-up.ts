@@ -3,7 +3,10 @@ import type { LogEvent } from '../../core/events/events.ts'
 import { plain, shellWord } from './text.ts'
 import { roughly } from './units.ts'
 
-/** Names the straggler, and says whether or how it can be replaced. */
+/**
+ * Names the straggler, and says whether or how it can be replaced. In the event, `replaces` means that the job replaces
+ * slow providers automatically, and `restarts` that it is allowed to restart.
+ */
 export function heldUpText({ job = '', ...event }: LogEvent): string {
   const { name, gainMs, replaces, restarts, onlyByRestart } = event as { [field: string]: unknown }
   const stragglerName = plain(String(name))

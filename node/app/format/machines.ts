@@ -74,7 +74,8 @@ export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: Ma
 }
 
 /**
- * Classifies a machine for display. `rest` is neutral: it is deliberately not offered, or known only from its advert.
+ * Classifies a machine for display. `rest` is neutral: the machine is deliberately not offered, or known only from its
+ * advert (the announcement that a provider broadcasts).
  */
 export function machineHealth({ isOnline, notOffered, isFromAdvert }: MachineView): 'good' | 'rest' | 'bad' {
   if (!isOnline) return 'bad'

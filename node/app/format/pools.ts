@@ -10,7 +10,7 @@ export function withoutPoolProviders<T extends { peer: string; poolOf?: string |
   return all.filter(({ poolOf }) => poolOf === undefined || !peers.has(poolOf))
 }
 
-/** A pool counts the units that it would have at its maximum size. */
+/** The free and total units of a provider. For a pool, the total is that at its maximum size. */
 export function unitCounts({ advert, pool }: ProviderListing): { free: number; all: number } {
   return { free: (pool ?? advert).freeUnits, all: (pool?.max ?? 1) * advert.units.length }
 }

@@ -5,7 +5,10 @@ import { plain } from './text.ts'
 import { duration, roughly } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
 
-/** Whether a rollout is over: enough replicas of the latest generation are ready, or it failed or was rolled back. */
+/**
+ * Whether a rollout is over: enough replicas of the latest generation are ready, or it failed, or it was rolled back
+ * (`takenBack`).
+ */
 export function isSettled({ state, replicas, generation, wanted, takenBack }: ServiceView): boolean {
   const ready = replicas.filter((replica) => replica.state === 'ready' && replica.generation === generation)
   return state === 'failed' || takenBack !== undefined || ready.length >= wanted

@@ -3,7 +3,7 @@ import type { ReplicaView } from '../../workloads/base/replicas/plan.ts'
 import { plain } from './text.ts'
 import { listed } from './units.ts'
 
-export const RPC_RISK =
+export const RPC_RISK_WARNING =
   "The engine's RPC has no authentication, so each provider can run code in the others' sandboxes; add --only friends"
 
 type SplitView = Pick<ReplicaView, 'providers' | 'layers' | 'tokenRate' | 'strangers'>
@@ -23,5 +23,5 @@ function rateLine({ tokensPerSecond, rttMs, isMeasured }: NonNullable<SplitView[
 }
 
 function strangersLine(names: readonly string[]): string {
-  return `warning: this split includes strangers (${listed(names.map(plain))}). ${RPC_RISK}`
+  return `warning: this split includes strangers (${listed(names.map(plain))}). ${RPC_RISK_WARNING}`
 }

@@ -107,12 +107,12 @@ export function wrapped(text: string, width: number): string {
 /** Truncates a line to `width`. A truncated line loses its colours. */
 export function cut(line: string, width: number): string {
   if (textWidth(line) <= width) return line
-  let kept = ''
+  let prefix = ''
   for (const character of stripVTControlCharacters(line)) {
-    if (textWidth(kept + character) >= width) break
-    kept += character
+    if (textWidth(prefix + character) >= width) break
+    prefix += character
   }
-  return `${kept}…`
+  return `${prefix}…`
 }
 
 function renderTable(

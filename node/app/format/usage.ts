@@ -1,6 +1,6 @@
 /** Formats the GPU, CPU and memory utilisation of leases, and the reason why GPUs are idle. */
 import type { Idle } from '../../core/usage/idle.ts'
-import { CPU_METER, type Levels, LEVELS, type UsageMeter } from '../../core/usage/view.ts'
+import { CPU_METER, type UsageSample, USAGE_METRICS, type UsageMeter } from '../../core/usage/view.ts'
 import type { Sink } from '../terminal/output.ts'
 import { sparkLine } from './spark-line.ts'
 import { tableOf } from './table.ts'
@@ -14,6 +14,10 @@ const MAX_ROWS = 16
 /** With more providers than this, their count is shown instead of their names. */
 const MAX_NAMES = 3
 
+/**
+ * A meter has the readings of one GPU, or of the CPU. Its `UsageSample` are quantities such as utilization, memory and
+ * temperature.
+ */
 export interface UsageRow {
   /** The name of a provider or a job. */
   name: string
@@ -21,14 +25,15 @@ export interface UsageRow {
 }
 
 /** Empty if there are no measurements. `head` is the header of the first column. */
-export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): string {
-  const meters = all.flatMap((row) => row.meters)
+export function usageTable(sink: Sink, head: string, allRows: readonly UsageRow[]): string {
+  const meters = allRows.flatMap((row) => row.meters)
   if (meters.every(({ mean }) => Object.keys(mean).length === 0)) return ''
   const hasEnded = meters.every(({ now }) => Object.keys(now).length === 0)
-  const rows = meters.length <= MAX_ROWS ? all : all.map((row) => ({ ...row, meters: mergeByModel(row.meters) }))
+  const rows =
+    meters.length <= MAX_ROWS ? allRows : allRows.map((row) => ({ ...row, meters: mergeByModel(row.meters) }))
   const statistics = hasEnded ? (['mean', 'peak'] as const) : (['now', 'mean', 'peak'] as const)
-  const isMeasured = (level: keyof Levels): boolean => meters.some(({ peak }) => peak[level] !== undefined)
-  const values = (level: keyof Levels, meter: UsageMeter, unit: string, scale = 1): string => {
+  const isMeasured = (level: keyof UsageSample): boolean => meters.some(({ peak }) => peak[level] !== undefined)
+  const values = (level: keyof UsageSample, meter: UsageMeter, unit: string, scale = 1): string => {
     const readings = statistics.map((statistic) => meter[statistic][level])
     if (readings.every((value) => value === undefined)) return '–'
     return `${readings.map((value) => (value === undefined ? '–' : compactNumber(value * scale))).join('/')} ${unit}`
@@ -41,7 +46,7 @@ export function usageTable(sink: Sink, head: string, all: readonly UsageRow[]): 
   const tableRows = rows.flatMap(({ name, meters }) =>
     meters.map((meter, at) => ({ name: at === 0 ? name : '', meter }))
   )
-  const columnIfMeasured = <C>(level: keyof Levels, column: C): C[] => (isMeasured(level) ? [column] : [])
+  const columnIfMeasured = <C>(level: keyof UsageSample, column: C): C[] => (isMeasured(level) ? [column] : [])
   const text = tableOf(sink, tableRows, [
     { head, least: 10, cell: ({ name }) => plain(name) },
     { head: 'UNIT', cell: ({ meter }) => (meter.unit === CPU_METER ? 'CPU' : plain(meter.model.toUpperCase())) },
@@ -82,9 +87,9 @@ function mergeByModel(meters: readonly UsageMeter[]): UsageMeter[] {
   return [...Map.groupBy(meters, ({ model }) => model).values()].map((group) => {
     const [first] = group as [UsageMeter, ...UsageMeter[]]
     if (group.length === 1) return first
-    const join = (statistic: 'now' | 'mean' | 'peak'): Levels =>
+    const join = (statistic: 'now' | 'mean' | 'peak'): UsageSample =>
       Object.fromEntries(
-        LEVELS.flatMap((level) => {
+        USAGE_METRICS.flatMap((level) => {
           const readings = group.flatMap((meter) => meter[statistic][level] ?? [])
           const sum = readings.reduce((all, value) => all + value, 0)
           return readings.length === 0
@@ -112,8 +117,8 @@ function mergeByModel(meters: readonly UsageMeter[]): UsageMeter[] {
 export function idleText({ reason, peers, busy, idleMs, dataPct }: Idle, nameOf: (peer: string) => string): string {
   const names = (peerIds: readonly string[]): string =>
     peerIds.length > MAX_NAMES ? count(peerIds.length, 'provider') : listed(peerIds.map(nameOf))
-  const minutes = Math.floor(idleMs / 60_000) * 60_000
-  return `GPUs idle for ${duration(minutes)} on ${names(peers)}: ${IDLE_REASON_TEXTS[reason](names(busy), busy.length, dataPct)}`
+  const roundedIdleMs = Math.floor(idleMs / 60_000) * 60_000
+  return `GPUs idle for ${duration(roundedIdleMs)} on ${names(peers)}: ${IDLE_REASON_TEXTS[reason](names(busy), busy.length, dataPct)}`
 }
 
 const IDLE_REASON_TEXTS: Readonly<

@@ -24,7 +24,7 @@ import type { PeopleView } from '../../jobs/people/people.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { HostedView, NodeStatus, ProviderQueryResult, SwarmNode } from '../../jobs/node.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { Invited } from '../../jobs/invitations/invited.ts'
+import { ServiceInvitations } from '../../jobs/invitations/invited.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import type { PeerView } from '../../network/p2p/p2p.ts'
 import { JOB, jobOf, OTHER, SELF, statusOf } from './_samples.ts'
@@ -259,7 +259,7 @@ export function createNodeDouble(): NodeDouble {
       await node.onPort(far, target)
       return near
     },
-    invited: new Invited({
+    invited: new ServiceInvitations({
       network: 'swarm',
       p2p: { self: identity.peer, addrs: () => ['/ip4/127.0.0.1/tcp/4001'], learn: () => {} },
       client: {

@@ -25,7 +25,7 @@ import { receiptRoutes } from './routes/receipts.ts'
 import { runRoutes } from './routes/run.ts'
 import { serviceRoutes } from './routes/services.ts'
 import { sharingRoutes } from './routes/sharing.ts'
-import { UPLOADED_FILE, uploadRoutes } from './routes/uploads.ts'
+import { FILE_UPLOAD_PATH, uploadRoutes } from './routes/uploads.ts'
 import { mapRoutes, stepsRoutes, studyRoutes } from './routes/work.ts'
 import { FILES_HEADER, refuseOtherFiles } from './grants/same-files.ts'
 import { VERSION_HEADER } from './version.ts'
@@ -54,7 +54,9 @@ export function createApi(context: ApiContext, version: string) {
       refuseOtherFiles(c.req.header(FILES_HEADER))
       await asCaller(c.req.header(CALLER_HEADER), next)
     })
-    .use(async (c, next) => (UPLOADED_FILE.test(c.req.path) ? await next() : await bodyLimitFor(c.req.path)(c, next)))
+    .use(async (c, next) =>
+      FILE_UPLOAD_PATH.test(c.req.path) ? await next() : await bodyLimitFor(c.req.path)(c, next)
+    )
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))

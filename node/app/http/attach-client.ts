@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { tokenHeaders } from './api-token.ts'
 import { errorFromResponse } from './client.ts'
 import { ATTACH_PROTOCOL, PROVIDER_HEADER } from '../schema/attach.ts'
-import { request, unreachable } from './unix-fetch.ts'
+import { request, nodeUnreachableError } from './unix-fetch.ts'
 
 /** An open connection, and the name of the provider at its other end. */
 export interface Attached {
@@ -24,7 +24,7 @@ export async function attach(
   const path = `/v1/jobs/${job}/attach?${new URLSearchParams(query).toString()}`
   const headers = { connection: 'Upgrade', upgrade: ATTACH_PROTOCOL, ...tokenHeaders(socketPath) }
   const upgradeRequest = request({ socketPath, path, headers, agent: false })
-  upgradeRequest.on('error', (cause) => reject(unreachable(socketPath, cause)))
+  upgradeRequest.on('error', (cause) => reject(nodeUnreachableError(socketPath, cause)))
   upgradeRequest.on('response', (response) => {
     const parts: Buffer[] = []
     response.on('data', (part: Buffer) => parts.push(part))

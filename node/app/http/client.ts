@@ -23,13 +23,16 @@ export class NodeAnswerError extends SwarmError {
   }
 }
 
-/** Matches the requests that can change a confined node's path grants. Only these load `grants/`. */
+/**
+ * A confined node sees only the paths that the user has granted it. Matches the requests that can change those grants.
+ * Only these load `grants/`.
+ */
 export const CHANGES_GRANTS =
   /^(?:POST|PUT|DELETE) \/v1\/(?:jobs|jobs\/[^/]+\/result|privacy\/check|data\/buckets\/login|(?:run|data|maps|studies|steps|services)(?:\/[^/]+)?)$/
 
 /**
- * Records the data directory of a socket's node, so that clients can find its monitor. A confined node is not trusted
- * to report that itself.
+ * Records the data directory of a socket's node, so that clients can find its monitor (the privileged process beside a
+ * confined node). A confined node is not trusted to report that itself.
  */
 export function noteDataDir(socket: string, dataDir: string): void {
   dataDirs.set(socket, dataDir)
@@ -114,14 +117,20 @@ export async function callOperation(
   return isJson ? await response.json() : (response.body ?? [])
 }
 
-/** Yields the bytes of a streamed response, such as a log. @throws as `responseJson` does */
+/**
+ * Yields the bytes of a streamed response, such as a log.
+ * @throws as `responseJson` does
+ */
 export async function* responseBytes(pendingResponse: Promise<ClientResponse<unknown>>): AsyncGenerator<Uint8Array> {
   const response = await pendingResponse
   if (!response.ok) throw await errorFromResponse(response)
   if (response.body !== null) yield* response.body as unknown as AsyncIterable<Uint8Array>
 }
 
-/** Yields the JSON of server-sent events. @throws as `responseJson` does */
+/**
+ * Yields the JSON of server-sent events.
+ * @throws as `responseJson` does
+ */
 export async function* serverEvents<T>(pendingResponse: Promise<ClientResponse<unknown>>): AsyncGenerator<T> {
   const decoder = new TextDecoder()
   let partialBlock = ''

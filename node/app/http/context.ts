@@ -17,15 +17,18 @@ export interface ApiContext {
   node: SwarmNode
   /** The Ray dashboards of jobs. */
   dashboards: Dashboards
+  /** The notebook servers of jobs, exposed in the same way. */
   notebooks: Dashboards
   /** The node's own dashboard. */
   page: Pick<NodeDashboard, 'open' | 'openNetwork' | 'closeNetwork'>
   /** Explains why a job has not succeeded and how to fix it, as lines of text. `self` is this requester's peer ID. */
   explain: (view: JobView, self: string) => Promise<string[]>
   modelHub?: Config['modelHub']
+  /** Rejects requests about workloads until the owner confirms a restore from a backup. */
   hold?: Pick<WorkloadHold, 'check'>
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'keep' | 'remove'>
   studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
+  /** Pipelines. */
   steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing'>

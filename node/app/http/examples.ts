@@ -127,6 +127,7 @@ export interface Example {
   params?: Readonly<Record<string, string>>
   query?: Readonly<Record<string, string>>
   body?: unknown
+  /** The response body. */
   answer?: unknown
 }
 
@@ -189,8 +190,8 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
 }
 
 /**
- * Generates a value that matches a schema, with only the required fields. @param name the name of the field that holds
- * the value
+ * Generates a value that matches a schema, with only the required fields.
+ * @param name the name of the field that holds the value
  */
 export function exampleOf(schema: Schema, name = ''): unknown {
   const { enum: values = [], anyOf, oneOf, allOf, items = {}, minimum = 0 } = schema

@@ -7,7 +7,10 @@ import { findSources, type InputFile, inputFiles } from '../../workloads/maps/in
 
 const MAX_NAMES = 3
 
-/** The potentially private parts of a job that has no `only` restriction. Variable values are not included. */
+/**
+ * The potentially private parts of a job that is not restricted to certain providers (`--only`). Variable values are
+ * not included.
+ */
 export interface JobContents {
   /** Names of variables, or of files that hold them. */
   variables: string[]
@@ -46,7 +49,10 @@ export async function exposureOf(node: SwarmNode, jobs: readonly JobContents[]):
   return parts.length === 0 ? undefined : `strangers may receive and read your ${parts.join(' and ')}`
 }
 
-/** Peers that are offline or offer nothing count too, because they may bid for a retry. */
+/**
+ * Whether a job could run on a stranger's provider. Peers that are offline or offer nothing count too, because they may
+ * bid for a retry.
+ */
 async function reachesStrangers(node: SwarmNode): Promise<boolean> {
   const { contacts } = node.people
   if (contacts.confinedTo !== undefined) return false

@@ -7,7 +7,7 @@ import type { JobSubmission, SubmittedJob } from '../../jobs/job.ts'
 import { leftOutOfInputs } from '../../workloads/maps/inputs/sources.ts'
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { withOwnFolder } from '../../core/disk/own-folder.ts'
+import { withUniqueFolder } from '../../core/disk/own-folder.ts'
 import { SubmitSchema } from '../schema/jobs.ts'
 import { check } from './validate.ts'
 import type { Described } from '../submit/describe.ts'
@@ -38,13 +38,14 @@ export async function submitJob(
 ): Promise<SubmittedJob & { output: string }> {
   const source = 'dir' in request.source ? request.source.dir : request.source.archive
   if (source !== '') checkGranted(source)
-  const excluded = [...notes, ...(await leftOutOf(node, request))]
+  const excluded = [...notes, ...(await excludedFileNotes(node, request))]
   const warnings = await imageWarnings([request])
-  // An empty list pins the prices that the first provider search finds, which the user is present to see.
+  // `prices` caps what the job pays. An empty list pins the prices that the first provider search finds, which the user
+  // is present to see.
   const job = { ...request, prices: request.prices ?? [] }
   const submit = async (output: string) => ({ ...(await node.submit({ ...job, output }, signal)), output })
   const submitted = await (reserveOutput === true && !request.dryRun
-    ? withOwnFolder(request.output, submit)
+    ? withUniqueFolder(request.output, submit)
     : submit(request.output))
   return {
     ...submitted,
@@ -67,7 +68,8 @@ export async function beginWorkload<Asked extends Workload, View extends UploadN
   request: Asked,
   notes: readonly string[] = []
 ): Promise<View> {
-  // Files that the compare program needs may be hidden from a confined node, and its failure would count as a mismatch.
+  // `--compare` names a program that compares two results of the same work. Files that it needs may be hidden from a
+  // confined node, and its failure would count as a mismatch.
   if (isConfined() && 'check' in request && (request.check as { program?: unknown } | undefined)?.program !== undefined)
     throw new GrantError(
       'a confined node cannot run --compare: use --tolerance, or submit from your own node, without sudo'
@@ -76,7 +78,7 @@ export async function beginWorkload<Asked extends Workload, View extends UploadN
   const results =
     'output' in request && typeof request.output === 'string' ? resultPaths(request.output, stepsOf(request)) : []
   for (const { job, map: { inputs = [], from = '/' } = {} } of partsOf(request))
-    excluded.push(...(await leftOutOf(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
+    excluded.push(...(await excludedFileNotes(node, job)), ...(await leftOutOfInputs(inputs, { from, results })))
   const warnings = await imageWarnings(partsOf(request).map(({ job }) => job))
   const view = withWarnings(await workloads.begin(request), warnings)
   return excluded.length === 0 ? view : { ...view, leftOut: [...new Set([...(view.leftOut ?? []), ...excluded])] }
@@ -90,7 +92,10 @@ function partsOf(request: Workload): ReadonlyArray<{ job: UploadSources; map?: I
   return 'job' in request ? [{ job: request.job, map: request }] : request.steps
 }
 
-async function leftOutOf(node: SwarmNode, { data = [], image = '', command }: UploadSources): Promise<string[]> {
+async function excludedFileNotes(
+  node: SwarmNode,
+  { data = [], image = '', command }: UploadSources
+): Promise<string[]> {
   const notes = data.length === 0 ? [] : await node.data.leftOut(data, command)
   if (!isAbsolute(image)) return notes
   checkGranted(image)

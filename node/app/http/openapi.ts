@@ -35,7 +35,10 @@ export function requestSchemasOf(routes: Hono['routes']): Record<string, Request
   return requestSchemas
 }
 
-/** @param version Swarm's version @param routes the routes of `createApi` */
+/**
+ * @param version Swarm's version
+ * @param routes the routes of `createApi`
+ */
 export function openApi(version: string, routes: Hono['routes']): Json {
   const requestSchemas = requestSchemasOf(routes)
   const names = new Map<string, string>()
@@ -49,7 +52,10 @@ export function openApi(version: string, routes: Hono['routes']): Json {
   for (const [key, operation] of Object.entries(OPERATIONS)) {
     const [method = '', path = ''] = key.split(' ')
     const name = path.replace(/:(\w+)/g, '{$1}')
-    paths[name] = { ...paths[name], [method.toLowerCase()]: describe(key, operation, requestSchemas[key] ?? {}, names) }
+    paths[name] = {
+      ...paths[name],
+      [method.toLowerCase()]: describeOperation(key, operation, requestSchemas[key] ?? {}, names)
+    }
   }
   return {
     openapi: '3.1.0',
@@ -67,7 +73,7 @@ export function openApi(version: string, routes: Hono['routes']): Json {
   }
 }
 
-function describe(
+function describeOperation(
   key: string,
   [markdown, responseSchema, status = 200, media = JSON_MEDIA]: Operation,
   { param, query, json, bytes }: RequestSchemas,

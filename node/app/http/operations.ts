@@ -37,9 +37,9 @@ import { all } from '../../core/schema.ts'
 import { DataAddedSchema, DataListSchema } from '../../files/data/schema.ts'
 import { MapSchema, MapsSchema } from '../../workloads/maps/schema.ts'
 import {
-  CheckedSchema,
+  StatementCheckResultSchema,
   EarningsSchema,
-  MarkedSchema,
+  StatementMarkResultSchema,
   StatementSchema,
   StatementsSchema
 } from '../../jobs/bills/schema.ts'
@@ -329,8 +329,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/earnings': ['Get what this node earned, spent, owes and claimed, by month', EarningsSchema],
     'GET /v1/statement': ["Get a month's statement for a name or a peer ID", StatementSchema],
     'GET /v1/statements': ["Get a month's statements for everybody with receipts in it", StatementsSchema],
-    'POST /v1/statement/check': ["Check a statement against this node's records", CheckedSchema],
-    'POST /v1/statement/mark': ['Mark the receipts of a statement as paid or unpaid', MarkedSchema],
+    'POST /v1/statement/check': ["Check a statement against this node's records", StatementCheckResultSchema],
+    'POST /v1/statement/mark': ['Mark the receipts of a statement as paid or unpaid', StatementMarkResultSchema],
     'GET /v1/receipts/sum': [
       'Get the compute that this node provided and used since `sinceAt`, in total and per day',
       GivenTakenSchema

@@ -69,13 +69,14 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
+  // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
   // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
   let loadingApi: ReturnType<typeof makeApi> | undefined
   const api = async (): ReturnType<typeof makeApi> => await (loadingApi ??= makeApi({ ...parts, hold }, version))
-  // Load it now if the node has no private copy of its code, since the files could be replaced before the first
-  // request.
+  // Normally the node runs from a private copy of its code, which `COPY` or the variable `GIVEN_COPY` names. Without
+  // one, load the API now, since the installed files could be replaced before the first request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()
   let guard: Guard | undefined
   const server = createServer({ shouldUpgradeCallback: isAttachRequest }, (req, res) => {

@@ -87,6 +87,7 @@ export async function listenOn(server: Server, path: string, prepare?: () => voi
   await rename(temporaryPath, path)
 }
 
+/** Creates a directory with mode 0700, and throws if it belongs to another user. */
 export async function makeOwnFolder(folder: string): Promise<void> {
   await makeFolder(folder, 0o700)
   await checkOwner(folder)

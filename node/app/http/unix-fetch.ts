@@ -71,7 +71,8 @@ export function unixFetch(socketPath: string): typeof fetch {
 }
 
 async function send(socketPath: string, url: string, options: NodeRequest): Promise<IncomingMessage> {
-  // The TypeScript client lacks the symlink protection of `command/no-links.ts`.
+  // Root-owned settings mark the directory of a confined node, which could replace its socket with a symlink. The CLI
+  // is protected by `command/no-links.ts`, but the TypeScript client is not, so check here.
   if (hasRootSettings(dirname(socketPath)) && lstatSync(socketPath, { throwIfNoEntry: false })?.isSymbolicLink())
     throw new NodeUnreachableError(`${socketPath} is a link, which the confined node may have made: remove it`)
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
@@ -81,13 +82,15 @@ async function send(socketPath: string, url: string, options: NodeRequest): Prom
   const headers: Record<string, string> = { ...options.headers, ...tokenHeaders(socketPath), ...callerHeaders() }
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body))
   const outgoing = request({ socketPath, path: `${pathname}${search}`, method, headers, signal, agent: false }, resolve)
-  outgoing.on('error', (cause) => reject(signal?.aborted ? (signal.reason as Error) : unreachable(socketPath, cause)))
+  outgoing.on('error', (cause) =>
+    reject(signal?.aborted ? (signal.reason as Error) : nodeUnreachableError(socketPath, cause))
+  )
   // Send a Buffer. With a string body, Node would encode the headers as UTF-8 too.
   outgoing.end(typeof body === 'string' ? Buffer.from(body) : body)
   return await promise
 }
 
-export function unreachable(socketPath: string, cause: Error): NodeUnreachableError {
+export function nodeUnreachableError(socketPath: string, cause: Error): NodeUnreachableError {
   return new NodeUnreachableError(
     `no node answers at ${socketPath} (${cause.message}); start one with \`swarm start\``,
     { cause }

@@ -64,13 +64,14 @@ function problemText(schema: z.ZodType, error: z.ZodError): string {
     .flatMap(innerIssues)
     .map((issue) => {
       const fieldPath = issue.path.join('.')
-      const problem = issue.code === 'unrecognized_keys' ? unknownText(schema, issue) : asRequirement(issue.message)
+      const problem =
+        issue.code === 'unrecognized_keys' ? unknownFieldText(schema, issue) : asRequirement(issue.message)
       return fieldPath === '' ? problem : `${fieldPath}: ${problem}`
     })
     .join('; ')
 }
 
-function unknownText(schema: z.ZodType, { path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKeys): string {
+function unknownFieldText(schema: z.ZodType, { path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKeys): string {
   const validKeys = keysAt(schema, path as FieldPath)
   const nearest = nearestName(key, validKeys)
   return `unknown field ${key}; ${nearest === undefined ? `accepted fields: ${validKeys.join(', ')}` : `did you mean ${nearest}?`}`

@@ -1,8 +1,8 @@
 /**
  * After a node is restored from a backup, keeps its workloads from being loaded until the owner confirms the restore.
  */
-import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
-import { isUnconfirmedRestore, restoredNote } from '../../core/disk/restored.ts'
+import { CONFIRM_RESTORE_HINT } from '../../core/disk/recoveries.ts'
+import { isUnconfirmedRestore, restoredMarkerFile } from '../../core/disk/restored.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { ApiError } from '../schema/errors.ts'
 
@@ -29,14 +29,14 @@ export class WorkloadHold {
   /** Calls `open` once: immediately, or after the restore is confirmed. */
   start(open: () => void): void {
     this.#open = open
-    if (!this.#tryOpen()) this.#unwatch = watchFile(restoredNote(this.#dataDir), () => void this.#tryOpen())
+    if (!this.#tryOpen()) this.#unwatch = watchFile(restoredMarkerFile(this.#dataDir), () => void this.#tryOpen())
   }
 
   /** @throws ApiError for a request about workloads while they are held */
   check(method: string, path: string): void {
     if (this.#tryOpen() || !WORKLOAD_PATHS.test(path) || KEY_REQUESTS.test(`${method} ${path}`)) return
     const message = 'workloads are paused because this node was restored from a backup'
-    throw new ApiError(409, 'ERR_RESTORE_UNCONFIRMED', message, CONFIRM_RESTORE)
+    throw new ApiError(409, 'ERR_RESTORE_UNCONFIRMED', message, CONFIRM_RESTORE_HINT)
   }
 
   #tryOpen(): boolean {

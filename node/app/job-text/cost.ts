@@ -9,27 +9,30 @@ import { billedGraceMs, FREE_GRACE_MS, KILL_UNPAID_MS, sellsGrace } from '../../
 import { GRACE_MS } from '../../../protocol/limits.ts'
 import { formatDuration } from '../../core/text/duration.ts'
 import { takesAdvance } from '../../../protocol/fit/advance.ts'
-import { paysFor } from '../format/cost.ts'
-import { lastingMs } from '../../jobs/costs/lasting.ts'
+import { paysForText } from '../format/cost.ts'
+import { budgetDurationMs } from '../../jobs/costs/lasting.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
-type Billed = Pick<ReceiptJson, 'amountMicro' | 'payment'>
+type BilledAmount = Pick<ReceiptJson, 'amountMicro' | 'payment'>
 
 /** A `job:planned` event. */
 type PlannedEvent = Partial<LogEvent>
 
-/** `0.40 USD and 2 credits` */
-export function totalCost(amounts: readonly Billed[], format = formatTotal): string {
+/** Sums amounts by currency, such as `0.40 USD and 2 credits`. */
+export function totalCost(amounts: readonly BilledAmount[], format = formatTotal): string {
   const billed = amounts.filter(({ amountMicro, payment }) => amountMicro > 0 || payment !== undefined)
-  const sums = [...Map.groupBy(billed, ({ payment }) => payment?.currency)].map(([currency, all]) => {
-    const micro = all.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
+  const sums = [...Map.groupBy(billed, ({ payment }) => payment?.currency)].map(([currency, currencyAmounts]) => {
+    const micro = currencyAmounts.reduce((sum, { amountMicro }) => sum + amountMicro, 0)
     return format(micro, currency)
   })
   return sums.length === 0 ? formatAmount(0) : listed(sums)
 }
 
-/** Empty if the providers of the plan are free. */
+/**
+ * The cost notes under a plan. Empty if its providers are free. Rows that are not members are spare providers.
+ * @param isElastic whether the job restarts after losing a provider (`--min-nodes`)
+ */
 export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned: PlannedEvent = {}): string[] {
   const members = rows.filter(({ role }) => role === 'member')
   const paid = members.filter(({ payment }) => payment !== undefined)
@@ -50,6 +53,10 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned:
   ]
 }
 
+/**
+ * Explains what happens to a paid job while this machine is offline. `advanceMs` is the run time that is paid for in
+ * advance.
+ */
 function offlineLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
   const { advanceMs, graceMs } = paid[0] ?? {}
   if (advanceMs !== undefined) {
@@ -83,6 +90,7 @@ function unattendedAdvice(paid: readonly PlanRow[]): string {
   return `submit it from an always-on machine with \`swarm --on HOST\`, because ${plain(blocker.name)} ${reason}`
 }
 
+/** Explains the grace period, which a program gets to exit after it is told to stop, and how it is billed. */
 function graceLines(paid: readonly PlanRow[]): string[] {
   const graceMs = paid[0]?.graceMs || GRACE_MS
   const grace = formatDuration(graceMs)
@@ -94,12 +102,12 @@ function graceLines(paid: readonly PlanRow[]): string[] {
       `grace period: ${grace}${needsNode ? ', or less if this machine is offline' : ''}; a longer --grace is billed beyond ${free}`
     ]
   const cap = formatDuration(KILL_UNPAID_MS)
-  const billingGrace = paid.filter(sellsGrace)
+  const graceBillingRows = paid.filter(sellsGrace)
   const outdatedNames = paid.filter((row) => !sellsGrace(row)).map(({ name }) => plain(name))
   const lines: string[] = []
-  if (billingGrace.length > 0)
+  if (graceBillingRows.length > 0)
     lines.push(
-      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(billingGrace, billedMs)} is reserved for it`
+      `grace period: ${grace}, or less if ${needsNode ? 'this machine is offline or ' : ''}a provider's --max-grace (default: 5m) is shorter; time used beyond ${free} is billed, and ${costFor(graceBillingRows, billedMs)} is reserved for it`
     )
   if (outdatedNames.length > 0)
     lines.push(
@@ -163,14 +171,18 @@ function stopText(row: PlanRow, paid: readonly PlanRow[], { attempt = 1 }: Plann
   const jobMicroPerHour = paid.reduce((sum, each) => sum + hourlyMoney(each), 0)
   // A job is stopped early enough that the remaining money covers its shutdown.
   const reservedMs = MAX_UNPAID_MS + billedGraceMs(graceMs)
-  const maxCostMs = lastingMs(maxCostMicro ?? Infinity, jobMicroPerHour, reservedMs)
+  const maxCostMs = budgetDurationMs(maxCostMicro ?? Infinity, jobMicroPerHour, reservedMs)
   const isShared = allowance?.by === 'limit'
-  const allowanceMs = lastingMs(allowance?.micro ?? Infinity, isShared ? jobMicroPerHour : hourlyMoney(row), reservedMs)
+  const allowanceMs = budgetDurationMs(
+    allowance?.micro ?? Infinity,
+    isShared ? jobMicroPerHour : hourlyMoney(row),
+    reservedMs
+  )
   if (maxCostMicro !== undefined && maxCostMs <= allowanceMs) {
     // After the first attempt, the plan does not say how much of --max-cost is left, so omit the duration.
-    const when = attempt === 1 ? `, which ${paysFor(maxCostMs)}` : ''
+    const when = attempt === 1 ? `, which ${paysForText(maxCostMs)}` : ''
     return `; the job stops before ${formatAmount(maxCostMicro, payment?.currency)}, its --max-cost${when}`
   }
   if (allowance === undefined) return ''
-  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${LIMIT_TEXTS[allowance.by]}, which ${paysFor(allowanceMs)}`
+  return `; the job stops before ${formatTotal(allowance.micro, payment?.currency)}, ${LIMIT_TEXTS[allowance.by]}, which ${paysForText(allowanceMs)}`
 }

@@ -43,14 +43,14 @@ export function otherGpus(
   const displayName = (model: string): string => plain(model).toUpperCase()
   const knownModels = new Set([...availableModels, ...MARKETED_GPUS.map(({ model }) => model)])
   const suggestions = models.flatMap((model) =>
-    knownModels.has(model) ? [] : (nearest(model, availableModels) ?? nearest(model, knownModels) ?? [])
+    knownModels.has(model) ? [] : (nearestModel(model, availableModels) ?? nearestModel(model, knownModels) ?? [])
   )
   const typoHint = suggestions.length === 0 ? '' : `did you mean ${listed(suggestions.map(displayName))}? `
   const names = [...availableModels].sort().map(displayName)
   return `${typoHint}No provider has ${listed(models.map(displayName))}; the ${count(providers.length, 'provider')} with GPUs have ${listed(names)}. Use --gpus 24GB.. to accept any model with that much memory`
 }
 
-function nearest(name: string, all: Iterable<string>): string | undefined {
+function nearestModel(name: string, all: Iterable<string>): string | undefined {
   const candidates = [...all]
     .map((each) => ({ each, slips: editDistance(name, each) }))
     .sort((a, b) => a.slips - b.slips)
@@ -90,7 +90,8 @@ export function otherRegions(
  * or its price, may still have what was requested.
  */
 function isOnlyReason({ outcome, funnel, restrictedBy }: JobView, reason: RefusalCode): boolean {
-  // A search would show the job's requirements to DHT servers, and find providers that it may not use.
+  // `restrictedBy` is set if privacy settings limit the job to certain providers. A search would show such a job's
+  // requirements to DHT servers, and find providers that it may not use.
   if (restrictedBy !== undefined) return false
   const { matched, refusals } = funnel
   return outcome?.cause === EndCause.noProvider && matched === 0 && refusals.every(({ code }) => code === reason)

@@ -40,7 +40,7 @@ type LogSource = Pick<JobMember, 'name' | 'index' | 'roles'>
 
 /**
  * Strips a line's prefixes, and finds its provider from the mesh address in them. Lines without an address come from
- * the lead.
+ * the lead, whose role is named `driver`.
  */
 export function labelLine(text: string, members: readonly LogSource[]): LabelledLine {
   const lead = members.find((member) => member.roles.includes('driver')) ?? members[0]
@@ -70,12 +70,12 @@ export function logPrinter(
   let lastPrintedAt = now()
   const print = (line: string): void => {
     lastPrintedAt = now()
-    const all = members()
-    const { provider, text } = labelLine(line, all)
+    const currentMembers = members()
+    const { provider, text } = labelLine(line, currentMembers)
     if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
     if (form === 'unlabelled') return sink.line(coloured(text))
-    const width = Math.max(0, ...all.map(({ name }) => plain(name).length))
-    const memberIndex = all.findIndex(({ name }) => name === provider)
+    const width = Math.max(0, ...currentMembers.map(({ name }) => plain(name).length))
+    const memberIndex = currentMembers.findIndex(({ name }) => name === provider)
     sink.line(
       `${providerColor(sink, memberIndex)(`[${plain(provider)}]`.padEnd(width + 2))} ${sink.isTerminal ? coloured(text) : text}`
     )

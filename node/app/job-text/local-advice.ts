@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { peekText, readTextFile } from '../../core/disk/text-file.ts'
-import { reasonIn } from '../../core/text/last-words.ts'
+import { failureReasonIn } from '../../core/text/last-words.ts'
 import { isLocal } from '../../jobs/fields/kinds.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { normalName } from '../../lease/environment/packages/requirements.ts'
@@ -11,8 +11,8 @@ import { fittingEnvironment, projectExcludes } from '../../lease/environment/che
 import { projectNeeds } from '../../lease/environment/project/pyproject.ts'
 import { hasSetupDependencies } from '../../lease/environment/project/requirement.ts'
 import { programNeeds } from '../../lease/environment/project/program/imports.ts'
-import { filesOf } from '../../lease/environment/project/packages.ts'
-import { KNOWN_MODULES, packageOf, provides } from '../../lease/environment/project/program/python-modules.ts'
+import { listUploadedFiles } from '../../lease/environment/project/packages.ts'
+import { KNOWN_MODULES, packageOf, packageProvides } from '../../lease/environment/project/program/python-modules.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
@@ -49,7 +49,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     return FAILED_PACKAGES.test(outcome.detail) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
   }
   const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
-  return await localAdvice(reasonIn(outcome?.lastLines ?? []) ?? '', {
+  return await localAdvice(failureReasonIn(outcome?.lastLines ?? []) ?? '', {
     dir,
     command,
     datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
@@ -99,6 +99,7 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   const folders = foldersOf(local)
   const candidatePaths = folders.flatMap((folder) => [join(folder, module), join(folder, `${module}.py`)])
   const localPath = candidatePaths.find((path) => existsSync(join(dir, path)))
+  // The advice if the module exists locally but was excluded from the upload.
   const leftOut = localPath && (await missingFileAdvice(`No such file: '${localPath}'`, local))
   // A directory such as wandb/ has a package's name without being one.
   if (
@@ -122,7 +123,7 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     .find((path) => listsModule(readTextFile(join(dir, path)), module))
   if (file !== undefined)
     return `\`${module}\` is listed in ${file}, which was not installed: add \`${requirementsFlags(dir, file)}\``
-  const { firmImports } = await programNeeds(dir, command, async () => await filesOf(dir, []))
+  const { firmImports } = await programNeeds(dir, command, async () => await listUploadedFiles(dir, []))
   const otherImports = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
   const modules = [module, ...otherImports].map((name) => ({ name, root: parentWith(dir, name) }))
   for (const { name, root } of modules) {
@@ -178,7 +179,7 @@ function requirementFiles(dir: string, folder: string): string[] {
 function optionalDependencyFlags(dir: string, module: string): string[] {
   const file = join(dir, 'pyproject.toml')
   return (existsSync(file) ? projectNeeds(file).sets : [])
-    .filter(({ needs }) => needs.some(({ name }) => provides(name, module)))
+    .filter(({ needs }) => needs.some(({ name }) => packageProvides(name, module)))
     .map(({ kind, name }) => `\`--${kind} ${shellWord(name)}\``)
 }
 
@@ -190,5 +191,5 @@ function setupListsModule(file: string, module: string): boolean {
 }
 
 function listsModule(text: string, module: string): boolean {
-  return (text.match(/^\w[\w.-]*/gm) ?? []).some((name) => provides(normalName(name), module))
+  return (text.match(/^\w[\w.-]*/gm) ?? []).some((name) => packageProvides(normalName(name), module))
 }

@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../files/archive/credential-files.ts'
 import { TrackedFiles } from '../../files/archive/git-repository.ts'
 import { readRules, ruleText } from '../../files/archive/ignore-files.ts'
-import { Inside } from '../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../lease/sandbox/spec.ts'
 import { shellWord } from '../format/text.ts'
 
 const MISSING_FILE_ERROR =
@@ -49,16 +49,19 @@ async function adviceFor(errorPath: string, { dir, datasets, earlier }: LocalFil
     return existsSync(path) && !SYSTEM_PATH.test(path)
       ? `${path} is outside the working directory, so it was not uploaded: ${datasetAdvice(path)}`
       : undefined
-  if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== Inside.work)
-    return `${errorPath} is a path of this machine, and the job runs in ${Inside.work}: use \`${relativePath || '.'}\``
-  return existsSync(path) ? await whyLeftOut(dir, relativePath) : fromEarlierJob(relativePath, earlier)
+  if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
+    return `${errorPath} is a path of this machine, and the job runs in ${SandboxPaths.work}: use \`${relativePath || '.'}\``
+  return existsSync(path) ? await ignoredFileAdvice(dir, relativePath) : earlierResultAdvice(relativePath, earlier)
 }
 
-/** Maps a path in the job's sandbox to its local equivalent. */
+/**
+ * Maps a path in the job's sandbox to its local equivalent. In the sandbox, `work` is the working directory and `ray`
+ * is the home directory.
+ */
 function localPath(errorPath: string, dir: string): string {
   if (errorPath.startsWith(`${dir}/`)) return resolve(errorPath)
-  if (errorPath.startsWith(`${Inside.work}/`)) return join(dir, errorPath.slice(Inside.work.length))
-  if (errorPath.startsWith(`${Inside.ray}/`)) return join(homedir(), errorPath.slice(Inside.ray.length))
+  if (errorPath.startsWith(`${SandboxPaths.work}/`)) return join(dir, errorPath.slice(SandboxPaths.work.length))
+  if (errorPath.startsWith(`${SandboxPaths.ray}/`)) return join(homedir(), errorPath.slice(SandboxPaths.ray.length))
   return resolve(dir, errorPath)
 }
 
@@ -66,7 +69,7 @@ function datasetAdvice(path: string): string {
   return `add \`--data ${shellWord(`input=${path}`)}\`, and read it from \`$SWARM_DATA/input\``
 }
 
-async function whyLeftOut(dir: string, relativePath: string): Promise<string | undefined> {
+async function ignoredFileAdvice(dir: string, relativePath: string): Promise<string | undefined> {
   const info = statSync(join(dir, relativePath))
   if (info.isFile() && (await isCredentialFile(join(dir, relativePath))))
     return `${relativePath} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${relativePath}\` to .swarmignore`
@@ -100,7 +103,7 @@ async function whyLeftOut(dir: string, relativePath: string): Promise<string | u
   return `${reason}: add ${lines} to .swarmignore. If other files were left out, check them too: a program may skip one without an error`
 }
 
-function fromEarlierJob(relativePath: string, earlier: LocalFiles['earlier']): string | undefined {
+function earlierResultAdvice(relativePath: string, earlier: LocalFiles['earlier']): string | undefined {
   const hasFile = (output: string): boolean =>
     existsSync(output) && readdirSync(output).some((provider) => existsSync(join(output, provider, relativePath)))
   const job = earlier.find(({ output }) => hasFile(output))?.job

@@ -30,7 +30,8 @@ const SIGNALS: Record<string, number> = {
  * @param started whether the program had started; a provider failure is `not-started` before that, and `lost` after it
  */
 export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started: boolean): number {
-  // A strict-mode failure can come after a setup script, when the job has started but its program has not.
+  // `STRICT_FAILURE` means that strict mode refused packages that differ from the project's. That can happen after a
+  // setup script, when the job has started but its program has not.
   if (detail.startsWith(STRICT_FAILURE)) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
@@ -55,12 +56,14 @@ export function hasRun({ startedAt, lastRanOn }: JobView): boolean {
   return startedAt !== undefined || lastRanOn !== undefined
 }
 
-/** Whether an attempt ended because two of its providers could not reach each other. */
+/**
+ * Whether an attempt ended because two of its providers could not reach each other. `apart` is only set in that case.
+ */
 export function isConnectivityFailure({ apart = '' }: Outcome): boolean {
   return apart !== ''
 }
 
-/** The provider that an outcome refers to, by default the lead. */
+/** The name of the provider that an outcome refers to, by default the lead (the role `driver`). */
 export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outcome): string {
   const member = members.find((one) => one.peer === peer) ?? members.find((one) => one.roles.includes('driver'))
   return plain(member?.name ?? '')

@@ -19,7 +19,7 @@ import { planPriceLines } from './prices.ts'
 
 export type { PlanRow }
 
-/** Printed with the plan of a job whose requirements or image need a driver or certain GPUs. */
+/** Printed with the plan of a job whose requirements or image need a minimum NVIDIA driver or certain GPUs. */
 function driverLine(reason: string, dependencyKind?: DependencyKind): string {
   const flags = dependencyKind === 'image' ? '--min-cuda 0' : '--min-driver 0 --min-compute 0'
   return `${plain(reason)}; other providers are excluded (${flags} accepts any)`
@@ -93,10 +93,12 @@ function volumeLines(rows: readonly PlanRow[]): string[] {
   const states = rows
     .filter(({ role }) => role === 'member')
     .flatMap(({ name, volumes = [] }) => volumes.map((volume) => ({ ...volume, provider: plain(name) })))
-  return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, all]) => {
-    if (all.every(({ isDefault, sizeBytes }) => isDefault && sizeBytes === 0)) return []
-    const sizes = all.map(({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`)
-    return [`volume ${name}${all[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${sizes.join(', ')}`]
+  return [...Map.groupBy(states, ({ name }) => name)].flatMap(([name, copies]) => {
+    if (copies.every(({ isDefault, sizeBytes }) => isDefault && sizeBytes === 0)) return []
+    const sizes = copies.map(
+      ({ sizeBytes, provider }) => `${sizeBytes === 0 ? 'empty' : bytes(sizeBytes)} on ${provider}`
+    )
+    return [`volume ${name}${copies[0]?.isDefault === true ? ' (~/.cache)' : ''}: ${sizes.join(', ')}`]
   })
 }
 
@@ -108,6 +110,7 @@ function linkText({ mbps, rttMs }: Link): string {
   return `${mbps === undefined ? '' : `${bandwidth(mbps)}, `}${Math.ceil(rttMs)} ms`
 }
 
+/** Notes for a model whose layers are split across providers. */
 function splitNotes({ tokenRate, trustsMembers }: Partial<LogEvent>, rows: readonly PlanRow[]): string[] {
   const strangers = rows.filter(({ role, relation }) => role !== 'reserve' && relation === 'stranger')
   return splitLines({
@@ -149,7 +152,8 @@ export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], 
 }
 
 /**
- * The plan table, with the best bid first.
+ * The plan table, with the best bid first. In a narrow terminal, columns with `leaveOut` may be dropped, and one with
+ * `least` may be cut to that width.
  * @param members the chosen providers with their roles
  * @param dependencyKind the kind of dependency that providers may need to fetch first
  */
@@ -214,24 +218,24 @@ export function timeLine(rows: readonly PlanRow[]): string {
 }
 
 /** The estimate comes from the provider's earlier builds, since the size of this one is not known yet. */
-function environmentOf({ startWaitMs }: PlanRow): string {
+function environmentStatus({ startWaitMs }: PlanRow): string {
   return startWaitMs === 0 ? 'ready' : `needs a build, usually ${roughly(startWaitMs)}`
 }
 
-function imageOf({ imageBytes = 0, startWaitMs }: PlanRow): string {
+function imageStatus({ imageBytes = 0, startWaitMs }: PlanRow): string {
   return imageBytes === 0 ? 'ready' : `downloads ${bytes(imageBytes)}, about ${roughly(startWaitMs)}`
 }
 
 /** A job with Debian packages may also need a Python environment. */
-function packagesOf(row: PlanRow): string {
-  return (row.imageBytes ?? 0) === 0 ? environmentOf(row) : imageOf(row)
+function aptStatus(row: PlanRow): string {
+  return (row.imageBytes ?? 0) === 0 ? environmentStatus(row) : imageStatus(row)
 }
 
 /** The column title and per-provider status for each kind of dependency. */
 const READINESS: Readonly<Record<DependencyKind, { title: string; stateOf: (row: PlanRow) => string }>> = {
-  packages: { title: 'environment', stateOf: environmentOf },
-  image: { title: 'image', stateOf: imageOf },
-  apt: { title: 'packages', stateOf: packagesOf }
+  packages: { title: 'environment', stateOf: environmentStatus },
+  image: { title: 'image', stateOf: imageStatus },
+  apt: { title: 'packages', stateOf: aptStatus }
 }
 
 /**

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 import { highestPriceMicro } from '../../../protocol/payment/prices.ts'
 import { formatAmount, formatTotal } from '../../core/text/money.ts'
-import { lastingMs } from '../../jobs/costs/lasting.ts'
+import { budgetDurationMs } from '../../jobs/costs/lasting.ts'
 import type { LimitView } from '../../jobs/limit/monthly-limit.ts'
 import type { MapView } from '../../workloads/maps/setup.ts'
-import { paysFor } from '../format/cost.ts'
+import { paysForText } from '../format/cost.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { currentPriceLines, type Priced, partPriceLines } from './prices.ts'
 import type { Sink } from '../terminal/output.ts'
@@ -60,7 +60,7 @@ function limitLines(part: Part, monthlyLimit: LimitView | undefined, noun: JobNo
   const micro = Math.max(0, Math.min(monthMicro, maxCostMicro - usedMicro))
   const maxCostLabel = usedMicro > 0 ? 'the rest of --max-cost' : '--max-cost'
   const limitText = `${micro < monthMicro ? maxCostLabel : 'the rest of your monthly limit'} (${formatTotal(micro, currency)})`
-  const time = paysFor(lastingMs(micro, priceMicro, MAX_UNPAID_MS))
+  const time = paysForText(budgetDurationMs(micro, priceMicro, MAX_UNPAID_MS))
   return [`at ${formatAmount(priceMicro, currency)} per hour for one ${part.noun ?? noun}, ${limitText} ${time}`]
 }
 

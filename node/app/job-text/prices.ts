@@ -27,20 +27,20 @@ export function priceField(view: Priced): string {
 }
 
 export function priceLines(view: Priced): string[] {
-  return labelled(priceField(view))
+  return withPriceLabel(priceField(view))
 }
 
 /** For work that has just been submitted. */
 export function currentPriceLines(view: Priced): string[] {
-  return labelled(pricesText(view, ''))
+  return withPriceLabel(pricesText(view, ''))
 }
 
-function labelled(field: string): string[] {
+function withPriceLabel(field: string): string[] {
   return field === '' ? [] : `price: ${field}`.split('\n')
 }
 
 function pricesText({ prices = [], unitsPerJob = 1, isPriceCeiling = false }: Priced, timeSuffix: string): string {
-  const charged = chargedOf(prices)
+  const charged = nonFreeRanges(prices)
   if (charged.length === 0) {
     const maySpend = prices.some(({ currency }) => currency !== undefined)
     if (!maySpend) return ''
@@ -57,7 +57,7 @@ function pricesText({ prices = [], unitsPerJob = 1, isPriceCeiling = false }: Pr
  */
 export function planPriceLines(planned: Partial<LogEvent>): string[] {
   const view = planned as Priced
-  const charged = chargedOf(view.prices ?? [])
+  const charged = nonFreeRanges(view.prices ?? [])
   return view.isPriceCeiling === true && charged.length > 0
     ? [ceilingLine(charged, ` ${PER_HOUR}`)]
     : currentPriceLines(view)
@@ -77,7 +77,7 @@ export function partPriceLines<Part extends Priced & { name: string }>(
   )
 }
 
-function chargedOf(prices: readonly PriceRange[]): PriceRange[] {
+function nonFreeRanges(prices: readonly PriceRange[]): PriceRange[] {
   return prices.filter(({ highestMicro }) => highestMicro > 0)
 }
 

@@ -1,7 +1,7 @@
 /** Advice for common program errors, matched against the last lines of output. */
 import { packageWith } from '../../files/debian/known-packages.ts'
 import { packageOf, packageOfCommand } from '../../lease/environment/project/program/python-modules.ts'
-import { reasonIn } from '../../core/text/last-words.ts'
+import { failureReasonIn } from '../../core/text/last-words.ts'
 
 export const NUMPY_1_BUILD: RegExp =
   /numpy\.core\.(?:multiarray|umath) failed to import|_ARRAY_API not found|compiled using NumPy 1\.x|numpy\.dtype size changed.*Expected 96 from C header, got 88/
@@ -161,7 +161,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
  * @param hasImage whether the program ran in a container image
  */
 export function programAdvice(lastLines: readonly string[], hasImage = false): string | undefined {
-  for (const line of [reasonIn(lastLines) ?? '', ...lastLines.toReversed()])
+  for (const line of [failureReasonIn(lastLines) ?? '', ...lastLines.toReversed()])
     for (const [error, text, inImage] of ADVICE) {
       const match = error.exec(line)
       if (match === null) continue

@@ -2,7 +2,7 @@
 import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
-import { mismatchWords, refusalLabel } from '../../../protocol/market/refusal-words.ts'
+import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
@@ -11,8 +11,8 @@ import { priceDetail } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 
 /**
- * What each refusal means, and what to do about it. `who` is this requester's peer ID, and `example` is the detail text
- * of one such refusal.
+ * What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID, and `example` is the detail
+ * text of one such refusal.
  */
 const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string, limitUnit?: string) => string> = {
   [RefusalCode.notAllowed]: (requesterPeer) =>
@@ -109,7 +109,7 @@ export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, requeste
       const text = Object.hasOwn(EXPLANATIONS, code)
         ? EXPLANATIONS[code as RefusalCode](requesterPeer, example, limitUnit)
         : 'refused'
-      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : mismatchWords(example)
+      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : rewordMismatch(example)
       return `${times} × ${plain(refusalLabel(code))}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
 }
@@ -121,7 +121,7 @@ export function poolProblemLines({ pools = [] }: Pick<JobFunnel, 'pools'>): stri
   )
 }
 
-/** How many providers the matching pools could start now. */
+/** How many providers the matching pools could start now. A pool's `room` is its remaining capacity. */
 export function poolCapacity({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
   return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
 }

@@ -58,7 +58,7 @@ export function resultNotices(job: string, result: JobResult | undefined): strin
 }
 
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
-  for (const one of missing) line(`${colors.red('incomplete result:')} ${one}`)
+  for (const problem of missing) line(`${colors.red('incomplete result:')} ${problem}`)
 }
 
 /** Lists what a complete result may lack, such as working directory files that exceeded the size limit. */
@@ -161,8 +161,8 @@ export function endLines(
 }
 
 /**
- * Prints why a job failed. @param needs the job's requirements, if known, to search for providers in other regions or
- * with other GPUs
+ * Prints why a job failed.
+ * @param needs the job's requirements, if known, to search for providers in other regions or with other GPUs
  */
 export async function printJobFailure(
   client: ApiClient,
@@ -246,7 +246,8 @@ export function failureLines(
   if (isConnectivityFailure(outcome))
     lines.push(`${colors.dim('→')} ${UDP_ADVICE}. \`swarm job show ${view.job} --network\` shows what was tried`)
   else if (outcome.cause === EndCause.noProvider && funnel.shortfall !== undefined) {
-    // The outcome already says what is missing. The model's size is fixed, so advice about --gpus would not help.
+    // `shortfall` is set for a split model that does not fit on the providers, and the outcome already says what is
+    // missing. The model's size is fixed, so advice about --gpus would not help.
     const refusals = funnel.refusals.filter(({ code }) => code !== RefusalCode.gpuMemory)
     lines.push(...refusalLines({ refusals }, requesterPeer).map((line) => `  ${line}`))
   } else if (outcome.cause === EndCause.noProvider || outcome.cause === EndCause.notStarted) {
@@ -264,7 +265,8 @@ export function failureLines(
   if (outcome.lastLines.length > 0) {
     lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
   }
-  // Builds are isolated, so advice about their missing modules would not help.
+  // Package builds run in isolated environments, so advice about their missing modules would not help. Only missing
+  // tools count.
   const missingTools = outcome.lastLines.filter((line) => line.includes('failed: No such file'))
   const errorLinesByCause = {
     [EndCause.failed]: outcome.lastLines,

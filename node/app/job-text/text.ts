@@ -69,6 +69,7 @@ export function memberRolesText({ members }: JobView): string {
   )
 }
 
+/** Says why an attempt failed, and on which provider. */
 export function reason(event: LogEvent): string {
   const { cause, detail, failedName } = event as { cause?: string; detail?: string; failedName?: string }
   const detailText = plain(detail || causeName(cause ?? '') || 'no reason given')

@@ -1,4 +1,7 @@
-/** The actual and worst-case costs of agents' jobs and services. */
+/**
+ * The actual and worst-case costs of AI agents' jobs and services. `mostMicro` is an expense's maximum cost, and
+ * `isOver` means that a cost is final.
+ */
 import { queuedAt } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { hourlyCost } from '../../workloads/base/replicas/budget.ts'
@@ -73,7 +76,7 @@ async function costOfService(client: ApiClient, { name, startedAt, endsAt, curre
   }
 }
 
-/** A service's maximum hourly cost from now on. 0 if it has ended. */
+/** A service's maximum hourly cost from now on. 0 if it has ended, failed or scaled to zero (`resting`). */
 async function maxHourlyCost(client: ApiClient, service: string): Promise<number> {
   const { services } = await responseJson(client.services.$get())
   const view = services.find(({ name }) => name === service)

@@ -1,4 +1,4 @@
-/** The job fields that agents may set. */
+/** The job fields that AI agents may set through the MCP server. */
 import { existsSync, realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { image as imageKind, isLocal, isNone } from '../../jobs/fields/kinds.ts'
@@ -7,13 +7,14 @@ import { fileShape, jobSchema } from '../../jobs/fields/schema.ts'
 import { UsageError } from '../command/errors.ts'
 
 const FORBIDDEN_FIELDS = {
-  // The tool has its own arguments for these.
+  // The MCP tool has its own arguments for these.
   workingDir: true,
   maxTime: true,
   maxPrice: true,
   maxCost: true,
   egress: true,
-  // The budget is reserved for one run of `minutes` that starts now.
+  // An agent's budget is reserved for one run that starts now and lasts the tool's `minutes`. These would delay or
+  // extend it.
   after: true,
   wait: true,
   timeouts: true,

@@ -1,4 +1,4 @@
-/** Lists and reads a job's result files for agents. */
+/** Lists and reads a job's result files for AI agents. `isCut` marks a truncated file list. */
 import { responseJson, type ApiClient, responseBytes as bodyOf } from '../http/client.ts'
 import { bytes } from '../format/units.ts'
 import { nameText, quoted } from './program-output.ts'

@@ -160,11 +160,11 @@ async function noProviderText(client: ApiClient, view: JobView): Promise<string>
       ...poolProblemLines(view.funnel)
     ]),
     ...(advice === '' ? [] : [`advice: ${flagsToToolArguments(advice)}`]),
-    `next: ${nextRequest(view)}`
+    `next: ${retryAdvice(view)}`
   ].join('\n')
 }
 
-function nextRequest({ funnel }: JobView): string {
+function retryAdvice({ funnel }: JobView): string {
   const price = funnel.refusals.find(({ code }) => code === RefusalCode.price)
   if (price === undefined) return 'request hardware that the providers tool lists'
   return obstacleIn(price.example) === undefined

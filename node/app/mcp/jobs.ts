@@ -88,20 +88,21 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
   const { invocation, place, spending } = session
   const folder = agentFolder(input.folder, invocation.env)
   const forMs = input.minutes * 60_000
-  const fields = fieldsOf({ ...input, only: await agentOnly(session, input.only) })
+  const fields = toJobFields({ ...input, only: await agentOnly(session, input.only) })
   refuseLocalAccess(fields, folder)
   const request = jobRequest({ job: fields, folder }, invocation.env)
   const { body, notes, warnings: differences } = await describeJob({ ...request, label: labelOf })
-  // Drop the recipe: it has no price limit, so `swarm job again` would run the job at any price.
-  const { recipe: _, ...described } = body
+  // The recipe is the stored flags from which `swarm job again` resubmits a job. Drop it: it has no price limit, so the
+  // job would be rerun at any price.
+  const { recipe: _, ...baseSubmission } = body
   const client = await session.client()
   await waitForProviders(client, place, invocation.output.err)
-  const exposure = await findExposure(client, [{ job: described, variables: Object.keys(described.env) }])
-  const units = paidUnits(described.needs)
+  const exposure = await findExposure(client, [{ job: baseSubmission, variables: Object.keys(baseSubmission.env) }])
+  const units = paidUnits(baseSubmission.needs)
   const isElastic = fields.minNodes !== undefined
-  const plan = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(input.max_cost) } as const
+  const reservation = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(input.max_cost) } as const
   let maxPriceMicro = 0
-  const { name: job, archive } = await spending.spend(plan, async ({ priceMicro }) => {
+  const { name: job, archive } = await spending.spend(reservation, async ({ priceMicro }) => {
     maxPriceMicro = priceMicro
     const limit = omitUndefined({ maxPriceMicroPerGpuHour: priceMicro, limitUnit: spending.currency })
     // The price limit and `minutes` already enforce `max_cost`. A cost limit only lets the job run unattended, so it is
@@ -111,17 +112,17 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
       ? costMicro(priceMicro, units * Math.ceil(forMs + 2 * MAX_UNPAID_MS)) + units
       : undefined
     const submission: Submission = {
-      ...described,
+      ...baseSubmission,
       ...omitUndefined({ maxCostMicro }),
-      needs: { ...described.needs, ...limit }
+      needs: { ...baseSubmission.needs, ...limit }
     }
     const print = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
-    const onRefused = await keepOutOfArchives(described.output, folder, folder)
+    const onRefused = await keepOutOfArchives(baseSubmission.output, folder, folder)
     const { job: name, archive } = await withHubNotices(client, submission, print, send).catch(onRefused)
     return { name, archive }
   })
-  await pollUntil(START_WAIT_MS, signal, async () => hasBegun(await viewOf(client, job)))
+  await pollUntil(START_WAIT_MS, signal, async () => isWorthReporting(await viewOf(client, job)))
   const uploadSummary = `uploaded ${count(archive.files, 'file')} from ${folder}, ${bytes(archive.sizeBytes)}; at most ${formatAmount(maxPriceMicro, spending.currency)} per GPU hour, for at most ${count(input.minutes, 'minute')}`
   const leftOut = [...archive.leftOut, ...notes].map((reason) => `left out ${plain(reason)}`)
   const warnings =
@@ -130,7 +131,7 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
   return [await jobText(client, job, 10), uploadSummary, ...warnings, ...leftOut].join('\n')
 }
 
-function fieldsOf(input: z.output<typeof RunShape>): JobFile {
+function toJobFields(input: z.output<typeof RunShape>): JobFile {
   const { folder: _folder, max_cost: _cost, internet, minutes, ...fields } = input
   return {
     ...omitUndefined(fields),
@@ -150,6 +151,6 @@ export async function viewOf(client: ApiClient, job: string): Promise<JobView> {
 }
 
 /** Whether the job has reached a state that lasts long enough to be worth reporting. */
-function hasBegun({ phase, waiting, waitsFor, preparing }: JobView): boolean {
+function isWorthReporting({ phase, waiting, waitsFor, preparing }: JobView): boolean {
   return phase === 'running' || phase === 'ended' || (waiting ?? waitsFor ?? preparing) !== undefined
 }

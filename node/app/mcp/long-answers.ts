@@ -6,7 +6,7 @@ export const MAX_TOOL_RESPONSE_BYTES = 20_000
 /** Leaves space for the line that gives the next page's cursor. */
 const PAGE_BYTES = MAX_TOOL_RESPONSE_BYTES - 200
 /** Longer lines are wrapped. A character has up to four bytes. */
-const LINE = /[^]{1,4500}/gu
+const LINE_CHUNK = /[^]{1,4500}/gu
 const MAX_CURSORS = 16
 
 export class ResponsePager {
@@ -16,7 +16,7 @@ export class ResponsePager {
 
   /** Returns the whole text if it fits, or else its first page. */
   first(text: string): string {
-    return Buffer.byteLength(text) <= MAX_TOOL_RESPONSE_BYTES ? text : this.#page(text.split('\n').flatMap(wrapped))
+    return Buffer.byteLength(text) <= MAX_TOOL_RESPONSE_BYTES ? text : this.#page(text.split('\n').flatMap(wrapLine))
   }
 
   /** Returns the page at a cursor. @throws UsageError */
@@ -45,7 +45,7 @@ export function fittingLines(lines: readonly string[], maxBytes: number): number
 }
 
 /** Repeats the `| ` prefix on wrapped program output, so that it cannot be mistaken for Swarm's own text. */
-function wrapped(line: string): string[] {
-  const [first = '', ...rest] = line.match(LINE) ?? []
+function wrapLine(line: string): string[] {
+  const [first = '', ...rest] = line.match(LINE_CHUNK) ?? []
   return [first, ...rest.map((piece) => (line.startsWith('| ') ? `| ${piece}` : piece))]
 }

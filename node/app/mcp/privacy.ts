@@ -1,4 +1,7 @@
-/** `only` and `forget` for agents, who may narrow the owner's setting but never widen it. */
+/**
+ * The privacy arguments of the MCP tools. `only` limits the providers that may see a job: agents may narrow the user's
+ * setting, but never widen it. `forget` makes providers delete the job afterwards.
+ */
 import * as z from 'zod'
 import { withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape } from '../../jobs/fields/schema.ts'
@@ -18,7 +21,8 @@ export const PrivacyShape = {
 }
 
 /**
- * Validates the `only` value of an agent's job. @throws UsageError if it allows more providers than the user's setting
+ * Validates the `only` value of an agent's job.
+ * @throws UsageError if it allows more providers than the user's setting
  */
 export async function agentOnly(session: Session, only: string | undefined): Promise<string | undefined> {
   if (only === undefined) return undefined
@@ -29,7 +33,7 @@ export async function agentOnly(session: Session, only: string | undefined): Pro
       `only: the user restricts jobs to ${setting}, and ${only} may allow others`,
       'leave out only, or ask the user to change the setting'
     )
-  // Drop `anyone`, which parses to undefined. Only the user can accept strangers, so an agent must not be able to
-  // silence the warning.
+  // Drop `anyone`, which parses to undefined. It would silence the warning that strangers may see the job, and only the
+  // user may accept that.
   return rule && only
 }

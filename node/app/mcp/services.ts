@@ -40,16 +40,18 @@ export async function serve(session: Session, input: z.output<typeof ServeShape>
   const { env, output } = invocation
   const request = readService(flags, [model], env, await fetchModelMetadata([model], place.config, env, flags))
   const client = await session.client()
+  // A service that has failed or scaled to zero (`resting`) may be replaced.
   const existing = (await servicesOf(client)).services.find((service) => service.name === request.name)
   if (existing !== undefined && existing.state !== 'resting' && existing.state !== 'failed')
     return `a service named ${request.name} already exists:\n${await serviceText(client, request.name)}`
   await waitForProviders(client, place, output.err)
-  // A model needs no privacy warning, but this call also ensures that an old node does not ignore `forget`.
+  // `findExposure` builds the warning that strangers may see a job. A model needs none, but the call also ensures that
+  // an old node does not ignore `forget`.
   await findExposure(client, [{ job: request.job, variables: [] }])
   const units = paidUnits(request.job.needs)
   const forMs = minutes * 60_000
-  const plan = { kind: 'service', units, forMs, requestedMicro: microOf(maxCost) } as const
-  await spending.spend(plan, async ({ perHourMicro }) => {
+  const reservation = { kind: 'service', units, forMs, requestedMicro: microOf(maxCost) } as const
+  await spending.spend(reservation, async ({ perHourMicro }) => {
     const job = { ...request.job, needs: { ...request.job.needs, ...omitUndefined({ limitUnit: spending.currency }) } }
     const body = { ...request, job, budgetMicroPerHour: perHourMicro, endsAt: Date.now() + forMs }
     const send = async () => await responseJson(client.services.$post({ json: body }))

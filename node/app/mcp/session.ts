@@ -12,10 +12,12 @@ import type { Currency } from '../../../protocol/messages/payment.ts'
 
 export interface Session {
   invocation: Invocation<unknown>
+  /** The node's data directory, API socket and configuration. */
   place: NodeLocation
   /** Returns a client, and first starts a requester-only node if none is running. */
   client: () => Promise<ApiClient>
   spending: Spending
+  /** Paginates long tool responses. */
   answers: ResponsePager
 }
 

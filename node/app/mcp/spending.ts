@@ -70,15 +70,19 @@ export class Spending {
   /**
    * Reserves budget for a job or a service, and starts it with the highest price per GPU hour that the reservation
    * allows. If it fails to start, the reservation is released.
-   * @param plan `requestedMicro` defaults to half of the remaining budget, so that a second job can start too
+   * @param request `requestedMicro` defaults to half of the remaining budget, so that a second job can start too
    * @param start resolves with the job's ID or the service's name
    * @throws CliError if the remaining budget is less than `requestedMicro`
    */
   async spend<T extends { name: string }>(
-    plan: Pick<Expense, 'kind' | 'isElastic'> & { units: number; forMs: number; requestedMicro?: number | undefined },
+    request: Pick<Expense, 'kind' | 'isElastic'> & {
+      units: number
+      forMs: number
+      requestedMicro?: number | undefined
+    },
     start: (limit: { priceMicro: number; perHourMicro: number }) => Promise<T>
   ): Promise<T> {
-    const { kind, units, forMs, requestedMicro, isElastic } = plan
+    const { kind, units, forMs, requestedMicro, isElastic } = request
     const unitHours = (units * (forMs + BILLED_SHUTDOWN_MS)) / HOUR_MS
     const id = randomUUID()
     const priceMicro = await this.#updateExpenses((expenses) => {
@@ -134,7 +138,7 @@ export class Spending {
       `${this.#file}.lock`,
       async () => {
         const stored = readLists<{ expenses: Expense[] }>(this.#file, { expenses: [] })
-        const refreshed = await Promise.all(stored.expenses.map(async (one) => await this.#refreshed(one)))
+        const refreshed = await Promise.all(stored.expenses.map(async (one) => await this.#withCurrentCost(one)))
         const { expenses, result } = update(refreshed.filter(isRecent))
         saveLists(this.#file, { expenses })
         return result
@@ -143,7 +147,7 @@ export class Spending {
     )
   }
 
-  async #refreshed(expense: Expense): Promise<Expense> {
+  async #withCurrentCost(expense: Expense): Promise<Expense> {
     if (expense.paidMicro !== undefined || expense.name === '') return expense
     const { micro, isOver, delayMs } = await this.#costOf(expense)
     return isOver

@@ -63,7 +63,7 @@ export class Download {
       const localEntry = await entryAt(path).catch(() => undefined)
       // The user's edit stays in place until the result itself changes.
       const isPresent =
-        localEntry !== undefined && (isSame(entry, localEntry) || isSame(entry, previousByPath.get(entry.path)))
+        localEntry !== undefined && (isSameFile(entry, localEntry) || isSameFile(entry, previousByPath.get(entry.path)))
       if (entry.type === 'folder') await mkdir(bytesOf(path), { recursive: true })
       else if (!isPresent) toDownload.push(entry)
     }
@@ -107,7 +107,7 @@ export class Download {
     // copy.
     const hostBackup = earlier.find(
       ({ folder, entries }) =>
-        isSame(localEntry, entries.get(entry.path)) && !existsSync(bytesOf(join(folder, entry.path)))
+        isSameFile(localEntry, entries.get(entry.path)) && !existsSync(bytesOf(join(folder, entry.path)))
     )
     const destination = join(hostBackup?.folder ?? (await (this.#backupDir ??= this.#createBackupDir())), entry.path)
     await mkdir(bytesOf(dirname(destination)), { recursive: true })
@@ -140,9 +140,12 @@ async function safeLocalPath(root: string, entry: Entry): Promise<string> {
   throw new Error(`${entry.path} cannot be written: ${problem ?? `a link leads out of ${root}`}`)
 }
 
-function isSame(one: Entry, other: Entry | undefined): boolean {
-  if (one.type === 'link' && other?.type === 'link') return one.target === other.target
+function isSameFile(entry: Entry, other: Entry | undefined): boolean {
+  if (entry.type === 'link' && other?.type === 'link') return entry.target === other.target
   return (
-    one.type === 'file' && other?.type === 'file' && one.sizeBytes === other.sizeBytes && one.mtimeMs === other.mtimeMs
+    entry.type === 'file' &&
+    other?.type === 'file' &&
+    entry.sizeBytes === other.sizeBytes &&
+    entry.mtimeMs === other.mtimeMs
   )
 }

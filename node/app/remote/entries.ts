@@ -13,7 +13,7 @@ export async function entryAt(path: string, followsLink = false): Promise<Entry>
 }
 
 /** Returns each N for which the backup directory `FOLDER.earlier-N` exists. */
-export async function earlierNumbers(folder: string): Promise<number[]> {
+export async function earlierBackupNumbers(folder: string): Promise<number[]> {
   const prefix = `${basename(folder)}.earlier-`
   const names = existsSync(dirname(folder)) ? await readdir(dirname(folder)) : []
   return names.flatMap((name) => (name.startsWith(prefix) ? Number(name.slice(prefix.length)) || [] : []))

@@ -14,7 +14,7 @@ import { tokenHeaders } from '../http/api-token.ts'
 import { nodeRequest } from '../http/client.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
-import { earlierNumbers, entriesBelow } from './entries.ts'
+import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
   type FileEntry,
@@ -44,14 +44,16 @@ export async function serveRemote(invocation: Invocation<object>): Promise<void>
   const status = await client.status.$get()
   await status.arrayBuffer()
   const [version = ''] = (status.headers.get(VERSION_HEADER) ?? '0.1.0').split(' ')
-  // Snapshots live outside the data directory, because a node refuses to upload files from inside it.
+  // A snapshot is a copy of the files that the client uploaded for a submission. Snapshots live outside the data
+  // directory, because a node refuses to upload files from inside it.
   const root = `${nodeLocation.dataDir}-remote`
   const store = new SnapshotStore(root)
   await store.open()
   process.stdout.write(`${GREETING}${JSON.stringify({ version, root } satisfies Greeting)}\n`)
   // The client reads the greeting as text, so wait for its first bytes before sending any HTTP/2 frames.
   await once(process.stdin, 'readable')
-  // Other commands exit at once on a closed pipe, but this one must still record or release its snapshot claim.
+  // Other commands exit at once on a closed pipe. This one must still record or release its claim, which keeps a
+  // submission's snapshots from being deleted.
   process.stdout.removeAllListeners('error').on('error', () => {})
   const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
   const session = performServerHandshake(connection, SESSION_OPTIONS)
@@ -81,13 +83,13 @@ async function handle(context: RequestContext): Promise<void> {
     case 'POST /snapshots':
       return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
     case 'DELETE /snapshots':
-      return respond(stream, await store.sweep(async (owner) => await stateOf(socket, owner)))
+      return respond(stream, await store.sweep(async (owner) => await fetchOwnerState(socket, owner)))
     case 'PUT /file':
       return respond(stream, await store.receive(argument as FileEntry, stream))
     case 'GET /entries':
       return respond(stream, await entriesBelow(argument as string))
     case 'GET /earlier':
-      return respond(stream, await earlierNumbers(argument as string))
+      return respond(stream, await earlierBackupNumbers(argument as string))
     case 'GET /file':
       stream.respond()
       return await pipeline(createReadStream(bytesOf(argument as string)), stream)
@@ -128,7 +130,8 @@ export async function forwardToNode({ socket, store, stream, method, url }: Requ
   await pipeline(read === undefined ? (response.body ?? []) : [read], stream)
 }
 
-async function stateOf(socket: string, owner: string): Promise<OwnerState> {
+/** The state of the job or workload that owns a snapshot. `owner` is its API path. */
+async function fetchOwnerState(socket: string, owner: string): Promise<OwnerState> {
   const response = await nodeRequest(socket, `http://localhost${owner}`)
   const { phase, state = 'running' } = (await response.json()) as { phase?: string; state?: string }
   if (response.status === 404 || phase === 'ended') return 'gone'

@@ -22,6 +22,7 @@ export class LocalRules {
     this.#invocation = invocation
   }
 
+  /** Whether a job is refused if its packages would differ from those of its project. */
   get strict(): boolean {
     return this.#nodeLocation.config.strict
   }

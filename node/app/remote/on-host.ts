@@ -18,7 +18,10 @@ import { HostProxy } from './proxy.ts'
 import { Results } from './results.ts'
 import { SshLink } from './ssh-link.ts'
 
-/** How long to wait for snapshot cleanup. After that, the host finishes it in the background. */
+/**
+ * How long to wait for the host to delete unused snapshots (copies of uploaded files). After that, it finishes in the
+ * background.
+ */
 const CLEANUP_WAIT_MS = 1000
 const STATUS_TIMEOUT_MS = 3000
 

@@ -125,7 +125,8 @@ export class HostProxy {
     const { output, caBundle, jobs = [] } = (body ?? {}) as { output?: string; caBundle?: string; jobs?: JobContents[] }
     if (caBundle !== undefined)
       throw unsupportedWithOnError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
-    // A user who has set an `only` rule needs no privacy prompt, so no jobs are checked.
+    // This route warns if strangers could see a job's files. A user who has limited the providers with the `only`
+    // setting needs no such prompt, so no jobs are checked.
     if (route === 'POST /v1/privacy/check')
       return {
         jobs: jobs.length > 0 && (await rules.only()) === '' ? await Promise.all(jobs.map(withInputsAsData)) : []

@@ -2,7 +2,7 @@ import { createReadStream, globSync, mkdirSync, readFileSync, renameSync, rmSync
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../files/data/_sets.ts'
-import { earlierNumbers, entriesBelow } from './entries.ts'
+import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { Results } from './results.ts'
 
 async function hostIn(dir: string, name: string) {
@@ -10,7 +10,7 @@ async function hostIn(dir: string, name: string) {
   const link = {
     root: join(dir, name),
     call: async <T>(_: string, path: string) =>
-      (await (path.startsWith('/earlier') ? earlierNumbers : entriesBelow)(argumentOf(path))) as T,
+      (await (path.startsWith('/earlier') ? earlierBackupNumbers : entriesBelow)(argumentOf(path))) as T,
     read: async (_: string, path: string) => createReadStream(argumentOf(path))
   }
   const messages: string[] = []

@@ -1,4 +1,4 @@
-/** Maps result directories between the remote host and this machine, and downloads them. */
+/** For `swarm --on HOST`: maps result directories between the remote host and this machine, and downloads them. */
 import { hash, randomUUID } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, realpath } from 'node:fs/promises'

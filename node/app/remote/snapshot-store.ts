@@ -1,6 +1,7 @@
 /**
- * Stores uploaded snapshots on the host, as trees of hard links into a file cache. A claim protects a snapshot from
- * garbage collection while a job or workload needs it.
+ * Stores snapshots on the remote host of `swarm --on`. A snapshot is a copy of the files that a client uploaded, built
+ * as a tree of hard links into a file cache. A claim protects a snapshot from garbage collection while a job or
+ * workload needs it.
  */
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'

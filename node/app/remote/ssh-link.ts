@@ -31,6 +31,7 @@ export interface HostResponse {
 
 export class SshLink implements Disposable {
   readonly host: string
+  /** The host's directory for uploaded files and results. */
   readonly root: string
   readonly #session: ClientHttp2Session
   readonly #endSsh: () => void
@@ -67,7 +68,7 @@ export class SshLink implements Disposable {
     const { version, root } = JSON.parse(line) as Greeting
     if (!isAtLeast(releaseOf(version), releaseOf(swarmVersion()))) {
       endSsh()
-      throw tooOld(host, `its node runs ${plain(version)}, and this command is ${swarmVersion()}`)
+      throw hostTooOldError(host, `its node runs ${plain(version)}, and this command is ${swarmVersion()}`)
     }
     return new SshLink(host, root, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
   }
@@ -118,7 +119,7 @@ function releaseOf(version: string): string {
 }
 
 function startFailure(host: string, code: number | null): CliError {
-  if (code === 2) return tooOld(host, 'it does not know --on')
+  if (code === 2) return hostTooOldError(host, 'it does not know --on')
   if (code === 127)
     return internalError(
       'ERR_HOST_NO_SWARM',
@@ -134,6 +135,6 @@ function startFailure(host: string, code: number | null): CliError {
   return internalError('ERR_HOST_START', `Swarm failed on ${host} with exit code ${code}`, 'run `swarm doctor` there')
 }
 
-function tooOld(host: string, why: string): CliError {
+function hostTooOldError(host: string, why: string): CliError {
   return internalError('ERR_HOST_TOO_OLD', `Swarm on ${host} is too old: ${why}`, 'run `swarm update` there')
 }

@@ -1,6 +1,7 @@
 /**
- * Rewrites the local paths in a submission to point into snapshots on the host. The working directory, each dataset and
- * a map's inputs each get a content-addressed snapshot, so unchanged content keeps its path across re-runs.
+ * Rewrites the local paths in a submission to point into snapshots, which are copies of local files on the remote host.
+ * The working directory, each dataset and a map's inputs each get a content-addressed snapshot, so unchanged content
+ * keeps its path across re-runs.
  */
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
@@ -29,6 +30,7 @@ import type { Entry, Snapshots } from './wire.ts'
 
 export interface Job {
   command: string[]
+  /** Limits the providers that may run the job. */
   only?: string
   strict?: boolean
   image?: string
@@ -41,6 +43,7 @@ interface Folder {
   dir: string
   /** Paths to exclude from the upload. */
   without?: string[]
+  /** Extra directories whose files are uploaded as if they were in `dir`. */
   alsoFrom?: string[]
 }
 

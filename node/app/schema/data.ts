@@ -10,6 +10,10 @@ export const DataAddSchema = z.object({
   path: AbsolutePath,
   only: apiSchema(only).optional()
 })
+/**
+ * A request to check files against the `only` rules of datasets, which limit the providers that may receive them,
+ * before the files are sent to a running job or another node.
+ */
 export const DataAdmitSchema = z.object({
   job: z.string().max(256).optional().describe('without a job, every restricted file is refused'),
   path: AbsolutePath,

@@ -62,7 +62,10 @@ export const FolderSchema = z
   })
   .strict()
 
-/** The flags of `swarm run`. The node stores them without interpreting them. */
+/**
+ * The recipe: the flags and command of `swarm run`, saved for a re-run. The node stores them without interpreting them.
+ * `typedCommand` is shown in job lists instead of a generated command.
+ */
 const RecipeSchema = z.object({
   flags: z
     .record(
@@ -80,7 +83,10 @@ const UploadTo = z.object({ url: BucketUrl })
 
 const Mib = z.number().min(0)
 
-/** The memory layout of a model that may be split across GPUs. */
+/**
+ * The memory layout of a model that may be split across GPUs. `memberMib` is each member's overhead. `firstMib` and
+ * `lastMib` are the extra memory of rank 0 and of the last rank. `smaller` lists smaller quantizations.
+ */
 const SplitSchema = z.object({
   layers: z.number().int().min(1).max(4096),
   layerMib: z.number().positive(),
@@ -95,6 +101,11 @@ const SplitSchema = z.object({
     .optional()
 })
 
+/**
+ * The fields of a job submission. `modulesIn` lists subdirectories to add to Python's module search path. In
+ * `packages`, `lostConda` means that they replace the project's conda environment. `raylessImports` is set if the
+ * program does not need Ray, and lists the preinstalled packages that it may import.
+ */
 const SubmitFields = z.object({
   ...apiShape('job'),
   name: z.string().min(1).max(64),
@@ -308,6 +319,7 @@ const States = z
     `must be among ${JOB_STATES.join(', ')}`
   )
 
+/** With `plans=false`, the list excludes dry runs, and plans that were declined or never confirmed. */
 export const JobsQuery = z.object({
   limit: PageLimit.optional(),
   before: JobParam.shape.job.optional(),
@@ -319,6 +331,7 @@ export const JobsQuery = z.object({
   id: z.string().max(18).optional()
 })
 const KeepWaiting = Flag.optional().describe('do not fail when the job has been unreachable for ten minutes')
+/** With `marks`, the log keeps the markers that delimit stderr. */
 export const LogsQuery = z.object({
   offset: QueryInteger.optional(),
   follow: Flag.optional(),

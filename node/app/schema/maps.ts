@@ -4,6 +4,10 @@ import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 import { Count } from '../../core/schema.ts'
 
+/**
+ * Relative `inputs` are resolved against `from`. `without` lists paths to exclude from the upload, and `alsoFrom` extra
+ * directories whose files are uploaded as if they were in `dir`. `doneBy` is the target completion time.
+ */
 export const MapSubmitSchema = z.object({
   name: ProgramName,
   job: ProgramJobSchema,

@@ -46,8 +46,9 @@ export const RunServiceSchema = z.strictObject({
 export const WARNINGS = {
   warnings: z.array(z.string()).optional().describe('where the command behaves differently than on this machine')
 }
-/** `output` is the folder for the results. */
+/** The response for a submitted job. `output` is the directory for the results. */
 export const RunningSchema = SubmittedSchema.extend({ output: z.string(), ...WARNINGS })
+/** The response for a re-run of an earlier job. */
 export const RepeatedSchema = RunningSchema.extend({
   differences: z.array(z.string()).describe('what differs from the earlier job, or could not be compared')
 })

@@ -6,6 +6,7 @@ import * as z from 'zod'
 import { BatchSchema, JoinedSchema, ServiceSchema } from '../../workloads/serving/schema.ts'
 import { ListenSchema } from './sharing.ts'
 
+/** `joined` lists the services of other nodes that this one may use. */
 export const ServicesSchema = z.object({
   address: z.string(),
   key: z.string(),

@@ -11,13 +11,17 @@ const Range = z
   .refine(({ min, max }) => min <= max, 'must have a min that is not greater than max')
 const Replicas = z.union([z.number().int().min(1).max(MAX_REPLICAS), Range])
 
-const TuningSchema = z.object({
+const FineTuningSchema = z.object({
   model: z.string().min(1).max(256),
   engine: z.enum(TuningEngine),
   job: ProgramJobSchema,
   program: AbsolutePath.optional()
 })
 
+/**
+ * `mayPause` allows downtime during an update, if providers cannot run the old and new program together. `without`
+ * lists paths to exclude from the upload. `namedAfter` is the hub model that the service's name was derived from.
+ */
 export const ServiceSubmitSchema = z.object({
   name: ProgramName.refine(
     (name) => name !== 'v1',
@@ -30,7 +34,7 @@ export const ServiceSubmitSchema = z.object({
   dir: PackedFolder,
   without: FolderSchema.shape.without,
   env: SubmitSchema.shape.env,
-  tuning: TuningSchema.optional(),
+  tuning: FineTuningSchema.optional(),
   namedAfter: z.string().max(1024).optional()
 })
 

@@ -4,6 +4,7 @@ import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 
+/** `without` lists paths to exclude from a step's upload. A map's relative `inputs` are resolved against `from`. */
 export const StepsSubmitSchema = z.object({
   name: ProgramName,
   output: AbsolutePath,

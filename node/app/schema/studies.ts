@@ -14,6 +14,10 @@ import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema
 import { Count } from '../../core/schema.ts'
 import { AshaSchema, Steps, Value } from '../../workloads/studies/schema.ts'
 
+/**
+ * `written` holds each choice's JSON text, if the study file spells a number differently than JavaScript, such as
+ * `1.0`.
+ */
 const DistributionSchema: z.ZodType<Distribution> = z.union([
   z
     .object({
@@ -33,6 +37,7 @@ const DistributionSchema: z.ZodType<Distribution> = z.union([
   }) as unknown as z.ZodType<Distribution>
 ])
 
+/** A trial fails if it loses its provider more than `maxLosses` times. */
 const PlanSchema = z
   .object({
     space: z.record(z.string(), DistributionSchema),
@@ -51,6 +56,7 @@ const PlanSchema = z
       context.addIssue({ code: 'custom', path: ['space', name, 'points'], message: 'set for a grid search' })
   }) as unknown as z.ZodType<StudyPlan>
 
+/** `without` lists paths to exclude from the upload. */
 export const StudySubmitSchema = z.object({
   name: ProgramName,
   plan: PlanSchema,

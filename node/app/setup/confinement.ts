@@ -15,10 +15,10 @@ import {
   saveRootSettings
 } from '../../core/config/root-settings.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
-import { refusePlanted } from '../../core/disk/planted.ts'
+import { refuseSpecialFiles } from '../../core/disk/planted.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
-import { identify } from '../../machine/privileged/host/process-table.ts'
+import { identifyProcess } from '../../machine/privileged/host/process-table.ts'
 import { readText } from '../../machine/privileged/host/read.ts'
 import type { LoadedConfig } from '../../core/config/load.ts'
 import { type ConfigRow, listConfig } from '../../core/config/options.ts'
@@ -35,7 +35,7 @@ const startSettingsFile = (dataDir: string): string => join(dataDir, 'host', 'st
 export function importRootSettings(dataDir: string, loaded: LoadedConfig): void {
   refuseWhileConfinedNodeRuns(dataDir)
   takeOwnership(dataDir)
-  refusePlanted(dataDir)
+  refuseSpecialFiles(dataDir)
   markConfined(dataDir)
   replaceFileSync(monitorFile(dataDir), identityOf(process.pid) ?? '', { isDurable: false })
   replaceFileSync(startSettingsFile(dataDir), JSON.stringify(listConfig(loaded)), { isDurable: false })
@@ -71,8 +71,8 @@ export async function endConfinement(dataDir: string): Promise<void> {
 }
 
 /**
- * Deletes the saved owner name, so that the next confined start derives the names of its host resources from the node's
- * key again.
+ * Deletes the saved owner name, which identifies this node's resources on the host. The next confined start derives it
+ * from the node's key again.
  */
 export function forgetOwnerName(dataDir: string): void {
   rmSync(join(dataDir, 'host', 'owner'), { force: true })
@@ -99,14 +99,14 @@ export function monitorOf(dataDir: string): number | undefined {
 }
 
 /**
- * Call before a command that follows symlinks. Afterwards no confined process can plant one, not even a process that
- * outlived its monitor.
+ * Ensures that no process of the confined node is running, not even one that outlived its monitor, so that none can
+ * plant a symlink. Call it before a command that follows symlinks.
  */
 export async function excludeConfinedNode(dataDir: string): Promise<void> {
   if (!hasRootSettings(dataDir)) return
   refuseWhileConfinedNodeRuns(dataDir)
   await killLeftovers(nodeUidOf(dataDir))
-  refusePlanted(dataDir)
+  refuseSpecialFiles(dataDir)
 }
 
 function refuseWhileConfinedNodeRuns(dataDir: string): void {
@@ -123,7 +123,7 @@ function refuseWhileConfinedNodeRuns(dataDir: string): void {
  * exited.
  */
 function identityOf(pid: number): string | undefined {
-  const running = identify(pid)
+  const running = identifyProcess(pid)
   if (running === undefined) return undefined
   return `${pid} ${running.startTime} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
 }

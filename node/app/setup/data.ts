@@ -45,7 +45,7 @@ export async function removeData(dataDir: string): Promise<{ removed: string[]; 
   for (const name of names.toSorted((a, b) => removeLast.indexOf(a) - removeLast.indexOf(b))) {
     const path = join(dataDir, name)
     const isNodeEntry = isNodeFileName(name) && !userEntries.includes(name)
-    const isRemoved = isNodeEntry && (name !== 'work' || (await clearWork(path)))
+    const isRemoved = isNodeEntry && (name !== 'work' || (await clearWorkDir(path)))
     if (isRemoved) await rm(path, { recursive: true, force: true })
     const list = isRemoved ? removed : kept
     list.push(path)
@@ -66,14 +66,17 @@ function isForeignConfig(dataDir: string): boolean {
 }
 
 /** Removes the files of leases, and returns whether the directory is now empty. */
-async function clearWork(folder: string): Promise<boolean> {
+async function clearWorkDir(folder: string): Promise<boolean> {
   const names = await readdir(folder).catch(() => undefined)
   const leaseEntries = names?.filter((name) => NODE_WORK_ENTRY.test(name)) ?? []
   for (const name of leaseEntries) await rm(join(folder, name), { recursive: true, force: true })
   return leaseEntries.length === names?.length
 }
 
-/** The depth of `running/<machine>`. Deeper directories are copies that other nodes still use. */
+/**
+ * The depth of `running/<machine>` in the state directory. Deeper directories are copies of Swarm's code that other
+ * nodes still use.
+ */
 const STATE_DEPTH = 2
 
 async function removeEmpty(folder: string, depth: number): Promise<void> {

@@ -17,7 +17,7 @@ import type { Config } from '../../core/config/index.ts'
 import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
 import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
-import { commandsPath } from '../../core/config/root-settings.ts'
+import { cliFilePath } from '../../core/config/root-settings.ts'
 import { excludeConfinedNode } from './confinement.ts'
 
 /** The result of a set-up. */
@@ -37,7 +37,7 @@ export interface SetupRemoval {
 }
 
 /** The file that lists the Debian packages Swarm installed. Only these are ever removed. */
-const setupRecordFile = (): string => commandsPath(defaultDataDir(), 'setup.json')
+const setupRecordFile = (): string => cliFilePath(defaultDataDir(), 'setup.json')
 
 /** @throws PeopleError if the file is corrupt, since it is the only record of what to remove */
 const installedPackages = (): string[] => readLists(setupRecordFile(), { packages: [] as string[] }).packages

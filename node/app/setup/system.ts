@@ -104,8 +104,8 @@ async function aptInstall(missing: readonly string[]): Promise<void> {
  * @throws SetupError with the command to run manually, if this process cannot install them
  */
 export async function installSystem(isRequired: boolean): Promise<string[]> {
-  const needs = REQUIRED_PACKAGES.filter(({ isPresent }) => !isPresent())
-  const missing = needs.map(({ name }) => name)
+  const missingPackages = REQUIRED_PACKAGES.filter(({ isPresent }) => !isPresent())
+  const missing = missingPackages.map(({ name }) => name)
   if (missing.length === 0) return []
   try {
     if (distroFamily() !== 'debian' || process.getuid?.() !== 0)
@@ -114,7 +114,7 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
     return missing
   } catch (error) {
     if (!(error instanceof SetupError)) throw error
-    if (needs.every(({ isOptional: forSome }) => forSome === true))
+    if (missingPackages.every(({ isOptional: forSome }) => forSome === true))
       say(`Jobs with torch.compile, Triton or vLLM will fail on this machine. ${error.message}`)
     else if (isRequired)
       throw new SetupError(`${error.message}\nTo do without the full sandbox, set SWARM_SANDBOX=auto.`)

@@ -1,4 +1,7 @@
-/** Builds a re-run of an earlier job, and lists what differs from it. Shared by all front ends. */
+/**
+ * Builds a re-run of an earlier job, and lists what differs from it. Shared by all front ends. In a `Caller`, `typed`
+ * holds the flags given for the new job, and `own` the caller's environment.
+ */
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
@@ -28,9 +31,12 @@ export interface Repeat {
   differences: (submitted: EarlierSubmission) => string[]
 }
 
-/** The caller's flags take precedence over the earlier ones. @throws UsageError */
+/**
+ * The caller's flags take precedence over the earlier ones.
+ * @throws UsageError
+ */
 export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promise<Repeat> {
-  refuseOtherKinds(stored)
+  refuseUnrepeatableJob(stored)
   refuseLostUpload(stored, caller)
   const earlier = earlierWithoutUnset(stored, caller.typed)
   const { job, jobFile } = earlier
@@ -87,7 +93,8 @@ export function flagsAgain({ flags }: EarlierSubmission): { flags: RunFlags; has
   }
 }
 
-function refuseOtherKinds(earlier: EarlierSubmission): void {
+/** Throws for notebooks, `swarm dev` sessions and fine-tunings, which cannot be re-run this way. */
+function refuseUnrepeatableJob(earlier: EarlierSubmission): void {
   const { job } = earlier
   if (earlier.variables.includes(NOTEBOOK_TOKEN))
     throw new UsageError(

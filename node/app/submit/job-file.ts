@@ -33,6 +33,7 @@ export const VERBATIM_FIELDS: readonly string[] = ALL_FIELDS.filter(([, field]) 
   ([name]) => name
 )
 
+/** `kind.written` is the form of a field's value in files. Its type `written` means that the source text is kept. */
 function isVerbatim({ kind }: Field): boolean {
   const { written } = kind
   return written.type === 'written' || ('of' in written && written.of.type === 'written')
@@ -109,6 +110,7 @@ export function warnOfIgnored({ flags, label }: JobFileParts, warn?: Warn): void
 /** Fields that are read directly instead of being converted to flags. */
 const NON_FLAG_FIELDS: ReadonlySet<FieldName> = new Set(['command', 'env', 'envFile'])
 
+/** Converts a file's fields to flags. `inFiles` is a field's name in files, if that differs from its flag. */
 function flagsOf(file: JobFile, folder: string): RunFlags {
   const entries = ALL_FIELDS.flatMap(([flag, { kind, inFiles = flag }]) => {
     const fileValue = file[inFiles as keyof JobFile] as never
@@ -126,7 +128,7 @@ export function withFlags<F extends RunFlags>(
   file: Pick<JobFileParts, 'flags' | 'label'>,
   flags: F
 ): { flags: F; label: LabelOf } {
-  const cliFlags = defined({ ...flags })
+  const cliFlags = withoutUndefined({ ...flags })
   const nameOf = (pair: string): string => pair.split('=', 1)[0] ?? ''
   const merged = (key: 'data' | 'timeout'): string[] => {
     const replaced = new Set((cliFlags[key] ?? []).map(nameOf))
@@ -139,6 +141,6 @@ export function withFlags<F extends RunFlags>(
 }
 
 /** Removes undefined values. */
-function defined<T extends object>(object: T): T {
+function withoutUndefined<T extends object>(object: T): T {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as T
 }

@@ -10,12 +10,12 @@ import { type FieldChange, uploadedJob } from './requests.ts'
 /** JupyterLab keeps settings and extensions compatible within version 4. Current Python needs at least 4.4. */
 export const JUPYTERLAB = 'jupyterlab>=4.4,<5'
 /** Enough for JupyterLab, a kernel and Ray, excluding the notebook's data. */
-export const MEMORY = '2GB'
+export const NOTEBOOK_MEMORY = '2GB'
 /** Matches the default of `--idle`. */
 const DEFAULT_IDLE_TIMEOUT_MS = 30 * 60_000
 const PROGRAM = ['python', '-m', 'swarm._notebook']
 
-export function variablesFor(idleMs: number): Record<string, string> {
+export function notebookVariables(idleMs: number): Record<string, string> {
   return {
     [NOTEBOOK_TOKEN]: randomBytes(32).toString('hex'),
     SWARM_NOTEBOOK_IDLE_S: String(Math.round(idleMs / 1000))
@@ -23,13 +23,17 @@ export function variablesFor(idleMs: number): Record<string, string> {
 }
 
 /** Builds the submission for a notebook started from the dashboard. `dir` is an empty temporary directory. */
-export async function notebookIn(
+export async function buildNotebookJob(
   dir: string,
   change: FieldChange,
   env: NodeJS.ProcessEnv
 ): Promise<Described<Submission>> {
   const requirements = join(dir, 'requirements.txt')
   writeFileSync(requirements, `${JUPYTERLAB}\n`)
-  const fields = { name: 'notebook', memory: MEMORY, minNodes: '1', requirements, ...change }
-  return await uploadedJob(dir, fields, { command: PROGRAM, env, variables: variablesFor(DEFAULT_IDLE_TIMEOUT_MS) })
+  const fields = { name: 'notebook', memory: NOTEBOOK_MEMORY, minNodes: '1', requirements, ...change }
+  return await uploadedJob(dir, fields, {
+    command: PROGRAM,
+    env,
+    variables: notebookVariables(DEFAULT_IDLE_TIMEOUT_MS)
+  })
 }

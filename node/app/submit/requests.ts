@@ -28,7 +28,7 @@ export interface RunRequest {
 }
 
 /** A submission whose result directory has been prepared. `onRefused` undoes that if the node rejects it. */
-export type Requested<Body> = Described<Body> & { onRefused: OnRefused }
+export type PreparedSubmission<Body> = Described<Body> & { onRefused: OnRefused }
 
 /** Field overrides by name. Null removes a field. */
 export type FieldChange = Readonly<Record<string, string | boolean | null>>
@@ -51,7 +51,10 @@ export function jobRequest({ job, folder, imports }: RunRequest, env: NodeJS.Pro
   return { ...origin, fields: flags, command, directory: folder, env, imports }
 }
 
-export async function requestedJob(request: RunRequest, env: NodeJS.ProcessEnv): Promise<Requested<Submission>> {
+export async function requestedJob(
+  request: RunRequest,
+  env: NodeJS.ProcessEnv
+): Promise<PreparedSubmission<Submission>> {
   const { folder, alsoFrom = [], callerPython } = request
   const described = await describeJob(jobRequest(request, env))
   const body = preferringPython(described.body, callerPython)
@@ -62,11 +65,11 @@ export async function requestedJob(request: RunRequest, env: NodeJS.ProcessEnv):
 }
 
 export async function requestedMap(
-  { job, folder, imports, callerPython, ...plan }: RunRequest & { inputs: string[] },
+  { job, folder, imports, callerPython, ...mapOptions }: RunRequest & { inputs: string[] },
   env: NodeJS.ProcessEnv
 ) {
   if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
-  const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), plan)
+  const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), mapOptions)
   const dir = body.dir || folder
   const onRefused = await keepOutOfArchives(body.output, dir, folder)
   return { ...described, onRefused, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
@@ -75,7 +78,7 @@ export async function requestedMap(
 export async function requestedStudy(
   { folder, ...value }: StudyFileContent & { folder: string },
   env: NodeJS.ProcessEnv
-): Promise<Requested<StudyBody>> {
+): Promise<PreparedSubmission<StudyBody>> {
   const file = { value, at: (path: ReadonlyArray<string | number>) => path.join('.'), digits: () => undefined }
   // Pass only HF_ENDPOINT, so that variables without a value cannot read the node's environment.
   const parsed = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
@@ -98,7 +101,7 @@ export async function uploadedJob(
   return { ...described, body: withResultsAtHome(isKept === true ? described.body : withoutRecipe(described.body)) }
 }
 
-/** For jobs from a browser, which has no current directory. */
+/** Puts a job's results under the home directory. Used for jobs from a browser, which has no current directory. */
 export function withResultsAtHome(job: Submission): Submission {
   return { ...job, output: join(homeResults(), basename(job.output)), reserveOutput: true }
 }

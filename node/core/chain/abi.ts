@@ -5,6 +5,7 @@
 import { ethHex } from 'micro-eth-signer'
 import { createContract, parseAbi } from 'micro-eth-signer/abi.js'
 
+/** The tuple type of the contract's `ChannelConfig`. */
 export const CONFIG = '(address,address,address,address,address,uint40,bytes32)'
 
 const PARAMETERS = {

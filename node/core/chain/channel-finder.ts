@@ -14,7 +14,7 @@ import { hex, isRateLimit, type Rpc } from './rpc.ts'
 import { CHANNEL_CREATED, createdChannel } from './signatures.ts'
 
 /** Common `eth_getLogs` range limits, in blocks. */
-const SPANS = [100_000, 10_000, 2_000, 1_000, 500, 100, 10, 5, 1]
+const RANGE_LIMITS = [100_000, 10_000, 2_000, 1_000, 500, 100, 10, 5, 1]
 /**
  * After this many successful requests, a wider range is tried again, since the rejection may have had another cause.
  */
@@ -38,6 +38,7 @@ export interface SearchStep {
   channels: Channel[]
   /** Where a later search may resume. Undefined for recent blocks. */
   cursor: SearchCursor | undefined
+  /** The number of blocks that remain to be searched. */
   leftBlocks: number
 }
 
@@ -46,7 +47,7 @@ export class ChannelFinder {
   readonly #payer: Address
   readonly #rpc: Rpc
   readonly #blocks: Blocks
-  #span = SPANS[0]!
+  #span = RANGE_LIMITS[0]!
   #successes = 0
 
   constructor(chain: Chain, payer: Address, rpc: Rpc, blocks: Blocks) {
@@ -126,16 +127,17 @@ export class ChannelFinder {
       logs = await this.#rpc.probe('eth_getLogs', { address: SETTLEMENT, topics: [CHANNEL_CREATED], ...range })
     } catch (error) {
       if (!(await this.#isDeclined(error))) throw error
-      const narrower = SPANS.find((span) => span <= last - first)
+      const narrower = RANGE_LIMITS.find((span) => span <= last - first)
       if (narrower === undefined) {
-        this.#span = SPANS[0]!
+        this.#span = RANGE_LIMITS[0]!
         throw error
       }
       this.#span = narrower
       this.#successes = 0
       return undefined
     }
-    if (++this.#successes % WIDEN_AFTER === 0) this.#span = SPANS.findLast((span) => span > this.#span) ?? this.#span
+    if (++this.#successes % WIDEN_AFTER === 0)
+      this.#span = RANGE_LIMITS.findLast((span) => span > this.#span) ?? this.#span
     if (!Array.isArray(logs)) throw this.#rpc.unusable('its response is malformed')
     return (logs as Array<{ data?: unknown } | null>).flatMap((log) => {
       if (typeof log?.data !== 'string' || !/^0x[\da-f]{448}$/i.test(log.data))

@@ -1,4 +1,7 @@
-/** One wallet's calls to the channel contract and the token. */
+/**
+ * One wallet's calls to the payment channel contract and the token. A payer deposits into a channel and signs vouchers
+ * for cumulative amounts. The receiver claims with a voucher, and settling pays out its claims.
+ */
 import { ethHex } from 'micro-eth-signer'
 import type { Address } from '../../../protocol/messages/payment.ts'
 import {
@@ -22,7 +25,7 @@ import { type Call, type Observer, type OnSigned, Sender, type SenderOptions, ty
 const CLAIM_GAS = 130_000n
 const AUTHORIZATION_TTL_MS = 3_600_000
 
-type ChannelPlan = (funds: ChannelFunds, config: unknown[]) => Call | undefined
+type ChannelCallBuilder = (funds: ChannelFunds, config: unknown[]) => Call | undefined
 
 export type ChainClientOptions = RpcOptions & SenderOptions
 
@@ -128,12 +131,12 @@ export class ChainClient {
    * Claims the earned amount, capped by the voucher and the balance. The payer can no longer withdraw claimed funds.
    */
   async claim({ channel, voucher, earnedMicro }: IncomingChannel, onSigned?: OnSigned): Promise<Sent | undefined> {
-    const plan: ChannelPlan = ({ balanceMicro, claimedMicro }, config) => {
+    const buildCall: ChannelCallBuilder = ({ balanceMicro, claimedMicro }, config) => {
       const total = Math.min(earnedMicro, voucher.totalMicro, balanceMicro)
       const row = [[config, BigInt(voucher.totalMicro)], ethHex.decode(voucher.signature), BigInt(total)]
       return total > claimedMicro ? contractCall(total - claimedMicro, 'claim', [row]) : undefined
     }
-    return await this.#updateChannel(channel, plan, onSigned)
+    return await this.#updateChannel(channel, buildCall, onSigned)
   }
 
   /** Pays out all claims of a receiver. */
@@ -146,12 +149,12 @@ export class ChainClient {
 
   /** For a provider: returns the balance above `keepMicro` to the payer at once. */
   async refund(channel: Channel, keepMicro: number, onSigned?: OnSigned): Promise<Sent | undefined> {
-    const plan: ChannelPlan = (funds, config) => {
+    const buildCall: ChannelCallBuilder = (funds, config) => {
       const micro = surplus(funds, keepMicro)
       if (micro <= 0) return undefined
       return { ...contractCall(micro, 'refund', config, BigInt(micro)), takesFrom: this.#idOf(channel) }
     }
-    return await this.#updateChannel(channel, plan, onSigned)
+    return await this.#updateChannel(channel, buildCall, onSigned)
   }
 
   /** For a payer: starts a delayed withdrawal of the balance above `keepMicro`. */
@@ -191,9 +194,13 @@ export class ChainClient {
     this.#rpc.close()
   }
 
-  async #updateChannel(channel: Channel, plan: ChannelPlan, onSigned?: OnSigned): Promise<Sent | undefined> {
+  async #updateChannel(
+    channel: Channel,
+    buildCall: ChannelCallBuilder,
+    onSigned?: OnSigned
+  ): Promise<Sent | undefined> {
     const config = configOf(this.#chain, channel)
-    return await this.#sender.send(async (block) => plan(await this.#readFunds(block, channel), config), onSigned)
+    return await this.#sender.send(async (block) => buildCall(await this.#readFunds(block, channel), config), onSigned)
   }
 
   #idOf(channel: Channel): string {

@@ -1,4 +1,7 @@
-/** A JSON-RPC client for the user's configured endpoint. Redirects are not followed. */
+/**
+ * A JSON-RPC client for the user's configured Ethereum endpoint. Redirects are not followed. A probe is a request that
+ * the endpoint may decline, such as a wide log range.
+ */
 import { addAbortListener } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
@@ -28,10 +31,10 @@ const LAGGING =
   /(?:header|block) not found|unknown block|unsupported block number|block ?(?:is )?out ?of ?range|beyond current head/i
 
 /** A failure that a retry would not fix. */
-class Unusable extends Error {}
+class PermanentRpcError extends Error {}
 
 /** A response with `Retry-After`. */
-class Busy extends Error {}
+class RetryAfterError extends Error {}
 
 export interface RpcOptions {
   rpcUrl: string
@@ -95,17 +98,17 @@ export class Rpc {
         const { result, error } = await this.#post(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }), signal)
         if (result !== undefined && !error) return result
         const message = error?.message
-        if (typeof message !== 'string') throw new Unusable('its response is not JSON-RPC')
+        if (typeof message !== 'string') throw new PermanentRpcError('its response is not JSON-RPC')
         const isRefusal = isProbe ? !OVERLOADED.test(message) && !LAGGING.test(message) : REVERTED.test(message)
         throw isRefusal ? refusal(message) : new Error(message)
       } catch (error) {
         this.#closed.signal.throwIfAborted()
         if (error instanceof ChainError) throw error
         if (deadline.aborted) throw this.unusable(`no response within ${this.#timeoutMs / 1000} s`)
-        if (error instanceof Busy) continue
-        if (error instanceof Unusable && isProbe) throw refusal(error.message)
+        if (error instanceof RetryAfterError) continue
+        if (error instanceof PermanentRpcError && isProbe) throw refusal(error.message)
         const { message, code = '' } = error as NodeJS.ErrnoException
-        const delayMs = error instanceof Unusable ? Infinity : (delaysMs.shift() ?? Infinity)
+        const delayMs = error instanceof PermanentRpcError ? Infinity : (delaysMs.shift() ?? Infinity)
         // For proxy errors use only the code, because their message includes the proxy's URL and password.
         const reason = message === '' || code.startsWith('ERR_PROXY') ? code : message
         if (performance.now() + delayMs >= deadlineMono) throw this.unusable(this.#sanitize(reason))
@@ -127,6 +130,7 @@ export class Rpc {
     return this.quantity(await this.call(method, ...params))
   }
 
+  /** Parses a JSON-RPC quantity, which is a hex integer. */
   quantity(value: unknown): bigint {
     if (typeof value === 'string' && /^0x[\da-f]{1,64}$/i.test(value)) return BigInt(value)
     throw this.unusable('its response is malformed')
@@ -136,6 +140,7 @@ export class Rpc {
     return new ChainError(code, `the RPC endpoint ${this.#url.host} ${detail}`)
   }
 
+  /** Returns the error for an endpoint that has failed. */
   unusable(reason: string): ChainError {
     const advice = 'try again, or name another with `swarm wallet setup`'
     return this.error(ChainErrorCode.unreachable, `failed (${reason}): ${advice}`)
@@ -162,7 +167,7 @@ export class Rpc {
     let text = ''
     for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
       text += chunk
-      if (text.length > MAX_RESPONSE_BYTES) throw new Unusable('its response is too large')
+      if (text.length > MAX_RESPONSE_BYTES) throw new PermanentRpcError('its response is too large')
     }
     if (!JSON_STATUSES.has(response.statusCode ?? 0)) throw this.#statusError(response)
     try {
@@ -175,12 +180,12 @@ export class Rpc {
 
   #statusError({ statusCode = 0, headers }: IncomingMessage): Error {
     const text = `HTTP ${statusCode}`
-    if (statusCode !== 408 && statusCode !== 429 && statusCode < 500) return new Unusable(text)
+    if (statusCode !== 408 && statusCode !== 429 && statusCode < 500) return new PermanentRpcError(text)
     const seconds = retrySeconds(headers['retry-after'], Date.now()) ?? 0
     if (seconds === 0) return new Error(text)
     const waitMs = Math.min(Math.max(seconds * 1000, RETRY_DELAYS_MS[0]), MAX_RETRY_AFTER_MS)
     this.#busyUntilMono = Math.max(this.#busyUntilMono, performance.now() + waitMs)
-    return new Busy(text)
+    return new RetryAfterError(text)
   }
 
   /** Redacts and truncates an error message, since an endpoint may echo the API key from its URL. */

@@ -1,4 +1,7 @@
-/** The EIP-712 data of a channel: its id, its vouchers, and the authorization of a deposit. */
+/**
+ * The EIP-712 data of a payment channel: its ID, its vouchers (signed cumulative amounts), and the authorization of a
+ * deposit.
+ */
 import { keccak_256 as keccak } from '@noble/hashes/sha3.js'
 import { ethHex, recoverAddressTyped, signTyped } from 'micro-eth-signer'
 import type { Address } from '../../../protocol/messages/payment.ts'
@@ -60,9 +63,9 @@ export function isAnonymous({ salt }: Channel): boolean {
 }
 
 /** Whether both refer to the same channel in the contract, even if one of them is anonymous. */
-export function isSameChannel(one: Channel, other: Channel): boolean {
-  const isAlike = (['chain', 'payer', 'receiver', 'authorizer'] as const).every((name) => one[name] === other[name])
-  return isAlike && Buffer.compare(saltOf(one), saltOf(other)) === 0
+export function isSameChannel(channel: Channel, other: Channel): boolean {
+  const isAlike = (['chain', 'payer', 'receiver', 'authorizer'] as const).every((name) => channel[name] === other[name])
+  return isAlike && Buffer.compare(saltOf(channel), saltOf(other)) === 0
 }
 
 /** The log topic of `ChannelCreated`, which is emitted on a channel's first deposit. */

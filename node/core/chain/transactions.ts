@@ -40,7 +40,7 @@ export interface Call {
 }
 
 /** Builds the call to send, from the state at `block`. Returns undefined if there is nothing to do. */
-export type Plan = (block: Block, nonce: bigint) => Promise<Call | undefined>
+export type CallBuilder = (block: Block, nonce: bigint) => Promise<Call | undefined>
 
 /** Called once a transaction is signed, before it is saved or sent. If it throws, the transaction is discarded. */
 export type OnSigned = () => void
@@ -85,6 +85,7 @@ interface Receipt {
 /** A transaction being broadcast. `refusal` is the endpoint's latest reason for rejecting it. */
 interface Delivery {
   signed: SignedTransaction
+  /** When it was last broadcast, on the monotonic clock. */
   sentMono: number
   refusal?: string | undefined
 }
@@ -118,10 +119,10 @@ export class Sender {
     blocks.seen(BigInt(this.#recentTransaction()?.block ?? 0))
   }
 
-  async send(plan: Plan, onSigned?: OnSigned): Promise<Sent | undefined> {
+  async send(buildCall: CallBuilder, onSigned?: OnSigned): Promise<Sent | undefined> {
     return await this.#queue.run(async () => {
       const { block, nonce, followsPending } = await this.#nextNonce()
-      const call = await plan(block, nonce)
+      const call = await buildCall(block, nonce)
       if (call === undefined) return undefined
       if (call.isTransfer === true) this.#rejectPossibleDuplicate(followsPending)
       const delivery = await this.#broadcast(call, block, nonce, onSigned)

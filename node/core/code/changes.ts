@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isWritable } from '../../machine/privileged/host/read.ts'
 import type { Listing } from './files.ts'
 import { readManifest, readStamps, type Source, writeStamps } from './manifest.ts'
-import { areSame, stamp, type Stamps } from './stamps.ts'
+import { areStampsCurrent, stamp, type Stamps } from './stamps.ts'
 
 /**
  * Whether a copy matches the current files of its source.
@@ -21,10 +21,10 @@ export function isUpToDate(
   const manifest = readManifest(copy)
   const stamps = readStamps(copy)
   if (manifest === undefined || stamps === undefined) return false
-  if (areSame(source.root, stamps)) return true
+  if (areStampsCurrent(source.root, stamps)) return true
   if (!isThorough) return false
   const currentStamps = stampListing(source.root, list(source), manifest.isLinked)
-  const isEqual = areEqual(list, source, { ...source, root: copy })
+  const isEqual = haveSameContents(list, source, { ...source, root: copy })
   // A confined node cannot write to its copy.
   if (isEqual && isWritable(copy)) writeStamps(copy, currentStamps)
   return isEqual
@@ -39,7 +39,7 @@ export function stampListing(root: string, { files, links, folders }: Listing, i
 }
 
 /** Whether both directories have the same files with the same content. */
-function areEqual(listFiles: (source: Source) => Listing, source: Source, copy: Source): boolean {
+function haveSameContents(listFiles: (source: Source) => Listing, source: Source, copy: Source): boolean {
   const listing = listFiles(source)
   return (
     isDeepStrictEqual(listing, listFiles(copy)) &&
@@ -47,9 +47,9 @@ function areEqual(listFiles: (source: Source) => Listing, source: Source, copy: 
   )
 }
 
-function isSameFile(one: string, other: string): boolean {
-  const a = lstatSync(one)
-  const b = lstatSync(other)
+function isSameFile(path: string, otherPath: string): boolean {
+  const a = lstatSync(path)
+  const b = lstatSync(otherPath)
   if (a.ino === b.ino && a.dev === b.dev) return true
-  return a.size === b.size && readFileSync(one).equals(readFileSync(other))
+  return a.size === b.size && readFileSync(path).equals(readFileSync(otherPath))
 }

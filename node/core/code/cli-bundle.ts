@@ -1,7 +1,7 @@
 /** Locates the CLI bundle, which loads in a fraction of the time of its 450 source modules. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { areSame, type Stamps } from './stamps.ts'
+import { areStampsCurrent, type Stamps } from './stamps.ts'
 
 /** The bundle's directory, relative to the npm package's `dist`. */
 export const PACKAGE_BUNDLE = 'cli-bundle'
@@ -27,7 +27,7 @@ export function findCliBundle(codeFolder: string): string | undefined {
     const bundles = join(codeFolder, CLONE_BUNDLES)
     const { folder, stamps } = JSON.parse(readFileSync(join(bundles, CURRENT_BUILD), 'utf8')) as CliBuild
     const entry = join(bundles, folder, 'entry.js')
-    return existsSync(entry) && areSame(codeFolder, stamps) ? entry : undefined
+    return existsSync(entry) && areStampsCurrent(codeFolder, stamps) ? entry : undefined
   } catch {
     // The CLI falls back to running from source.
     return undefined

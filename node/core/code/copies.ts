@@ -4,7 +4,7 @@
  *
  * Nodes with the same files share a copy, whose manifest records its source. Swarm's own files are nested in the copy
  * of its dependencies, so that Node.js resolves these:
- * `<home>/<machine>/<clone>/0/node_modules` and `<home>/<machine>/<clone>/0/swarm/0/node`.
+ * `<copiesDir>/<machine>/<clone>/0/node_modules` and `<copiesDir>/<machine>/<clone>/0/swarm/0/node`.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -16,7 +16,7 @@ import { isUpToDate, stampListing } from './changes.ts'
 import * as files from './files.ts'
 import { readManifest, type Source, writeManifest, writeStamps } from './manifest.ts'
 import { type Content, foldersIn, releaseFolder, removeUnused, useFolder } from './shared-folder.ts'
-import { areSame } from './stamps.ts'
+import { areStampsCurrent } from './stamps.ts'
 
 /**
  * The environment variable that points to an existing copy, or to a container image's files. It has no SWARM_ prefix,
@@ -78,6 +78,7 @@ export function releaseCopy(root: string): void {
   releaseFolder(dirname(dirname(root)))
 }
 
+/** Describes how to check and fill a copy. Stamps are file metadata, which reveal changes without reading the files. */
 function copyContent(
   source: Source,
   list: (source: Source) => files.Listing,
@@ -93,7 +94,7 @@ function copyContent(
       const isLinked = files.copyFiles(listing, root, folder, mayLink)
       writeManifest(folder, { ...source, version: version(), isLinked })
       writeStamps(folder, stampListing(root, listing, isLinked))
-      return areSame(root, stampsBeforeCopy)
+      return areStampsCurrent(root, stampsBeforeCopy)
     }
   }
 }

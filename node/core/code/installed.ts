@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { isUpToDate, stampListing as stampsOf } from './changes.ts'
 import { ownFiles } from './files.ts'
 import { readManifest, type Source } from './manifest.ts'
-import { areSame, type Stamps } from './stamps.ts'
+import { areStampsCurrent, type Stamps } from './stamps.ts'
 import type { InstalledSchema } from './schema.ts'
 
 const execute = promisify(execFile)
@@ -27,7 +27,7 @@ let stampsWhenChanged: Stamps | undefined
 let cached: { atMs: number; view: Promise<InstalledView | undefined> } | undefined
 
 /**
- * Resolves with undefined if this process does not run from a copy.
+ * Resolves with undefined if this process does not run from a copy of the installation (see `copies.ts`).
  * @param copy the directory that this process runs from
  * @param maxAgeMs the maximum age of a cached result
  */
@@ -47,7 +47,7 @@ async function readInstalledView(copy: string): Promise<InstalledView | undefine
 function hasChanged(source: Source, copy: string): boolean {
   try {
     if (isUpToDate(ownFiles, source, copy, false)) return false
-    if (stampsWhenChanged !== undefined && areSame(source.root, stampsWhenChanged)) return true
+    if (stampsWhenChanged !== undefined && areStampsCurrent(source.root, stampsWhenChanged)) return true
     const currentStamps = stampsOf(source.root, ownFiles(source), false)
     if (isUpToDate(ownFiles, source, copy, true)) return false
     stampsWhenChanged = currentStamps

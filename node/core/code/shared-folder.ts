@@ -11,7 +11,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isAlive as isPidAlive, withFileLock } from '../disk/file-lock.ts'
-import { identify, isAlive } from '../../machine/privileged/host/process-table.ts'
+import { identifyProcess, isAlive } from '../../machine/privileged/host/process-table.ts'
 import { moveIntoPlace } from '../disk/sync.ts'
 
 /** The content that a shared directory should have. */
@@ -31,11 +31,12 @@ const REMOVED_PREFIX = 'removed-'
 /** Acquires a directory with this content, and holds it until this process exits. */
 export async function useFolder(parentDir: string, content: Content): Promise<string> {
   const folder =
-    acquireMatching(parentDir, (one) => content.isIn(one, false)) ??
+    acquireMatching(parentDir, (candidate) => content.isIn(candidate, false)) ??
     (await withFileLock(
       join(parentDir, 'lock'),
       async () =>
-        acquireMatching(parentDir, (one) => content.isIn(one, true)) ?? (await createFolder(parentDir, content)),
+        acquireMatching(parentDir, (candidate) => content.isIn(candidate, true)) ??
+        (await createFolder(parentDir, content)),
       () => {}
     ))
   process.on('exit', () => releaseFolder(folder))
@@ -140,7 +141,7 @@ export function releaseFolder(folder: string): void {
 
 /** The pid and, on Linux, the start time, since pids are reused. */
 function processMarkerName(): string {
-  return `${process.pid}-${identify(process.pid)?.startTime ?? ''}`
+  return `${process.pid}-${identifyProcess(process.pid)?.startTime ?? ''}`
 }
 
 function isRunning(name: string): boolean {

@@ -11,7 +11,7 @@ import { lstatSync } from 'node:fs'
 export type Stamps = string[]
 
 /** Whether all stamped paths are unchanged. */
-export function areSame(root: string, stamps: Stamps): boolean {
+export function areStampsCurrent(root: string, stamps: Stamps): boolean {
   return stamps.every((saved) => stamp(root, pathOf(saved)) === saved)
 }
 

@@ -9,7 +9,10 @@ export class ConfigError extends SwarmError {
   }
 }
 
-/** The name that is closest to a mistyped one. Undefined if even that differs in more than a third of its letters. */
+/**
+ * The name that is closest to a mistyped one. Undefined if even that needs more than two edits, and differs in more
+ * than a third of its letters.
+ */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
   const ranked = names.map((other) => ({ other, edits: editDistance(name, other) })).sort((a, b) => a.edits - b.edits)
   const best = ranked[0]

@@ -16,7 +16,7 @@ import { DATA_HOSTS, parseDataHosts } from '../offering/data-hosts.ts'
 import { parseAmount } from '../text/money.ts'
 import { parsePrice, PRICE } from '../offering/price.ts'
 
-/** One type of value. */
+/** A setting's value type: how its values are parsed, described and formatted. */
 export interface Kind<T> {
   /** Parses the text of a variable or flag, and the plain JSON value of config.json. */
   schema: z.ZodType<T>
@@ -39,6 +39,7 @@ export function text(pattern: RegExp, accepted: string, placeholder: string): Ki
   return { schema: z.string().trim().regex(pattern), accepted, placeholder, write: String }
 }
 
+/** The `swarm only` setting, which restricts the providers that this node's jobs may run on. Empty if it is unset. */
 export const only: Kind<string> = text(new RegExp(`^$|${ONLY_PATTERN.source}`), ONLY, 'WHO')
 
 export const projectKey: Kind<string> = {
@@ -123,11 +124,11 @@ export function list<T extends string>(
   item: z.ZodType<T, string>,
   accepted: string,
   placeholder: string,
-  itemsOf = commaList
+  splitItems = commaList
 ): Kind<T[]> {
   const parts = z.union([
-    z.array(z.string()).transform((all) => all.flatMap((text) => itemsOf(text))),
-    z.string().transform((text) => itemsOf(text))
+    z.array(z.string()).transform((all) => all.flatMap((text) => splitItems(text))),
+    z.string().transform((text) => splitItems(text))
   ])
   return {
     schema: parts.transform((all) => [...new Set(all)]).pipe(z.array(item)),
@@ -217,7 +218,7 @@ export const money: Kind<string> = validatedBy(
 /** A price per GPU hour. */
 export const price: Kind<string> = validatedBy(parsePrice, PRICE, 'AMOUNT')
 
-/** The power that jobs may draw. */
+/** GPU power limits that apply while a job is running. */
 export const powerLimits = validatedBy(parsePowerLimits, POWER_LIMITS, 'WATTS')
 
 /** UDP ports for the WireGuard devices of jobs, one port for each job. */

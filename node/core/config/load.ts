@@ -10,7 +10,7 @@ import { defaultOf, parseSetting } from './setting.ts'
 import { CONFIG_KEYS, type Config, type ConfigKey, keyFlagOf, nameOf, variableOf } from './table.ts'
 import { damageOf } from '../disk/last-good.ts'
 import { stricterOf } from '../text/only.ts'
-import { refusePlanted } from '../disk/planted.ts'
+import { refuseSpecialFiles } from '../disk/planted.ts'
 import { checkSocket, isRootSetting, readRootSettings, withRootSettings } from './root-settings.ts'
 
 /** Where a value comes from. */
@@ -88,12 +88,15 @@ export function resolveConfig(inputs: ConfigInputs): LoadedConfig {
     file: inputs.fileName ?? '',
     warnings: unknownKeyWarnings(inputs)
   }
-  enforceSavedOnlyRule(loaded, inputs)
+  enforceSavedProviderRestriction(loaded, inputs)
   return loaded
 }
 
-/** A stale flag or variable in a script must not loosen the restriction saved by `swarm only`. */
-function enforceSavedOnlyRule({ config, sources, warnings }: LoadedConfig, inputs: ConfigInputs): void {
+/**
+ * The `only` setting restricts which providers may run this node's jobs. A stale flag or variable in a script must not
+ * loosen the value that `swarm only` saved.
+ */
+function enforceSavedProviderRestriction({ config, sources, warnings }: LoadedConfig, inputs: ConfigInputs): void {
   const stored = pickSource('only', { ...inputs, flags: {} }, {})
   if (stored.source !== 'file') return
   const saved = parseSetting('only', stored.raw, stored.field)
@@ -113,7 +116,7 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
   const { config } = resolveConfig({ env, flags })
   const fileName = configFileOf(config.dataDir)
   const rootSettings = readRootSettings(config.dataDir)
-  if (rootSettings !== undefined) refusePlanted(config.dataDir)
+  if (rootSettings !== undefined) refuseSpecialFiles(config.dataDir)
   const fileSettings = readConfigFile(fileName)
   const file = withRootSettings(fileSettings, rootSettings)
   // The file is inside the data directory, so it cannot select a different one.
@@ -131,8 +134,9 @@ export function loadConfig(flags: Record<string, unknown> = {}, env: NodeJS.Proc
 }
 
 /**
- * Only `swarm config set confine false` can end confinement. Otherwise a node running as root would trust files that
- * the confined one wrote.
+ * A confined node runs without root, but can write its data directory. Only `swarm config set confine false` can end
+ * confinement, because otherwise a node running as root would trust files that the confined one wrote. Also warns about
+ * root-only settings that were changed in config.json.
  */
 function enforceConfinement(
   { config, file, warnings }: LoadedConfig,
@@ -171,6 +175,9 @@ function applyJoinToken({ config, sources, warnings }: LoadedConfig): void {
   else warnings.push(`this node does not serve its join token's owner, who is in the network ${membership.network}`)
 }
 
+/**
+ * The highest-precedence source that sets `key`, and its unparsed value. `field` names that source in error messages.
+ */
 function pickSource(
   key: ConfigKey,
   inputs: ConfigInputs,

@@ -30,7 +30,10 @@ const MembershipSchema = z.object({
   bootstrap: z.array(z.string()),
   /** The token's secret. Kept only until the owner has exchanged it for `pass`. */
   key: z.string().optional(),
-  /** The owner's signature over this node's peer ID. It is useless on other machines. */
+  /**
+   * The credential that the owner issues to this node: the owner's signature over its peer ID. It is useless on other
+   * machines.
+   */
   pass: z.string().optional(),
   roster: RosterSchema.optional()
 })

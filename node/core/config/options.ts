@@ -33,13 +33,13 @@ export function configOptions(keys: readonly ConfigKey[] = CONFIG_KEYS): ConfigO
     const description = sentence.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase())
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flag = flagOf(key)
-    const isOff = flag.startsWith('--no-')
+    const isNegatedFlag = flag.startsWith('--no-')
     return {
       key,
       flags: `${flag}${value}`,
       ...(keyFlagOf(key) !== flag && { hiddenFlags: `${keyFlagOf(key)}${value}` }),
       heading: HELP_HEADINGS[topic],
-      description: isOff
+      description: isNegatedFlag
         ? `do not ${description} (${variableOf(key)}=false)`
         : `${description} (default: ${defaultWithUnit(key)}; ${variableOf(key)})`
     }

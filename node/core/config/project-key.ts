@@ -13,9 +13,9 @@ const PATTERN = /^swarm-project-[\w-]{1,40000}$/
 export const PROJECT_REJECTED_WARNING = 'no machine takes jobs of the project'
 
 const ProjectKeySchema = z.object({
-  /** The seed of the key that signs for new nodes. */
+  /** The seed of the project's signing key, which vouches for each new node. */
   seed: z.base64url(),
-  /** The grant that the owner has signed: see `node/jobs/projects/grant.ts`. */
+  /** The project's permissions, as signed by the owner: see `node/jobs/projects/grant.ts`. */
   grant: z.string(),
   signature: z.base64url(),
   network: z.string(),

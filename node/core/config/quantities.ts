@@ -10,7 +10,8 @@ import type { Kind } from './kinds.ts'
 /** 365 days. Timers support more, but a longer duration is almost certainly a typo. */
 const MAX_DURATION_MS = 365 * DAY_MS
 /**
- * The largest factor by which rounding up may increase a value. It is enough to round any whole number of GB to GiB.
+ * Values are rounded up to a whole number of the stored unit, and rejected if that increases them by more than this
+ * factor. It is enough to round any whole number of GB to GiB.
  */
 const MAX_ROUNDING = 1.1
 

@@ -63,8 +63,11 @@ export function checkSocket(socket: string, dataDir: string): void {
   })
 }
 
-/** The path of a file that commands act on and the node does not need. For a confined node it is in `host/`. */
-export function commandsPath(dataDir: string, name: 'setup.json' | 'dev-sync' | '' = ''): string {
+/**
+ * The path of a file that only CLI commands use. They trust its content, so for a confined node it is in `host/`, out
+ * of the node's reach.
+ */
+export function cliFilePath(dataDir: string, name: 'setup.json' | 'dev-sync' | '' = ''): string {
   return join(dataDir, hasRootSettings(dataDir) ? 'host' : '', name)
 }
 

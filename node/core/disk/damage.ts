@@ -44,7 +44,8 @@ function countSecrets(bytes: Buffer): number | undefined {
 }
 
 /**
- * An empty file is corrupt if its copy has secrets: Swarm always writes both together, so something else emptied it.
+ * For networks.json. A file without secrets is also corrupt if its last good copy has some: Swarm always writes both
+ * together, so something else emptied it.
  */
 export const isDamagedSecrets: DamageTest = (bytes, copy) => {
   const count = countSecrets(bytes)

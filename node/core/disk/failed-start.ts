@@ -23,7 +23,7 @@ export function failedStart(dataDir: string): FailedStart | undefined {
 }
 
 /** Awaits a node's startup, and records or clears its failure. */
-export async function noteStart<T>(dataDir: string, starting: Promise<T>): Promise<T> {
+export async function recordStartOutcome<T>(dataDir: string, starting: Promise<T>): Promise<T> {
   let failure: NodeJS.ErrnoException | undefined
   try {
     return await starting

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { quickCalls } from './file-calls.ts'
+import { createAdaptiveFileCall } from './file-calls.ts'
 
 const CALLS = 200
 
@@ -14,7 +14,7 @@ for (const { disk, callMs, minYields, maxYields } of [
     const base = mkdtempSync(join(tmpdir(), 'swarm-calls-'))
     t.teardown(() => rmSync(base, { recursive: true }))
     let nowMs = 0
-    const call = quickCalls(() => (nowMs += callMs))
+    const call = createAdaptiveFileCall(() => (nowMs += callMs))
     const file = join(base, 'file')
     const fd = await call('open', file, 'wx')
     let yields = 0

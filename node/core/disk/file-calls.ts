@@ -56,7 +56,7 @@ export function pacer(nowMs = (): number => performance.now()): () => Promise<vo
  * Returns a `FileCall` for one batch of short calls on one disk. It blocks until the time budget runs out, then uses
  * the thread pool.
  */
-export function quickCalls(nowMs = (): number => performance.now()): FileCall {
+export function createAdaptiveFileCall(nowMs = (): number => performance.now()): FileCall {
   let creditMs = MAX_CREDIT_MS
   const pause = pacer(nowMs)
   return async (name, ...args) => {

@@ -1,6 +1,6 @@
 /**
- * Checks from the mount table whether a confined node has been granted a path, so that a hidden path is not mistaken
- * for a missing or empty one.
+ * A confined node runs without root and sees only the directories that its user has granted, each as a mount. This
+ * checks the mount table for a grant, so that a hidden path is not mistaken for a missing or empty one.
  */
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -21,6 +21,7 @@ export function checkGranted(requestedPath: string, access: Access = 'read', mes
   if (!isConfined()) return
   const { path } = resolveLinks(requestedPath)
   const options = mountOptionsAt(path)
+  // Grants are ID-mapped mounts. A read-only grant without ID mapping is marked by `nodiratime` instead.
   const isMapped = options.includes('idmapped')
   if (access === 'write' ? isMapped && options.includes('rw') : isMapped || options.includes('nodiratime')) return
   const subject = path === requestedPath ? path : `${requestedPath} leads to ${path}, which`

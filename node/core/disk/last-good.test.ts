@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { patchConfigFile, readConfigFile } from '../config/index.ts'
-import { checkNetworkNotLost, chooseNetwork, keepNetwork, knownNetwork, newSecret } from '../networks/networks.ts'
+import { checkNetworkNotLost, chooseNetwork, saveNetworkSecret, knownNetwork, newSecret } from '../networks/networks.ts'
 import { missingFileWarnings, recoverAll, saveState, takeMissingFileWarnings } from './last-good.ts'
 import { confirmRecoveries, recoveryWarnings, unconfirmedRecoveries } from './recoveries.ts'
 
@@ -96,7 +96,7 @@ test('a note that is damaged itself still waits for the owner', (t) => {
 test('damaged secrets come back as those of the network that was joined last', (t) => {
   const { dir, networks } = dataFolder(t)
   const secret = newSecret()
-  for (const each of [newSecret(), secret]) keepNetwork(dir, 'lab', { secret: each, addresses: [] })
+  for (const each of [newSecret(), secret]) saveNetworkSecret(dir, 'lab', { secret: each, addresses: [] })
   t.is(statSync(join(dir, 'last-good', 'networks.json')).mode & 0o777, 0o600)
   writeFileSync(networks, '')
   recoverAll(dir)
@@ -125,7 +125,7 @@ test('without its secret, a node does not enter the public network of the same n
 
 test('a node of a private network whose settings are lost does not enter the default network', (t) => {
   const { dir, config } = dataFolder(t)
-  keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
+  saveNetworkSecret(dir, 'lab', { secret: newSecret(), addresses: [] })
   writeFileSync(config, '')
   recoverAll(dir)
   t.throws(() => checkNetworkNotLost(dir, 'swarm'), { message: /choose one of lab, open, swarm: swarm join NAME/ })
@@ -204,7 +204,7 @@ test('a missing file with a damaged copy is reported as lost, once', (t) => {
 test('emptied secrets come back, unless Swarm has emptied them', (t) => {
   const { dir, networks } = dataFolder(t)
   const secret = newSecret()
-  const { undo } = keepNetwork(dir, 'lab', { secret, addresses: [] })
+  const { undo } = saveNetworkSecret(dir, 'lab', { secret, addresses: [] })
   writeFileSync(networks, '{}')
   recoverAll(dir)
   t.deepEqual(knownNetwork(dir, 'lab')?.secret, secret)
@@ -215,7 +215,7 @@ test('emptied secrets come back, unless Swarm has emptied them', (t) => {
 
 test('the error for deleted secrets names their copy, before and after a start has set it aside', (t) => {
   const { dir, networks } = dataFolder(t)
-  keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
+  saveNetworkSecret(dir, 'lab', { secret: newSecret(), addresses: [] })
   mkdirSync(join(dir, 'peers-lab'))
   const good = readFileSync(networks)
   rmSync(networks)

@@ -104,14 +104,14 @@ export function damageIn(dataDir: string): Damage[] {
 export function saveState(file: string, content: string): void {
   recover(file)
   replaceFileSync(file, content)
-  if (DAMAGE_TESTS.has(basename(file))) keepCopy(file)
+  if (DAMAGE_TESTS.has(basename(file))) updateLastGoodCopy(file)
 }
 
 /**
  * Updates a file's last good copy. If that fails, the copy is removed, because restoring a stale one would undo a
  * change.
  */
-export function keepCopy(file: string): void {
+export function updateLastGoodCopy(file: string): void {
   const bytes = bytesOf(file)
   const copy = copyPathOf(file)
   // Keep the copy if the file is missing or unreadable, which is when it is needed most.
@@ -126,8 +126,8 @@ export function keepCopy(file: string): void {
 }
 
 /**
- * Whether a missing file is restored automatically. Only people.json is, because a node without its bans would admit
- * anyone.
+ * Whether a missing file is restored automatically. Only people.json is, because a node without its bans would let
+ * anyone in.
  */
 function shouldAutoRestore(file: string, copy: Buffer): boolean {
   // If it was restored once and is missing again, the owner wants to reset it.
@@ -221,6 +221,6 @@ function recover(file: string): void {
 export function recoverAll(dataDir: string): void {
   for (const name of DAMAGE_TESTS.keys()) {
     recover(join(dataDir, name))
-    keepCopy(join(dataDir, name))
+    updateLastGoodCopy(join(dataDir, name))
   }
 }

@@ -11,13 +11,14 @@ import { resolveLinks } from '../../machine/privileged/monitor/grants/paths.ts'
 export const dataDirs = new Map<string, string>()
 
 /**
- * Data directories that are known without a connection: in a command before it connects, and in a node that is no
- * longer confined.
+ * Data directories that are known without a connection: those of a CLI command before it connects, and of a node that
+ * is no longer confined.
  */
-export const commandsDataDirs = new Set<string>()
+export const unconnectedDataDirs = new Set<string>()
 
+/** Whether a confined node may have written the path, or any symlink on the way to it. */
 export function isNodeWritten(path: string): boolean {
-  const writableDirs = [...dataDirs.values(), ...commandsDataDirs].flatMap((dataDir) => {
+  const writableDirs = [...dataDirs.values(), ...unconnectedDataDirs].flatMap((dataDir) => {
     const file = join(dataDir, 'host', 'grants.json')
     if (!existsSync(file)) return []
     return [resolveLinks(dataDir).path, ...(JSON.parse(readFileSync(file, 'utf8')) as { written: string[] }).written]

@@ -8,10 +8,10 @@ import { makeFolder, missingFolders, removeEmptyFolders } from './folder.ts'
 import { syncToDisk } from './sync.ts'
 
 /**
- * Creates `preferredPath`, or else `wanted-2` and so on, and passes it to `use`. If that throws, the new directories
- * are removed if empty.
+ * Creates `preferredPath`, or if it exists the same path with the suffix -2, -3 and so on, and passes it to `use`. If
+ * that throws, the new directories are removed if empty.
  */
-export async function withOwnFolder<T>(preferredPath: string, use: (folder: string) => Promise<T>): Promise<T> {
+export async function withUniqueFolder<T>(preferredPath: string, use: (folder: string) => Promise<T>): Promise<T> {
   const parents = await missingFolders(dirname(preferredPath))
   let folder = preferredPath
   for (let number = 2; await existsOrCreate(folder); number++) folder = `${preferredPath}-${number}`
@@ -25,7 +25,7 @@ export async function withOwnFolder<T>(preferredPath: string, use: (folder: stri
 }
 
 /** Removes a default result directory if it is still empty, such as that of a job that found no provider. */
-export async function releaseOwnFolder(folder: string): Promise<void> {
+export async function releaseUniqueFolder(folder: string): Promise<void> {
   if (/\/swarm-results\/[^/]+-\d{8}-\d{6}(-\d+)?$/.test(folder)) await rmdir(folder).catch(() => {})
 }
 

@@ -6,7 +6,7 @@ import { existsSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { readJsonSync } from '../text/json.ts'
 import { replaceFileSync } from './replace-file.ts'
-import { isUnconfirmedRestore, restoredNote } from './restored.ts'
+import { isUnconfirmedRestore, restoredMarkerFile } from './restored.ts'
 import { syncToDiskSync } from './sync.ts'
 
 /**
@@ -21,8 +21,8 @@ const OUTCOMES: Record<Recoveries[string], string> = {
   missing: 'was missing and was restored from its last good copy (to reset it, stop the node and delete it again)'
 }
 
-export const CONFIRM = 'swarm friend confirm'
-export const CONFIRM_RESTORE = `turn the old node off, check \`swarm friends\`, then run: ${CONFIRM}`
+export const CONFIRM_COMMAND = 'swarm friend confirm'
+export const CONFIRM_RESTORE_HINT = `turn the old node off, check \`swarm friends\`, then run: ${CONFIRM_COMMAND}`
 
 function recordFile(dataDir: string): string {
   return join(dataDir, 'recovered.json')
@@ -47,13 +47,13 @@ export function noteRecovery(file: string, outcome: Recoveries[string]): void {
 
 export function confirmRecoveries(dataDir: string): void {
   rmSync(recordFile(dataDir), { force: true })
-  rmSync(restoredNote(dataDir), { force: true })
+  rmSync(restoredMarkerFile(dataDir), { force: true })
   syncToDiskSync(dataDir)
 }
 
 /** Warnings for the owner. Empty if there is nothing to confirm. */
 export function recoveryWarnings(dataDir: string): string[] {
-  const restored = `this node was restored from a backup, so it offers nothing, places no jobs and resumes no workloads; ${CONFIRM_RESTORE}`
+  const restored = `this node was restored from a backup, so it offers nothing, places no jobs and resumes no workloads; ${CONFIRM_RESTORE_HINT}`
   return [...(isUnconfirmedRestore(dataDir) ? [restored] : []), ...damageWarnings(dataDir)]
 }
 
@@ -63,6 +63,6 @@ function damageWarnings(dataDir: string): string[] {
   const parts = Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)
   const summary = parts.join('; ') || `a file in ${dataDir} was damaged`
   return [
-    `${summary}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM}`
+    `${summary}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM_COMMAND}`
   ]
 }

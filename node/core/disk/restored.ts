@@ -9,12 +9,12 @@ export function restoringFolder(dataDir: string): string {
 }
 
 /** A marker file that exists until the owner has confirmed the restored node. */
-export function restoredNote(dataDir: string): string {
+export function restoredMarkerFile(dataDir: string): string {
   return join(dataDir, 'restored.json')
 }
 
 export function isUnconfirmedRestore(dataDir: string): boolean {
-  return existsSync(restoredNote(dataDir))
+  return existsSync(restoredMarkerFile(dataDir))
 }
 
 /** @throws NodeError if a restore is running or was interrupted, so that the directory may be incomplete */

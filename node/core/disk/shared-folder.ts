@@ -31,7 +31,7 @@ export async function checkUnclaimed(dataDir: string, localHostname = hostname()
   )
 }
 
-export async function isOnNetwork(dir: string): Promise<boolean> {
+export async function isOnNetworkFileSystem(dir: string): Promise<boolean> {
   return process.platform === 'linux' && NETWORK_TYPES.includes((await statfs(dir)).type)
 }
 

@@ -17,7 +17,7 @@ const REMOVED_CODES = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO']
 /** Each sync waits for the disk. For more files than this, one sync of their whole file system is faster. */
 const MAX_SINGLE_SYNCS = 200
 
-function throwIfFailing(error: unknown): void {
+function throwUnlessSyncUnsupported(error: unknown): void {
   if (!CANNOT_SYNC_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error
 }
 
@@ -28,7 +28,7 @@ export async function syncToDisk(path: string | Buffer): Promise<void> {
     await using handle = await open(path, constants.O_RDONLY | constants.O_NONBLOCK)
     await handle.sync()
   } catch (error) {
-    throwIfFailing(error)
+    throwUnlessSyncUnsupported(error)
   }
 }
 
@@ -39,7 +39,7 @@ export function syncToDiskSync(path: string): void {
     fd = openSync(path, 'r')
     fsyncSync(fd)
   } catch (error) {
-    throwIfFailing(error)
+    throwUnlessSyncUnsupported(error)
   } finally {
     if (fd !== undefined) closeSync(fd)
   }

@@ -72,7 +72,7 @@ export function isUtf16(encoding: string | undefined): encoding is 'UTF-16LE' | 
   return encoding === 'UTF-16LE' || encoding === 'UTF-16BE'
 }
 
-export function withoutUtf8Mark(bytes: Buffer): Buffer {
+export function withoutUtf8Bom(bytes: Buffer): Buffer {
   return bytes.toString('hex', 0, 3) === 'efbbbf' ? bytes.subarray(3) : bytes
 }
 

@@ -61,8 +61,8 @@ function matches(event: LogEvent, filter: EventFilter): boolean {
 }
 
 /**
- * Writes are small and synchronous, so every event that precedes a message is in the file by the time the message
- * arrives.
+ * Writes are small and synchronous, and the log is flushed before the node sends a message to a peer. So every event
+ * that precedes a message is in the file by the time the message arrives.
  */
 export class EventLog {
   #options: EventLogOptions

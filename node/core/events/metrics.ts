@@ -24,11 +24,11 @@ export interface Metrics {
   /** 1 for each alert rule that is firing. */
   alerts: Pick<Gauge<'rule'>, 'set' | 'reset'>
   /** Metrics of this machine's GPUs, labeled by UUID. */
-  gpus: Record<GpuLevel, Pick<Gauge<'gpu'>, 'set' | 'reset'>>
+  gpus: Record<GpuMetricName, Pick<Gauge<'gpu'>, 'set' | 'reset'>>
   setPool: (view: PoolView) => void
 }
 
-export type GpuLevel = 'utilisation' | 'memoryBytes' | 'memoryTotalBytes' | 'celsius' | 'watts'
+export type GpuMetricName = 'utilisation' | 'memoryBytes' | 'memoryTotalBytes' | 'celsius' | 'watts'
 
 const NO_OP = { inc: () => {}, set: () => {}, reset: () => {}, startTimer: () => () => 0 }
 

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { multiaddr } from '@multiformats/multiaddr'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
-import { checkClosedName, type ClosedNetwork, NetworkError, NetworkErrorCode } from './networks.ts'
+import { checkPrivateNetworkName, type ClosedNetwork, NetworkError, NetworkErrorCode } from './networks.ts'
 import { SECRET_BYTES } from '../disk/secrets-file.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { usesWebSocket } from '../text/websocket-address.ts'
@@ -17,10 +17,10 @@ export interface NetworkInvitation extends ClosedNetwork {
 }
 
 export const NETWORK_INVITATION_PREFIX = 'swarm://join/'
-export const MAX_TEXT_CHARS = 100
+export const MAX_INVITATION_CHARS = 100
 /**
  * The longest invitation that is parsed. It allows for a WebSocket address, whose hostname can have 253 characters.
- * Version 0.3.0 accepts only `MAX_TEXT_CHARS`.
+ * Version 0.3.0 accepts only `MAX_INVITATION_CHARS`.
  */
 const MAX_READ_CHARS = 500
 const MAX_ADDRESSES = 3
@@ -30,19 +30,19 @@ const CHECKSUM_BYTES = 2
  * Encodes an invitation. Drops trailing TCP addresses if it would be too long: with a 32-character name, none fit. One
  * WebSocket address is always included, whatever its length.
  */
-export function writeNetworkText({ name, secret, addresses }: NetworkInvitation): string {
+export function encodeNetworkInvitation({ name, secret, addresses }: NetworkInvitation): string {
   const textWith = (chosen: string[]): string => {
     const addressBytes = chosen.map((address) => multiaddr(address).bytes)
     const body = Buffer.concat([secret, checksumOf(name, Buffer.concat([secret, ...addressBytes])), ...addressBytes])
     return `${NETWORK_INVITATION_PREFIX}${name}#${toString(body, 'base58btc')}`
   }
   const tcp = addresses.filter((address) => !usesWebSocket(address)).slice(0, MAX_ADDRESSES)
-  while (tcp.length > 0 && textWith(tcp).length > MAX_TEXT_CHARS) tcp.pop()
+  while (tcp.length > 0 && textWith(tcp).length > MAX_INVITATION_CHARS) tcp.pop()
   return textWith([...tcp, ...addresses.filter(usesWebSocket).slice(0, 1)])
 }
 
 /** @throws NetworkError */
-export function readNetworkText(text: string): NetworkInvitation {
+export function decodeNetworkInvitation(text: string): NetworkInvitation {
   const [, name = '', encoded = ''] =
     /^swarm:\/\/join\/([^#]*)#(\w+)$/i.exec(pastedToken(text).replace('%23', '#')) ?? []
   const bytes = decodeBase58(encoded)
@@ -54,7 +54,7 @@ export function readNetworkText(text: string): NetworkInvitation {
       NetworkErrorCode.text,
       'the invitation is incomplete: copy all of the text that `swarm network` prints on a node of that network, and put it in quotes'
     )
-  checkClosedName(name)
+  checkPrivateNetworkName(name)
   return { name, secret, addresses: addressesIn(addressBytes) }
 }
 

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { renderUnicodeCompact } from 'uqr'
-import { MAX_TEXT_CHARS, readNetworkText, writeNetworkText } from './invitation.ts'
+import { MAX_INVITATION_CHARS, decodeNetworkInvitation, encodeNetworkInvitation } from './invitation.ts'
 import {
-  checkClosedName,
+  checkPrivateNetworkName,
   knownNetworks,
   knownNetwork,
-  keepNetwork,
+  saveNetworkSecret,
   networkFingerprintOf,
   newSecret,
   peersFolder,
@@ -32,32 +32,38 @@ test('an invitation is read as it was written, and has as many addresses as fit'
     ['x'.repeat(32), 0]
   ] as const) {
     const invitation = { name, secret: newSecret(), addresses }
-    const text = writeNetworkText(invitation)
-    t.true(text.length <= MAX_TEXT_CHARS, text)
-    t.deepEqual(readNetworkText(text), { ...invitation, addresses: addresses.slice(0, fit) })
+    const text = encodeNetworkInvitation(invitation)
+    t.true(text.length <= MAX_INVITATION_CHARS, text)
+    t.deepEqual(decodeNetworkInvitation(text), { ...invitation, addresses: addresses.slice(0, fit) })
   }
 })
 
 test('names of machines and IPv6 addresses come through', (t) => {
   for (const address of ['/dns4/gpu.example.org/tcp/4101', '/ip6/2001:db8::7/tcp/4101']) {
     const invitation = { name: 'lab', secret: newSecret(), addresses: [address] }
-    t.deepEqual(readNetworkText(writeNetworkText(invitation)), invitation)
+    t.deepEqual(decodeNetworkInvitation(encodeNetworkInvitation(invitation)), invitation)
   }
 })
 
 test('the QR code fits a terminal of 80 columns and 24 rows', (t) => {
-  const code = renderUnicodeCompact(writeNetworkText({ name: 'lab', secret: newSecret(), addresses }), { border: 2 })
+  const code = renderUnicodeCompact(encodeNetworkInvitation({ name: 'lab', secret: newSecret(), addresses }), {
+    border: 2
+  })
   t.true(code.split('\n').length < 24, String(code.split('\n').length))
   t.true(code.split('\n').every((line) => line.length <= 80))
 })
 
 test('a text that a chat has broken is read, and one with a wrong or missing letter is not', (t) => {
-  const text = writeNetworkText({ name: 'lab', secret: newSecret(), addresses })
-  t.is(readNetworkText(` ${text.slice(0, 30)}\n  ${text.slice(30)}\n`).name, 'lab')
+  const text = encodeNetworkInvitation({ name: 'lab', secret: newSecret(), addresses })
+  t.is(decodeNetworkInvitation(` ${text.slice(0, 30)}\n  ${text.slice(30)}\n`).name, 'lab')
   const last = text.at(-1) === 'a' ? 'b' : 'a'
   const broken = [text.slice(0, -1), `${text.slice(0, -1)}${last}`, text.replace('lab', 'lap'), 'swarm://join/lab', '']
   for (const wrong of [...broken, `${text}${'1'.repeat(5000)}`])
-    t.throws(() => readNetworkText(wrong), { code: NetworkErrorCode.text, message: /copy all of the text/ }, wrong)
+    t.throws(
+      () => decodeNetworkInvitation(wrong),
+      { code: NetworkErrorCode.text, message: /copy all of the text/ },
+      wrong
+    )
 })
 
 test('secrets are kept for their owner alone, and a damaged file is no empty one', (t) => {
@@ -65,8 +71,8 @@ test('secrets are kept for their owner alone, and a damaged file is no empty one
   t.is(knownNetwork(dir, 'lab'), undefined)
   const lab = newSecret()
   const club = newSecret()
-  keepNetwork(dir, 'lab', { secret: lab, addresses })
-  keepNetwork(dir, 'club', { secret: club, addresses: [] })
+  saveNetworkSecret(dir, 'lab', { secret: lab, addresses })
+  saveNetworkSecret(dir, 'club', { secret: club, addresses: [] })
   t.is(statSync(join(dir, 'networks.json')).mode & 0o777, 0o600)
   t.deepEqual(knownNetworks(dir), ['lab', 'club'])
   t.deepEqual(knownNetwork(dir, 'lab'), { secret: Buffer.from(lab), addresses })
@@ -82,14 +88,14 @@ test('a secret that another one of this name replaces stays known, and comes bac
   const dir = folder(t)
   const mine = newSecret()
   const theirs = newSecret()
-  t.is(keepNetwork(dir, 'lab', { secret: mine, addresses }).replaced, undefined)
-  t.is(keepNetwork(dir, 'lab', { secret: mine, addresses: [] }).replaced, undefined, 'only its addresses are new')
-  const { replaced = '', undo } = keepNetwork(dir, 'lab', { secret: theirs, addresses })
+  t.is(saveNetworkSecret(dir, 'lab', { secret: mine, addresses }).replaced, undefined)
+  t.is(saveNetworkSecret(dir, 'lab', { secret: mine, addresses: [] }).replaced, undefined, 'only its addresses are new')
+  const { replaced = '', undo } = saveNetworkSecret(dir, 'lab', { secret: theirs, addresses })
   t.is(replaced, `lab@${networkFingerprintOf(mine)}`)
   t.deepEqual(knownNetworks(dir), ['lab', replaced])
   const back = knownNetwork(dir, replaced)
   t.deepEqual(back?.secret, Buffer.from(mine))
-  keepNetwork(dir, 'lab', back ?? { secret: theirs, addresses })
+  saveNetworkSecret(dir, 'lab', back ?? { secret: theirs, addresses })
   t.deepEqual(knownNetworks(dir), ['lab', `lab@${networkFingerprintOf(theirs)}`])
   undo()
   t.deepEqual(knownNetworks(dir), ['lab'])
@@ -98,12 +104,12 @@ test('a secret that another one of this name replaces stays known, and comes bac
 
 test('peers of closed networks and of the open one are remembered apart', (t) => {
   const dir = folder(t)
-  keepNetwork(dir, 'lab', { secret: newSecret(), addresses: [] })
+  saveNetworkSecret(dir, 'lab', { secret: newSecret(), addresses: [] })
   const names = ['swarm', 'other', 'open', 'lab'].map((name) => basename(peersFolder(dir, name)))
   t.deepEqual(names, ['peers', 'peers', 'peers-open', 'peers-lab'])
 })
 
 test('the networks that everybody can enter cannot be closed', (t) => {
   for (const name of ['open', 'swarm', 'Lab', '', 'x'.repeat(33)])
-    t.throws(() => checkClosedName(name), { code: NetworkErrorCode.name })
+    t.throws(() => checkPrivateNetworkName(name), { code: NetworkErrorCode.name })
 })

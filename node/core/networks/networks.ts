@@ -22,7 +22,7 @@ export interface ClosedNetwork {
 }
 
 /** @throws NetworkError */
-export function checkClosedName(name: string): void {
+export function checkPrivateNetworkName(name: string): void {
   if (!NETWORK_NAME.test(name))
     throw new NetworkError(NetworkErrorCode.name, `'${name}' is not a valid network name: use ${NETWORK_NAME_IN_WORDS}`)
   if (name === OPEN_NETWORK || name === DEFAULT_NETWORK)
@@ -93,8 +93,9 @@ function isLost(file: string): boolean {
 }
 
 /**
- * The directory of a network's known peers. It is per network, because another network's peers would not respond and
- * would be pruned. Networks of the kinds that predate private networks share one directory.
+ * The directory of a network's known peers. The open network and each private network have their own, because another
+ * network's peers would not respond and would be pruned. All other networks share `peers`, as they did before private
+ * networks existed.
  */
 export function peersFolder(dataDir: string, name: string): string {
   const hasOwnFolder = name === OPEN_NETWORK || knownNetwork(dataDir, name) !== undefined
@@ -106,7 +107,11 @@ export function peersFolder(dataDir: string, name: string): string {
  * user wants to return to it.
  * @throws NetworkError
  */
-export function keepNetwork(dataDir: string, name: string, { secret, addresses }: ClosedNetwork): SavedNetworkResult {
+export function saveNetworkSecret(
+  dataDir: string,
+  name: string,
+  { secret, addresses }: ClosedNetwork
+): SavedNetworkResult {
   const file = secretsFile(dataDir)
   const previousNetworks = readSecrets(file)
   const earlier = knownNetwork(dataDir, name)

@@ -1,4 +1,4 @@
-/** Notifies the user when a job ends, when this machine is no longer offered, and when an alert fires. */
+/** Notifies the user when a job ends, when this machine is no longer offered as a provider, and when an alert fires. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { EventLog, LogEvent } from '../events/events.ts'

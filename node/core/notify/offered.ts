@@ -1,4 +1,7 @@
-/** Remembers whether this machine was offered, so that a start without its GPUs or its sandbox causes a notification. */
+/**
+ * Remembers whether this machine was offered as a provider, so that a start without its GPUs or its sandbox causes a
+ * notification.
+ */
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 

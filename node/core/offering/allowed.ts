@@ -12,6 +12,7 @@ export const FRIENDS = 'friends'
 /** Everybody in the same network. */
 export const EVERYBODY = '*'
 
+/** Describes the accepted values in error messages. */
 export const ALLOWED = "me, friends, everyone or '*', or peer IDs like 12D3KooW…, separated by commas"
 
 /** The command to suggest to owners who currently allow only themselves. */

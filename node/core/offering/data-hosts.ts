@@ -7,8 +7,8 @@ import { parseImages } from './images.ts'
 export const DATA_HOSTS = 'friends, on, off, or hosts like friends,s3.example.com,http://10.0.0.5:9000'
 
 /**
- * Accepts the same entries as the `images` setting, plus `friends` wherever `on` is valid. Returns undefined for
- * invalid text.
+ * Accepts the same entries as the `images` setting (`on`, which is `ANY_IMAGE`; `off`, which is `NO_IMAGE`; or hosts),
+ * plus `friends` wherever `on` is valid. Returns undefined for invalid text.
  */
 export function parseDataHosts(text: string): string[] | undefined {
   const entries = commaList(text.toLowerCase())

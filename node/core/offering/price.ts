@@ -5,6 +5,7 @@ import { formatAmount, parseAmount } from '../text/money.ts'
 export type OwnPrice = Pick<ProviderSettings, 'priceMicroPerGpuHour' | 'currency'>
 
 export const MAX_PRICE_MICRO = 1_000_000_000_000
+/** Describes the accepted values in error messages. */
 export const PRICE = 'an amount with a currency, like 0.40USD, or a number of credits, like 0.5'
 
 export function parsePrice(text: string): OwnPrice | undefined {
@@ -15,8 +16,8 @@ export function parsePrice(text: string): OwnPrice | undefined {
 }
 
 /**
- * `price` holds both amount and currency, so that an amount in credits from a flag never picks up the currency of a
- * saved price.
+ * The `price` setting overrides `priceMicroPerGpuHour`. It holds both amount and currency, so that an amount in credits
+ * from a flag never picks up the currency of a saved price.
  */
 export function configuredPrice(config: { price?: string | undefined; priceMicroPerGpuHour: number }): OwnPrice {
   return parsePrice(config.price ?? '') ?? { priceMicroPerGpuHour: config.priceMicroPerGpuHour }

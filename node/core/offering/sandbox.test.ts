@@ -3,7 +3,7 @@ import { isolationMismatch, olderRequesterMismatch } from '../../../protocol/fit
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
-import { narrowAudience, sandboxVersions } from './sandbox.ts'
+import { narrowAudience, advertisedSandbox } from './sandbox.ts'
 
 const STREAMS: Isolation = { ...FULL_ISOLATION, network: 'streams' }
 const USERNS: Isolation = { ...FULL_ISOLATION, sandbox: 'userns', hasOwnUser: false, limitsMemory: false }
@@ -30,7 +30,7 @@ test('a weaker sandbox narrows whom the owner allows, and lets nobody else in', 
 test('a job fits the sandboxes that give what it requires', (t) => {
   const asked = ['any', 'files', 'network,paths', 'files,memory', 'user', 'full', 'future']
   const met = (host: Isolation): string[] =>
-    asked.filter((isolation) => !isolationMismatch({ isolation }, sandboxVersions(host)))
+    asked.filter((isolation) => !isolationMismatch({ isolation }, advertisedSandbox(host)))
   t.deepEqual([FULL_ISOLATION, STREAMS, USERNS, LANDLOCK, BARE].map(met), [
     asked,
     asked,
@@ -42,7 +42,7 @@ test('a job fits the sandboxes that give what it requires', (t) => {
 
 test('older requesters get only the full sandbox with WireGuard', (t) => {
   t.deepEqual(
-    [FULL_ISOLATION, STREAMS, USERNS, BARE].filter((host) => !olderRequesterMismatch({}, sandboxVersions(host))),
+    [FULL_ISOLATION, STREAMS, USERNS, BARE].filter((host) => !olderRequesterMismatch({}, advertisedSandbox(host))),
     [FULL_ISOLATION]
   )
 })
@@ -50,7 +50,7 @@ test('older requesters get only the full sandbox with WireGuard', (t) => {
 test('in user namespaces, internet access rules out network isolation and images', (t) => {
   const image = { list: '', sizeBytes: 1, diskBytes: 1, host: '', arch: 'x64' }
   for (const needs of [{ isolation: 'network' }, { image }]) {
-    t.falsy(isolationMismatch(needs, sandboxVersions(USERNS)))
-    t.truthy(isolationMismatch({ ...needs, egress: 'internet' }, sandboxVersions(USERNS)))
+    t.falsy(isolationMismatch(needs, advertisedSandbox(USERNS)))
+    t.truthy(isolationMismatch({ ...needs, egress: 'internet' }, advertisedSandbox(USERNS)))
   }
 })

@@ -46,8 +46,12 @@ export function narrowAudience(
   }
 }
 
-/** The sandbox fields of adverts and bids. Empty for the full sandbox with WireGuard. */
-export function sandboxVersions(isolation: Isolation = FULL_ISOLATION): Pick<Versions, 'sandbox' | 'lacks'> {
+/**
+ * The sandbox fields of this provider's adverts and bids: the sandbox level, and in `lacks` the guarantees that it does
+ * not provide. Empty for the full sandbox with WireGuard. A level with the `copies` ability has no mount namespace, so
+ * the directories of a job are at other paths.
+ */
+export function advertisedSandbox(isolation: Isolation = FULL_ISOLATION): Pick<Versions, 'sandbox' | 'lacks'> {
   const { sandbox, network } = isolation
   if (sandbox === 'full' && network === 'wireguard') return {}
   const guarantees: Record<Guarantee | 'wireguard', boolean> = {

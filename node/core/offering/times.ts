@@ -83,7 +83,10 @@ export class OfferTimes {
     return hoursAt(this.#ranges, nowAt).isOpen
   }
 
-  /** When all jobs must have ended. Undefined if neither the schedule nor the node's lifetime has an end. */
+  /**
+   * When all jobs must have ended. Undefined outside the scheduled hours, or if neither the schedule nor the node's
+   * lifetime has an end.
+   */
   jobsEndAt(nowAt: number): number | undefined {
     const { isOpen, untilAt } = hoursAt(this.#ranges, nowAt)
     const { overtimeMs, lastAt } = this.#options

@@ -43,7 +43,7 @@ export const SectionName = {
   receipts: 'receipts',
   /** time and receipt id → whether its signatures were checked */
   receiptTimes: 'receipt-times',
-  /** receipt id → id of the statement that paid it */
+  /** receipt id → id of the payment statement that covered it */
   paidReceipts: 'paid-receipts',
   /** job → its submission and result, without secrets */
   jobs: 'jobs',

@@ -1,9 +1,9 @@
 /**
- * One entry of the journal, with all durable records of one transition. Its layout:
+ * One entry of the journal, with all durable records of one state machine transition. Its layout:
  * 1. CRC-32 (4 bytes) of the sequence number and everything that follows
  * 2. SHA-256 of the previous entry (32 bytes; zeros for the first)
  * 3. the records in V8's structured serialisation, which keeps byte arrays, maps and `undefined`, and can be read by
- * newer versions of Node
+ *   newer versions of Node
  */
 import { hash } from 'node:crypto'
 import { deserialize, serialize } from 'node:v8'

@@ -100,8 +100,8 @@ export class Journal {
   }
 
   /**
-   * Appends the records of one transition. Resolves when they are on the disk. After the first failure, all calls
-   * reject with ERR_STORE_WRITE.
+   * Appends the records of one state machine transition. Resolves when they are on the disk. After the first failure,
+   * all calls reject with ERR_STORE_WRITE.
    * @param changes are written atomically with the entry
    */
   append(records: readonly unknown[], changes: Change[] = []): Promise<void> {

@@ -27,13 +27,13 @@ export function hasNodeStarted(dataDir: string): boolean {
 
 /** The user's files that a first start would mistake for the node's own. */
 export function foreignNames(dataDir: string): string[] {
-  const found = (namesIn(dataDir) ?? []).filter((name) => {
+  const reservedNames = (namesIn(dataDir) ?? []).filter((name) => {
     // On macOS, file names are case-insensitive: `Images` is `images`.
     const lower = name.toLowerCase()
     return isNodeFileName(lower) && existsSync(join(dataDir, lower)) && !isExpectedBeforeStart(dataDir, lower)
   })
   // Checked last, because another process may be starting a node there.
-  return hasNodeStarted(dataDir) ? [] : found.sort()
+  return hasNodeStarted(dataDir) ? [] : reservedNames.sort()
 }
 
 /** Whether an entry is empty, or was created by a command that needs no node. */
@@ -41,7 +41,7 @@ function isExpectedBeforeStart(dataDir: string, name: string): boolean {
   if (mayPrecedeStart(name)) return true
   const path = join(dataDir, name)
   const children = namesIn(path)?.filter((each) => each !== 'lost+found')
-  // Users copy their key to a new machine, along with files such as people.json.
+  // Not a directory. Users copy their key to a new machine, along with files such as people.json.
   if (children === undefined) return name.includes('.json') && existsSync(join(dataDir, 'identity.key'))
   if (name === 'host') return children.every((each) => each === 'doctor')
   if (name === 'restoring') return children.every((each) => each === 'files' || each.startsWith('moving.json'))

@@ -51,7 +51,7 @@ export class Store {
   readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
-  /** The write that raises the store's version to `PAID_STORE_VERSION`. */
+  /** The write that raises the store's version to `PAID_STORE_VERSION`, for the first lease that is paid with money. */
   readonly paidStamp: Change
   #db: Database
   #snapshots: Section
@@ -121,7 +121,10 @@ export class Store {
     await writeSnapshot(this.#db, this.#snapshots, this.journal, { position, state }, Number(previous))
   }
 
-  /** Physically removes all earlier protocol states, and overwritten hosted job records, from the database's files. */
+  /**
+   * Physically removes from the database's files all earlier protocol states, and the overwritten records of jobs that
+   * others ran here (`hosted`).
+   */
   async purge(stateOf: () => unknown): Promise<void> {
     while (this.#snapshotting !== undefined) await this.#snapshotting
     const purging = this.#purge(stateOf())
@@ -194,7 +197,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   if (await isCurrentMissing(location)) throw damagedStore(dir, 'its CURRENT file is missing')
   let db: Database
   try {
-    // LevelDB would create the directory itself, but it hangs forever if that is impossible.
+    // The database library would create the directory itself, but it hangs forever if that is impossible.
     await makeFolder(location, 0o700)
     db = createDatabase(location)
     await db.open()

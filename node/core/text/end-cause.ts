@@ -6,8 +6,9 @@ import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { OBSTACLES } from '../../../protocol/requester/payment/obstacles.ts'
 
-type End = Pick<Outcome, 'cause' | 'detail' | 'peer'>
+type JobEnding = Pick<Outcome, 'cause' | 'detail' | 'peer'>
 
+/** Maps the message of each reason why a job cannot be paid (`OBSTACLES`) to the name of the limit that was reached. */
 const LIMITS = [
   [OBSTACLES.maxCost, '--max-cost'],
   [OBSTACLES.limit, 'the monthly limit'],
@@ -15,7 +16,8 @@ const LIMITS = [
   [OBSTACLES.trust, "the provider's allowance"]
 ] as const
 
-export function reachedLimit({ cause, detail, peer }: End): string | undefined {
+/** The name of the spending limit at which this node stopped the job, if it did. */
+export function reachedLimit({ cause, detail, peer }: JobEnding): string | undefined {
   if (cause !== EndCause.unpaid || peer !== '') return undefined
   // Compare only up to the semicolon, because the advice after it may include a provider's name.
   return LIMITS.find(([text]) => detail.startsWith(text.replace(/;.*/, '')))?.[1]
@@ -48,7 +50,7 @@ export function causeName(cause: string): string {
 }
 
 /** `failed`, or `stopped at --max-cost` */
-export function causeText(end: End): string {
+export function causeText(end: JobEnding): string {
   const limit = reachedLimit(end)
   return limit === undefined ? causeName(end.cause) : `stopped at ${limit}`
 }

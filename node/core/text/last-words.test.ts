@@ -1,5 +1,5 @@
 import test from 'ava'
-import { lastWords, reasonIn } from './last-words.ts'
+import { failureExcerpt, failureReasonIn } from './last-words.ts'
 
 /** The lines of a text, each with this before it. */
 const by = (prefix: string, text: string): string[] => text.split('\n').map((line) => `${prefix}${line}`)
@@ -26,11 +26,11 @@ test('vLLM: the error of its engine explains the end, and not the one that point
     '[rank0]:[W827 22:16:32 ProcessGroupNCCL.cpp:1479] Warning: destroy_process_group() was not called before exit',
     ...API_SERVER
   ]
-  t.is(reasonIn(log), NO_CACHE)
-  const words = lastWords(log)
+  t.is(failureReasonIn(log), NO_CACHE)
+  const words = failureExcerpt(log)
   t.is(words.length, 20)
   t.is(words.at(-1), log.at(-1))
-  t.is(reasonIn(words), NO_CACHE, 'who gets only these lines finds it too')
+  t.is(failureReasonIn(words), NO_CACHE, 'who gets only these lines finds it too')
 })
 
 test('vLLM on several GPUs: the error of a worker explains the end', (t) => {
@@ -46,11 +46,11 @@ test('vLLM on several GPUs: the error of a worker explains the end', (t) => {
     ),
     ...API_SERVER
   ]
-  t.is(reasonIn(log), OUT_OF_MEMORY)
+  t.is(failureReasonIn(log), OUT_OF_MEMORY)
   // The lines of processes that end at the same time mix.
   const one = by('(Worker_TP0 pid=1) ', `${TRACE}\n${OUT_OF_MEMORY}`)
   const other = by('(Worker_TP1 pid=2) ', TRACE)
-  t.is(reasonIn(one.flatMap((line, at) => [line, other[at] ?? '']).concat(API_SERVER)), OUT_OF_MEMORY)
+  t.is(failureReasonIn(one.flatMap((line, at) => [line, other[at] ?? '']).concat(API_SERVER)), OUT_OF_MEMORY)
 })
 
 test('SGLang: the error of its scheduler explains the end', (t) => {
@@ -60,7 +60,7 @@ ${message}
 
 [2025-08-04 10:10:09] Received sigquit from a child process. It usually means the child failed.
 Killed`.split('\n')
-  t.is(reasonIn(log), message)
+  t.is(failureReasonIn(log), message)
 })
 
 test('llama.cpp: the first trouble explains the end, and the lines after it follow from that', (t) => {
@@ -72,7 +72,7 @@ common_init_from_params: failed to load model '/data/model/phi9.gguf'
 srv    load_model: failed to load model, '/data/model/phi9.gguf'
 srv    operator(): operator(): cleaning up before exit...
 main: exiting due to model loading error`.split('\n')
-  t.regex(reasonIn(log) ?? '', /unknown model architecture: 'phi9'$/)
+  t.regex(failureReasonIn(log) ?? '', /unknown model architecture: 'phi9'$/)
 })
 
 test('torchrun: the error of a process explains the end, and not the report about it', (t) => {
@@ -84,7 +84,7 @@ Root Cause (first observed failure):
   traceback : To enable traceback see: https://pytorch.org/docs/stable/elastic/errors.html
 ============================================================`
   const log = [...by('[rank1]: ', `${TRACE}\n${OUT_OF_MEMORY}`), ...`${TRACE}\n${report}`.split('\n')]
-  t.is(reasonIn(log), OUT_OF_MEMORY)
+  t.is(failureReasonIn(log), OUT_OF_MEMORY)
 })
 
 test('of a chained traceback the last error counts, and a message that goes on in the next line is whole', (t) => {
@@ -98,23 +98,23 @@ pydantic_core._pydantic_core.ValidationError: 1 validation error for ModelConfig
   Value error, the model type \`qwen9\` is not known to this version of Transformers. [type=value_error]
     For further information visit https://errors.pydantic.dev/2.11/v/value_error`
   t.is(
-    reasonIn(chained.split('\n')),
+    failureReasonIn(chained.split('\n')),
     'pydantic_core._pydantic_core.ValidationError: 1 validation error for ModelConfig Value error, the model type `qwen9` is not known to this version of Transformers. [type=value_error]'
   )
   const missing = "ModuleNotFoundError: No module named 'yaml'"
-  t.is(reasonIn(`${TRACE}\n${missing}\n/usr/lib/python3.12/x.py:1: UserWarning: leaked`.split('\n')), missing)
+  t.is(failureReasonIn(`${TRACE}\n${missing}\n/usr/lib/python3.12/x.py:1: UserWarning: leaked`.split('\n')), missing)
 })
 
 test('an error that a program survived is not its end, and plain last words stay as they are', (t) => {
   const later = Array.from({ length: 40 }, (_, at) => `step ${at}`)
   const log = [...`${TRACE}\nOSError: no such shard, going on without it`.split('\n'), ...later, 'no data is left', '']
-  t.is(reasonIn(log), 'no data is left')
-  t.deepEqual(lastWords(log), log.slice(-20))
+  t.is(failureReasonIn(log), 'no data is left')
+  t.deepEqual(failureExcerpt(log), log.slice(-20))
   t.is(
-    reasonIn(['Error: a', 'vllm serve: error: unrecognized arguments: --foo']),
+    failureReasonIn(['Error: a', 'vllm serve: error: unrecognized arguments: --foo']),
     'vllm serve: error: unrecognized arguments: --foo'
   )
-  t.is(reasonIn([]), undefined)
-  t.is(reasonIn(['', ' ']), undefined)
-  t.true((reasonIn(['x'.repeat(5000)]) ?? '').length < 500)
+  t.is(failureReasonIn([]), undefined)
+  t.is(failureReasonIn(['', ' ']), undefined)
+  t.true((failureReasonIn(['x'.repeat(5000)]) ?? '').length < 500)
 })

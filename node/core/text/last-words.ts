@@ -60,7 +60,7 @@ interface Problem {
 }
 
 /** The single line that best explains why a program failed. Undefined if the log is empty. */
-export function reasonIn(log: readonly string[]): string | undefined {
+export function failureReasonIn(log: readonly string[]): string | undefined {
   const reason = findProblem(log)?.reason
   return reason === undefined || reason.length <= MAX_REASON_CHARS
     ? reason
@@ -68,10 +68,10 @@ export function reasonIn(log: readonly string[]): string | undefined {
 }
 
 /**
- * The log excerpt to keep: the last lines, preceded by those that explain the failure. `reasonIn` also works on the
+ * The log excerpt to keep: the last lines, preceded by those that explain the failure. `failureReasonIn` also works on the
  * excerpt.
  */
-export function lastWords(log: readonly string[]): string[] {
+export function failureExcerpt(log: readonly string[]): string[] {
   const last = log.slice(-MAX_KEPT_LINES)
   const { from, at } = findProblem(log) ?? {}
   if (from === undefined || at === undefined || from >= log.length - MAX_KEPT_LINES) return last

@@ -1,6 +1,6 @@
 /**
- * The syntax of `--only`, which restricts the providers that may run a job. The job field, the setting and dataset
- * rules share it.
+ * The syntax of `--only`, which restricts the providers that may run a job. Its value is called a rule. Jobs, the
+ * `only` setting and datasets can each have one.
  */
 import { commaList } from './comma-list.ts'
 import { PEER_ID } from './peer-id.ts'
@@ -10,6 +10,7 @@ export const ANYONE = 'anyone'
 /** These keywords take precedence over a friend with the same name. */
 export const ONLY_KEYWORDS: readonly string[] = ['mine', 'friends', ANYONE]
 
+/** Describes the accepted values in error messages. */
 export const ONLY = "mine, friends, anyone, or friends' names and peer IDs separated by commas"
 
 /** Comma-separated entries. The node checks that each one is a keyword, a friend or a peer ID. */
@@ -27,9 +28,9 @@ export function isWithin(rule: string, limit: string): boolean {
 }
 
 /** Returns the stricter rule, or undefined if neither includes the other. */
-export function stricterOf(one: string, other: string): string | undefined {
-  if (isWithin(one, other)) return one
-  return isWithin(other, one) ? other : undefined
+export function stricterOf(first: string, second: string): string | undefined {
+  if (isWithin(first, second)) return first
+  return isWithin(second, first) ? second : undefined
 }
 
 function wordsOf(rule: string): string[] {

@@ -1,4 +1,7 @@
-/** Translates the detail of a `price` refusal into a user-facing message. The API returns the protocol's raw form. */
+/**
+ * When a provider and a job do not match for reasons of price or payment, the protocol reports a `price` refusal with a
+ * raw detail, which the API returns unchanged. This file turns that detail into a user-facing message.
+ */
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { decimalOf, formatAmount, parseAmount } from './money.ts'
@@ -11,7 +14,7 @@ export interface PriceRefusal {
 }
 
 /** Parses the allowed and actual prices per GPU hour from a refusal. Undefined unless the price was simply too high. */
-export function excessIn(example: string): { allowedMicro: number; priceMicro: number } | undefined {
+export function parsePriceExcess(example: string): { allowedMicro: number; priceMicro: number } | undefined {
   const match = /^(?:p|maxP)riceMicroPerGpuHour: asked (\d{1,15}), have (\d{1,15})$/.exec(example)
   return match === null ? undefined : { allowedMicro: Number(match[1]), priceMicro: Number(match[2]) }
 }
@@ -28,15 +31,15 @@ export function obstacleText({ example, limitUnit }: PriceRefusal): string | und
 /** @returns '' if the general explanation needs no detail */
 export function priceDetail(example: string, limitUnit?: string): string {
   const [, field = '', asked = '', have = ''] = /^(\w+): (?:asked (.*), )?have (.*)$/.exec(example) ?? []
-  const excess = excessIn(example)
+  const excess = parsePriceExcess(example)
   if (excess !== undefined) {
     // Adverts are compared only in credits.
     const unit = field === 'maxPriceMicroPerGpuHour' ? CREDITS : limitUnit
-    return `it asks ${inUnit(excess.priceMicro, unit)} per GPU hour, and the job allows ${inUnit(excess.allowedMicro, unit)}`
+    return `it asks ${formatInCurrency(excess.priceMicro, unit)} per GPU hour, and the job allows ${formatInCurrency(excess.allowedMicro, unit)}`
   }
   switch (field) {
     case 'ceiling':
-      return `it asks ${withAmount(have)} per GPU hour, and the ceiling is ${withAmount(asked)}`
+      return `it asks ${formatLeadingAmount(have)} per GPU hour, and the ceiling is ${formatLeadingAmount(asked)}`
     case 'currency':
       return /^[A-Z]+$/.test(asked) ? `your monthly limit is in ${asked}` : ''
     case 'limitUnit':
@@ -48,7 +51,7 @@ export function priceDetail(example: string, limitUnit?: string): string {
     case 'advance':
     case 'trust':
     case 'deposits':
-      return `the job needs ${withAmount(asked)}, and ${withAmount(have)} is left`
+      return `the job needs ${formatLeadingAmount(asked)}, and ${formatLeadingAmount(have)} is left`
     case 'gpuCheck':
       return `benchmark: ${have}`
     default:
@@ -56,7 +59,7 @@ export function priceDetail(example: string, limitUnit?: string): string {
   }
 }
 
-function inUnit(micro: number, unit: string | undefined): string {
+function formatInCurrency(micro: number, unit: string | undefined): string {
   return unit === undefined ? decimalOf(micro) : formatAmount(micro, unit === CREDITS ? undefined : unit)
 }
 
@@ -68,7 +71,7 @@ function chainText(who: string, chain: string): string {
  * Formats the amount at the start of a text such as `0.4 USD (less with a shorter --grace)`. It is not rounded, or the
  * needed and remaining amounts could look equal.
  */
-function withAmount(text: string): string {
+function formatLeadingAmount(text: string): string {
   return text.replace(/^[\d.]+ [A-Z]+/, (exact) => {
     const amount = parseAmount(exact)
     return amount === undefined ? exact : formatAmount(amount.micro, amount.currency)

@@ -1,18 +1,20 @@
 /** Streams this member's GPU, CPU and memory utilization to the job's requester while the lease lasts. */
-import { Progressing } from '../changes.ts'
+import { ProgressNotifier } from '../changes.ts'
 import type { Meter } from './meter.ts'
 import type { StepTimes } from './step-times.ts'
-import type { UsageMeter, UsagePiece, UsagePoint } from './view.ts'
+import type { UsageMeter, UsageUpdate, UsagePoint } from './view.ts'
 
 /** At 90 bytes each, this many points fit into one response of a transfer stream. */
 const MAX_POINTS_SENT = 2000
 
 export class UsageFeed {
   #meters: readonly Meter[]
+  /** Returns the download progress of the job's datasets, in percent. */
   #dataPct: () => number | undefined
   #stepTimes: () => StepTimes | undefined
   #now: () => number
-  readonly #updates = new Progressing()
+  /** Wakes the subscribers when there are new samples. */
+  readonly #updates = new ProgressNotifier()
 
   /** @param now the wall clock that timestamps the meters' samples */
   constructor(
@@ -42,7 +44,7 @@ export class UsageFeed {
   }
 
   /** Yields the full history, then the latest samples after each change, until the feed ends or the signal aborts. */
-  async *read(signal: AbortSignal): AsyncGenerator<UsagePiece> {
+  async *read(signal: AbortSignal): AsyncGenerator<UsageUpdate> {
     let isFirst = true
     for await (const _ of this.#updates.read(signal)) {
       yield this.#buildUpdate(isFirst)
@@ -50,7 +52,7 @@ export class UsageFeed {
     }
   }
 
-  #buildUpdate(isFirst: boolean): UsagePiece {
+  #buildUpdate(isFirst: boolean): UsageUpdate {
     const dataPct = this.#dataPct()
     const stepTimes = this.#stepTimes()
     const maxPointsPerMeter = Math.floor(MAX_POINTS_SENT / this.#meters.length)

@@ -1,9 +1,13 @@
 import test from 'ava'
 import { findIdle, IDLE_MS, UNEXPLAINED_IDLE_MS } from './idle.ts'
-import type { Levels } from './view.ts'
+import type { UsageSample } from './view.ts'
 import { IdleReason } from './idle-reason.ts'
 
-const gpu = (now: Levels, peak: Levels = { utilisationPct: 100, memoryMib: 9000 }) => ({ unit: 'GPU-a', now, peak })
+const gpu = (now: UsageSample, peak: UsageSample = { utilisationPct: 100, memoryMib: 9000 }) => ({
+  unit: 'GPU-a',
+  now,
+  peak
+})
 const cpu = (utilisationPct: number) => ({ unit: 'cpu', now: { utilisationPct }, peak: {} })
 const BUSY = { peer: 'busy', idleMs: 0, meters: [gpu({ utilisationPct: 97 }), cpu(10)] }
 const idle = (idleMs: number, more = {}) => ({

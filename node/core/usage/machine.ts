@@ -3,23 +3,26 @@ import { cpus, freemem, totalmem } from 'node:os'
 import type { Clock } from '../clock.ts'
 import { Meter } from './meter.ts'
 import { roundToOneDecimal, Series } from './series.ts'
-import { CPU_METER, type Levels, type UsageMeter, type UsageSeries, MAX_POINTS } from './view.ts'
+import { CPU_METER, type UsageSample, type UsageMeter, type UsageSeries, MAX_POINTS } from './view.ts'
 import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { readJsonSync } from '../text/json.ts'
 
 const SAMPLE_INTERVAL_MS = 10_000
-/** The minimum history to keep. It caps buckets at about five minutes, so that a day of one GPU takes about 50 kB. */
+/**
+ * The minimum history to keep. Samples are averaged into time buckets, and this caps a bucket at about five minutes, so
+ * that a day of one GPU takes about 50 kB.
+ */
 const KEEP_MS = 20 * 3_600_000
 /** A crash loses at most this much history. */
 const SAVE_INTERVAL_MS = 10 * 60_000
 const MIB = 2 ** 20
 
 /** A sample of one GPU, identified by its unit name. */
-export interface GpuLevels {
+export interface GpuUsageSample {
   unit: string
   model: string
-  levels: Levels
+  levels: UsageSample
   memoryTotalMib?: number | undefined
 }
 
@@ -56,7 +59,7 @@ export class MachineUsage {
   }
 
   /** Records GPU samples from the driver. */
-  addGpus(gpus: readonly GpuLevels[]): void {
+  addGpus(gpus: readonly GpuUsageSample[]): void {
     for (const { unit, model, levels, memoryTotalMib } of gpus) {
       const meter = this.#gpus.get(unit) ?? this.#meterFor(unit, model)
       this.#gpus.set(unit, meter)

@@ -1,13 +1,13 @@
 /** Tracks one GPU, or a lease's CPU and memory: the current values, their mean and peak, and their history. */
 import { mergeSums, meansOf, Series, type Sums, sumsOf } from './series.ts'
-import { type Levels, LEVELS, type UsageMeter, type UsagePoint } from './view.ts'
+import { type UsageSample, USAGE_METRICS, type UsageMeter, type UsagePoint } from './view.ts'
 
 export class Meter {
   readonly #identity: Pick<UsageMeter, 'unit' | 'model'>
   #memoryTotalMib: number | undefined
   readonly #series: Series
-  #latest: Levels = {}
-  #peak: Levels = {}
+  #latest: UsageSample = {}
+  #peak: UsageSample = {}
   #sums: Sums = {}
 
   constructor(identity: Pick<UsageMeter, 'unit' | 'model'>, series = new Series()) {
@@ -15,12 +15,12 @@ export class Meter {
     this.#series = series
   }
 
-  add(at: number, levels: Levels, memoryTotalMib?: number): void {
+  add(at: number, levels: UsageSample, memoryTotalMib?: number): void {
     this.#latest = levels
     this.#memoryTotalMib = memoryTotalMib ?? this.#memoryTotalMib
     this.#series.add(at, levels)
     this.#sums = mergeSums(this.#sums, sumsOf(levels))
-    for (const name of LEVELS)
+    for (const name of USAGE_METRICS)
       if (levels[name] !== undefined) this.#peak[name] = Math.max(this.#peak[name] ?? 0, levels[name])
   }
 

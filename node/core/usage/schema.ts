@@ -4,7 +4,7 @@ import { all } from '../schema.ts'
 import { IdleReason } from './idle-reason.ts'
 import { StepTimesSchema } from './step-times.ts'
 
-export const LevelsSchema = z.object({
+export const UsageSampleSchema = z.object({
   ...all(z.number().optional(), 'utilisationPct', 'memoryMib', 'temperatureC', 'powerW')
 })
 
@@ -18,7 +18,7 @@ export const MeterSchema = z.object({
   unit: z.string(),
   model: z.string().describe('such as `rtx4090`, or `cpu`'),
   memoryTotalMib: z.number().optional(),
-  ...all(LevelsSchema, 'now', 'mean', 'peak'),
+  ...all(UsageSampleSchema, 'now', 'mean', 'peak'),
   series: SeriesSchema.optional().describe('absent for old jobs with very many GPUs')
 })
 

@@ -2,11 +2,11 @@
  * A time series with bounded memory. Buckets start at ten seconds. Whenever there would be too many, adjacent ones are
  * merged: buckets span 20 s after 40 minutes, and about three minutes after five hours.
  */
-import { type Levels, LEVELS, MAX_POINTS, type UsagePoint, type UsageSeries } from './view.ts'
+import { type UsageSample, USAGE_METRICS, MAX_POINTS, type UsagePoint, type UsageSeries } from './view.ts'
 
 const INITIAL_BUCKET_MS = 10_000
 
-type MetricName = (typeof LEVELS)[number]
+type MetricName = (typeof USAGE_METRICS)[number]
 /** The sum and count of the samples of each metric. */
 export type Sums = Partial<Record<MetricName, { sum: number; count: number }>>
 
@@ -18,20 +18,20 @@ export class Series {
 
   /**
    * @param keepMs the minimum history to keep. Once it is covered, old buckets are dropped instead of merged
-   * @param before a saved series to resume from
+   * @param savedSeries a saved series to resume from
    */
-  constructor(keepMs = Infinity, before?: UsageSeries) {
+  constructor(keepMs = Infinity, savedSeries?: UsageSeries) {
     this.#keepMs = keepMs
-    if (before === undefined) return
-    this.#startAt = before.startAt
-    this.#everyMs = before.everyMs
-    const count = Math.max(...LEVELS.map((name) => before[name]?.length ?? 0))
+    if (savedSeries === undefined) return
+    this.#startAt = savedSeries.startAt
+    this.#everyMs = savedSeries.everyMs
+    const count = Math.max(...USAGE_METRICS.map((name) => savedSeries[name]?.length ?? 0))
     this.#entries = Array.from({ length: count }, (_, at) =>
-      sumsOf(Object.fromEntries(LEVELS.map((name) => [name, before[name]?.[at]])))
+      sumsOf(Object.fromEntries(USAGE_METRICS.map((name) => [name, savedSeries[name]?.[at]])))
     )
   }
 
-  add(at: number, levels: Levels): void {
+  add(at: number, levels: UsageSample): void {
     this.#startAt ??= at
     // If the clock was set back, `at` can precede the start. The sample then goes into the first bucket.
     while (at - this.#startAt >= this.#everyMs * MAX_POINTS) {
@@ -61,7 +61,7 @@ export class Series {
   /** The mean of each bucket. Metrics that were never reported are omitted. */
   view(): UsageSeries {
     const means = this.#entries.map(meansOf)
-    const reportedMetrics = LEVELS.filter((name) => means.some((levels) => levels[name] !== undefined))
+    const reportedMetrics = USAGE_METRICS.filter((name) => means.some((levels) => levels[name] !== undefined))
     const values = reportedMetrics.map((name) => [name, means.map((levels) => levels[name] ?? null)])
     return { startAt: this.#startAt ?? 0, everyMs: this.#everyMs, ...(Object.fromEntries(values) as object) }
   }
@@ -77,19 +77,19 @@ export class Series {
 
 /** Converts a single sample to sums. */
 export function sumsOf(levels: Partial<Record<MetricName, number | null | undefined>>): Sums {
-  const presentMetrics = LEVELS.filter((name) => typeof levels[name] === 'number')
+  const presentMetrics = USAGE_METRICS.filter((name) => typeof levels[name] === 'number')
   return Object.fromEntries(presentMetrics.map((name) => [name, { sum: levels[name] as number, count: 1 }]))
 }
 
-export function mergeSums(one: Sums = {}, other: Sums = {}): Sums {
-  const names = LEVELS.filter((name) => name in one || name in other)
+export function mergeSums(first: Sums = {}, second: Sums = {}): Sums {
+  const names = USAGE_METRICS.filter((name) => name in first || name in second)
   const total = (name: MetricName, part: 'sum' | 'count'): number =>
-    (one[name]?.[part] ?? 0) + (other[name]?.[part] ?? 0)
+    (first[name]?.[part] ?? 0) + (second[name]?.[part] ?? 0)
   return Object.fromEntries(names.map((name) => [name, { sum: total(name, 'sum'), count: total(name, 'count') }]))
 }
 
 /** The means, rounded to one decimal. Metrics that were never reported are omitted. */
-export function meansOf(sums: Sums): Levels {
+export function meansOf(sums: Sums): UsageSample {
   return Object.fromEntries(
     Object.entries(sums).map(([name, { sum, count }]) => [name, roundToOneDecimal(sum / count)])
   )

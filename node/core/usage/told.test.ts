@@ -2,10 +2,10 @@ import test from 'ava'
 import { MAX_JSON_BYTES } from '../../files/transfer/wire.ts'
 import { UsageFeed } from './feed.ts'
 import { Meter } from './meter.ts'
-import { keptUsage, ReportedUsage } from './told.ts'
-import { checkPiece, type UsagePiece } from './view.ts'
+import { usageForHistory, ReportedUsage } from './told.ts'
+import { sanitizeUsageUpdate, type UsageUpdate } from './view.ts'
 
-const piece = (utilisationPct: number | undefined, agoMs = 0): UsagePiece => {
+const piece = (utilisationPct: number | undefined, agoMs = 0): UsageUpdate => {
   const now = utilisationPct === undefined ? {} : { utilisationPct }
   return { meters: [{ unit: 'GPU-a', model: 'rtx4090', now, mean: now, peak: now, points: [{ agoMs, ...now }] }] }
 }
@@ -43,7 +43,7 @@ test('a reader gets all that is known, then the updates, and the last values aft
   const told = new ReportedUsage()
   const sizes = []
   for await (const piece of feed.read(new AbortController().signal)) {
-    const sent = checkPiece(JSON.parse(JSON.stringify(piece)))
+    const sent = sanitizeUsageUpdate(JSON.parse(JSON.stringify(piece)))
     sizes.push(sent.meters[0]?.points.length)
     t.is(sent.dataPct, 34)
     told.add(sent, now)
@@ -78,7 +78,7 @@ test('what a member says is checked, and cannot fill the memory', (t) => {
     { meters: [null, 5, {}] },
     { meters: [{ unit: 5, model: '' }] }
   ])
-    t.deepEqual(checkPiece(value), { meters: [] })
+    t.deepEqual(sanitizeUsageUpdate(value), { meters: [] })
   const points = Array.from({ length: 10_000 }, () => ({ agoMs: 1, utilisationPct: 1 }))
   const meter = {
     unit: 'x'.repeat(1000),
@@ -86,7 +86,7 @@ test('what a member says is checked, and cannot fill the memory', (t) => {
     now: { powerW: 'hot', memoryMib: -1, temperatureC: 1e300 },
     points
   }
-  const checked = checkPiece({ meters: Array.from({ length: 1000 }, () => meter), dataPct: 100 })
+  const checked = sanitizeUsageUpdate({ meters: Array.from({ length: 1000 }, () => meter), dataPct: 100 })
   t.is(checked.meters.length, 64)
   t.deepEqual(checked.meters[0]?.now, {})
   t.is(checked.meters[0]?.points.length, 240)
@@ -97,7 +97,7 @@ test('what a member says is checked, and cannot fill the memory', (t) => {
 test('a small part is kept of a job that has ended', (t) => {
   const meter = new Meter({ unit: 'GPU-a', model: 'rtx4090' })
   for (let at = 0; at < 2_000_000; at += 5000) meter.add(at, { utilisationPct: at < 1_000_000 ? 100 : 0, powerW: 300 })
-  const [kept] = keptUsage([{ peer: 'a', meters: [meter.view()] }])
+  const [kept] = usageForHistory([{ peer: 'a', meters: [meter.view()] }])
   t.like(kept?.meters[0], { now: {}, mean: { utilisationPct: 50, powerW: 300 }, peak: { utilisationPct: 100 } })
   t.true(JSON.stringify(kept).length < 400, JSON.stringify(kept))
   const { utilisationPct = [], everyMs = 0 } = kept?.meters[0]?.series ?? {}

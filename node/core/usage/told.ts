@@ -2,7 +2,7 @@
 import { BUSY_PCT } from './idle.ts'
 import { Series } from './series.ts'
 import { type StepTimes, StepTimesSchema } from './step-times.ts'
-import { CPU_METER, type MemberUsage, type UsageMeter, type UsagePiece } from './view.ts'
+import { CPU_METER, type MemberUsage, type UsageMeter, type UsageUpdate } from './view.ts'
 
 /** After this long without a report, a member's usage is unknown, so it does not count as idle. */
 const REPORT_TIMEOUT_MS = 60_000
@@ -19,7 +19,7 @@ export class ReportedUsage {
   dataPct: number | undefined
   stepTimes: StepTimes | undefined
 
-  add({ meters, dataPct, stepTimes }: UsagePiece, now: number): void {
+  add({ meters, dataPct, stepTimes }: UsageUpdate, now: number): void {
     this.#lastReportAt = now
     this.dataPct = dataPct
     this.stepTimes = StepTimesSchema.optional().safeParse(stepTimes).data
@@ -52,7 +52,7 @@ export class ReportedUsage {
 }
 
 /** Reduces a job's usage to the summary that its history keeps for years. */
-export function keptUsage(members: readonly MemberUsage[]): MemberUsage[] {
+export function usageForHistory(members: readonly MemberUsage[]): MemberUsage[] {
   const count = members.reduce((sum, { meters }) => sum + meters.length, 0)
   return members.map(({ meters, ...member }) => ({
     ...member,

@@ -3,12 +3,12 @@
  * self-reported by each member, and the requester cannot verify them.
  */
 import type * as z from 'zod'
-import type { LevelsSchema, MemberUsageSchema, MeterSchema, SeriesSchema } from './schema.ts'
+import type { UsageSampleSchema, MemberUsageSchema, MeterSchema, SeriesSchema } from './schema.ts'
 
 /** One sample. A value that cannot be measured is absent. */
-export type Levels = z.infer<typeof LevelsSchema>
+export type UsageSample = z.infer<typeof UsageSampleSchema>
 
-export const LEVELS = ['utilisationPct', 'memoryMib', 'temperatureC', 'powerW'] as const
+export const USAGE_METRICS = ['utilisationPct', 'memoryMib', 'temperatureC', 'powerW'] as const
 
 /** Samples over time. */
 export type UsageSeries = z.infer<typeof SeriesSchema>
@@ -22,7 +22,7 @@ export type UsageMeter = z.infer<typeof MeterSchema>
 export type MemberUsage = z.infer<typeof MemberUsageSchema>
 
 /** A usage report from a member. The first has the full history, and later ones only new samples. */
-export interface UsagePiece {
+export interface UsageUpdate {
   meters: Array<Omit<UsageMeter, 'series'> & { points: UsagePoint[] }>
   /** The download progress of the job's datasets. Absent if there are none, or they are complete. */
   dataPct?: number
@@ -31,7 +31,7 @@ export interface UsagePiece {
 }
 
 /** A sample and its age. The time is relative, because the clocks of two nodes may differ. */
-export interface UsagePoint extends Levels {
+export interface UsagePoint extends UsageSample {
   agoMs: number
 }
 
@@ -40,42 +40,44 @@ export const MAX_POINTS = 240
 const MAX_TEXT = 100
 
 /** Sanitizes an untrusted usage report, keeping only its valid parts. */
-export function checkPiece(value: unknown): UsagePiece {
-  const { meters, dataPct, stepTimes } = (value ?? {}) as Partial<UsagePiece>
+export function sanitizeUsageUpdate(value: unknown): UsageUpdate {
+  const { meters, dataPct, stepTimes } = (value ?? {}) as Partial<UsageUpdate>
   const rawMeters = Array.isArray(meters) ? meters.slice(0, MAX_METERS) : []
   return {
     meters: rawMeters.flatMap((each: unknown) => {
-      const { unit, model, memoryTotalMib, now, mean, peak, points } = (each ?? {}) as UsagePiece['meters'][number]
+      const { unit, model, memoryTotalMib, now, mean, peak, points } = (each ?? {}) as UsageUpdate['meters'][number]
       if (typeof unit !== 'string' || typeof model !== 'string') return []
       return [
         {
           unit: unit.slice(0, MAX_TEXT),
           model: model.slice(0, MAX_TEXT),
-          ...(isLevel(memoryTotalMib) ? { memoryTotalMib } : {}),
-          now: checkLevels(now),
-          mean: checkLevels(mean),
-          peak: checkLevels(peak),
+          ...(isValidMeasurement(memoryTotalMib) ? { memoryTotalMib } : {}),
+          now: sanitizeSample(now),
+          mean: sanitizeSample(mean),
+          peak: sanitizeSample(peak),
           points: (Array.isArray(points) ? points.slice(-MAX_POINTS) : []).flatMap((point: unknown) => {
             const { agoMs } = (point ?? {}) as Partial<UsagePoint>
-            return isLevel(agoMs) ? [{ agoMs, ...checkLevels(point) }] : []
+            return isValidMeasurement(agoMs) ? [{ agoMs, ...sanitizeSample(point) }] : []
           })
         }
       ]
     }),
-    ...(isLevel(dataPct) && dataPct < 100 ? { dataPct } : {}),
+    ...(isValidMeasurement(dataPct) && dataPct < 100 ? { dataPct } : {}),
     ...(stepTimes === undefined ? {} : { stepTimes })
   }
 }
 
-function checkLevels(value: unknown): Levels {
-  const rawLevels = (value ?? {}) as Levels
-  return Object.fromEntries(LEVELS.flatMap((name) => (isLevel(rawLevels[name]) ? [[name, rawLevels[name]]] : [])))
+function sanitizeSample(value: unknown): UsageSample {
+  const rawLevels = (value ?? {}) as UsageSample
+  return Object.fromEntries(
+    USAGE_METRICS.flatMap((name) => (isValidMeasurement(rawLevels[name]) ? [[name, rawLevels[name]]] : []))
+  )
 }
 
 /**
  * No real value comes near the upper bound. Sums of larger ones could overflow to Infinity, which JSON cannot
  * represent.
  */
-function isLevel(value: unknown): value is number {
+function isValidMeasurement(value: unknown): value is number {
   return typeof value === 'number' && value >= 0 && value < 1e12
 }

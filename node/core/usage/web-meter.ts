@@ -13,17 +13,18 @@ export interface HostTraffic {
 /** Called when each request ends, even if it failed. */
 export type Meter = (traffic: HostTraffic) => void
 
-const current = new AsyncLocalStorage<Meter | undefined>()
+const meterContext = new AsyncLocalStorage<Meter | undefined>()
 
 export function metered<T>(meter: Meter | undefined, work: () => T): T {
-  return current.run(meter, work)
+  return meterContext.run(meter, work)
 }
 
 export function meterRequest(request: ClientRequest, host: string): void {
-  const meter = current.getStore()
+  const meter = meterContext.getStore()
   if (meter === undefined) return
   request.once('socket', (socket) => {
-    // Track the socket now, or the monthly limit would miss a TLS upload that never gets a response.
+    // Count the socket's traffic from now on, or the monthly traffic limit would miss a TLS upload that never gets a
+    // response.
     followSocket(socket)
     const { bytesRead, bytesWritten } = socket
     let isConnected = !socket.connecting

@@ -56,11 +56,11 @@ export function shownName(name: string): string {
 }
 
 /** Percent-encodes every unusual character of a path: `Mu%F1oz.txt`. */
-export function plainPath(path: string): string {
-  return path.split('/').map(plainName).join('/')
+export function percentEncodePath(path: string): string {
+  return path.split('/').map(percentEncodeName).join('/')
 }
 
-function plainName(name: string): string {
+function percentEncodeName(name: string): string {
   const bytes = bytesOf(name)
   const plain = Array.from(bytes, (byte) => {
     const character = String.fromCharCode(byte)

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, shownName } from './byte-names.ts'
-import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, NamedCredentials } from './credentials.ts'
+import { credentialNames, IS_REQUIREMENTS, isCredential, isCredentialPath, IncludedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 
 /** @param file an absolute path, because directories above the upload matter too, as in `~/.docker/config.json` */
@@ -37,9 +37,9 @@ export class CredentialFilter {
   /** The excluded files, relative to the directory. */
   readonly leftOut: string[] = []
   readonly #root: string
-  readonly #explicitlyIncluded: NamedCredentials | undefined
+  readonly #explicitlyIncluded: IncludedCredentials | undefined
 
-  private constructor(root: string, explicitlyIncluded: NamedCredentials | undefined) {
+  private constructor(root: string, explicitlyIncluded: IncludedCredentials | undefined) {
     this.#root = root
     this.#explicitlyIncluded = explicitlyIncluded
   }
@@ -55,7 +55,7 @@ export class CredentialFilter {
       return new CredentialFilter(root, undefined)
     const file = join(root, '.swarmignore')
     const text = decodeText(await readFile(file).catch(() => new Uint8Array()), file)
-    return new CredentialFilter(root, new NamedCredentials(pastedPatterns(`${text}\n${extraPatterns}`)))
+    return new CredentialFilter(root, new IncludedCredentials(pastedPatterns(`${text}\n${extraPatterns}`)))
   }
 
   /**

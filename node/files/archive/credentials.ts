@@ -28,7 +28,7 @@ const FILES = `
 const TEMPLATE = /(?:^|\/)\.env\.(?:example|sample|template)$/i
 
 /** Files that are credentials only if they contain a secret: `ca.pem` is public, but `server.pem` may not be. */
-const SUSPECTS = `
+const CANDIDATE_FILES = `
   *.pem *.key *.p8 *.asc id_* *_rsa *_ed25519 *_ecdsa *[-_]key *key*.json *cred*.json *secret*.json *service*account*.json sa.json
   *.env token.json *-${'[0-9a-f]'.repeat(12)}.json .git/config pip.conf pip.ini .condarc .yarnrc.yml`
 
@@ -43,10 +43,10 @@ export const LITERAL_LOGIN: RegExp =
   /:\/\/(?:[^\s/:]{0,256}:(?![{<]|\$\{|(?:\$[A-Z_]+|x-oauth-basic|password|pass|token)@)[^\s/@]{1,4096}|[\w-]{16,256}:|[\w-]{32,256}(?::[^\s/@]{0,256})?)@/
 
 /** Larger candidate files are not read, because keys are much smaller. */
-const MAX_SUSPECT_BYTES = 64 * 1024
+const MAX_CANDIDATE_BYTES = 64 * 1024
 /** A higher limit, because hashes make requirements files long. */
 const MAX_REQUIREMENTS_BYTES = 2 << 20
-const MAX_NAMED_IN_FOLDER = 3
+const MAX_LISTED_PER_FOLDER = 3
 
 export function anyOf(list: string, suffixPattern: string): RegExp {
   const sources = (list.match(/\S+/g) ?? []).map((each) => each.replaceAll('.', '\\.').replaceAll('*', '[^/]*'))
@@ -55,7 +55,7 @@ export function anyOf(list: string, suffixPattern: string): RegExp {
 
 const IN_FOLDER = anyOf(FOLDERS, '(?=/)')
 const IS_FILE = anyOf(FILES, '$')
-const IS_SUSPECT = anyOf(SUSPECTS, '$')
+const IS_CANDIDATE = anyOf(CANDIDATE_FILES, '$')
 /** Safe to exclude, because it is useless without `.git`, which is never uploaded. */
 const IS_GIT_MODULES = anyOf('.gitmodules', '$')
 export const IS_REQUIREMENTS: RegExp = anyOf(REQUIREMENTS, '$')
@@ -75,14 +75,14 @@ export async function isCredential(path: string, read: (maxBytes: number) => Pro
     LITERAL_LOGIN.test(await read(MAX_REQUIREMENTS_BYTES))
   )
     return true
-  return isCredentialPath(path) || (IS_SUSPECT.test(path) && SECRET_TEXT.test(await read(MAX_SUSPECT_BYTES)))
+  return isCredentialPath(path) || (IS_CANDIDATE.test(path) && SECRET_TEXT.test(await read(MAX_CANDIDATE_BYTES)))
 }
 
 /**
  * The credential files that `!` lines in ignore files explicitly include. A broad pattern such as `!*.json` or `!data/`
  * includes none.
  */
-export class NamedCredentials {
+export class IncludedCredentials {
   readonly #lines: Array<{ pattern: Ignore; name: string; isSpecific: boolean }>
 
   constructor(text: string) {
@@ -91,7 +91,7 @@ export class NamedCredentials {
       pattern: ignore().add(pattern),
       name: pattern.slice(pattern.lastIndexOf('/') + 1).replaceAll('\\', ''),
       isSpecific: [pattern.replaceAll('*', ''), pattern.replaceAll('*', 'x')].some(
-        (path) => isCredentialPath(path) || IS_SUSPECT.test(path) || IN_FOLDER.test(`${path}/`)
+        (path) => isCredentialPath(path) || IS_CANDIDATE.test(path) || IN_FOLDER.test(`${path}/`)
       )
     }))
   }
@@ -113,6 +113,6 @@ export function credentialNames(paths: readonly string[]): string[] {
     return folder === null ? path : path.slice(0, folder.index + folder[0].length + 1)
   })
   return [...Map.groupBy(paths, (_, at) => names[at] as string)].flatMap(([name, files]) =>
-    files.length > MAX_NAMED_IN_FOLDER ? [name] : files
+    files.length > MAX_LISTED_PER_FOLDER ? [name] : files
   )
 }

@@ -80,8 +80,8 @@ function globalIgnoreFile(env: NodeJS.ProcessEnv): string {
 }
 
 /**
- * Lists every path that is read to apply git's ignore rules to a directory. `namedIn` is set for paths that the
- * repository chooses, in its config or its `.git` file.
+ * Lists every path that is read to apply git's ignore rules to a directory. For a path that the repository itself
+ * chooses, in its config or its `.git` file, `namedIn` is that repository's `.git`.
  */
 export async function gitFilesOf(folder: string): Promise<Array<{ path: string; namedIn?: string }>> {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return []
@@ -181,7 +181,8 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
  */
 async function withoutFilters(repoRoot: string): Promise<string[]> {
   if (statSync(join(repoRoot, '.git')).uid === process.getuid?.()) return []
-  // In a directory granted to a confined node, the owner's uid differs from the one that git expects under sudo.
+  // A confined node sees a granted directory through a mount that shifts uids, so the owner's uid differs from the one
+  // that git expects under sudo.
   const repoFlags = isConfined() ? explicitRepoFlags(repoRoot) : []
   const keys = (await git(repoRoot, [...repoFlags, 'config', '-z', '--list', '--name-only'])).toString().split('\0')
   const filters = keys.filter((key) => key.startsWith('filter.'))

@@ -1,6 +1,6 @@
 /**
- * Indexes an archive's groups of entries (see `pack-groups.ts`). Each group holds complete tar entries, so any subset
- * of groups is a valid archive.
+ * Indexes an archive's groups: runs of consecutive tar entries that are compressed independently of the rest (see
+ * `pack-groups.ts`). Each group holds complete entries, so any subset of groups is a valid archive.
  */
 import { createHash } from 'node:crypto'
 import { open, writeFile } from 'node:fs/promises'
@@ -20,7 +20,9 @@ export interface GroupedArchive {
   groups: Map<string, { at: number; length: number; isInPatch?: boolean }>
 }
 
-/** An archive that was not packed in segments has no groups. */
+/**
+ * Finds the groups in an archive. One that was compressed as a single stream, not in independent segments, has none.
+ */
 export async function readGroups(file: string): Promise<GroupedArchive> {
   await using handle = await open(file)
   const end = (await handle.stat()).size - FRAME_END.length

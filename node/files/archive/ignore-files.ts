@@ -18,8 +18,9 @@ import {
 const ANY_NAME = '\u0001'.repeat(16)
 
 /**
- * The directory that `swarm --on` uploads into. Git's rules do not apply there: they were applied on the source
- * machine, which alone knows the tracked files.
+ * The directory into which `swarm --on`, which runs a command on another machine, uploads a snapshot of the working
+ * directory. Git's rules do not apply there: they were applied on the source machine, which alone knows the tracked
+ * files.
  */
 export const SNAPSHOTS_FOLDER = 'swarm-on-snapshots'
 
@@ -29,16 +30,18 @@ export function originalPath(path: string): string {
 }
 
 /**
- * @param above the rules inherited from the parent directory
+ * @param parentRules the rules inherited from the parent directory
  * @param isUserFolder false for a directory that a node created, to which no repository's rules apply
  */
-export async function readRules(path: string, above?: ParentRules, isUserFolder = true): Promise<IgnoreRules> {
+export async function readRules(path: string, parentRules?: ParentRules, isUserFolder = true): Promise<IgnoreRules> {
   if (path.includes(`/${SNAPSHOTS_FOLDER}/`))
-    return IgnoreRules.of(['', await readPatterns(`${path}/.swarmignore`)], above)
+    return IgnoreRules.of(['', await readPatterns(`${path}/.swarmignore`)], parentRules)
   const texts = await Promise.all(IGNORE_FILES.map(async (name) => await readPatterns(`${path}/${name}`)))
-  const hasOuter = isUserFolder && (above === undefined || isRepository(path))
-  const outer = hasOuter ? await outerRules(await realpath(path).catch(() => path), above === undefined) : undefined
-  return IgnoreRules.of(texts, above, outer)
+  const hasOuter = isUserFolder && (parentRules === undefined || isRepository(path))
+  const outer = hasOuter
+    ? await outerRules(await realpath(path).catch(() => path), parentRules === undefined)
+    : undefined
+  return IgnoreRules.of(texts, parentRules, outer)
 }
 
 /** `.git/info/exclude (*.pt)` */

@@ -3,7 +3,7 @@
  * that only `.swarmignore` includes, outside a repository, or in the dashboard, which runs this module in the browser.
  */
 import ignore, { type Ignore } from 'ignore'
-import { NamedCredentials } from './credentials.ts'
+import { IncludedCredentials } from './credentials.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 
 /** Later files take precedence, so `.swarmignore` can re-include (`!data/`) a path that `.gitignore` excludes. */
@@ -79,7 +79,7 @@ export class IgnoreRules {
   readonly #ignoresCase: boolean
   readonly #gitLayers: Layer[]
   readonly #swarmPatterns: Ignore | undefined
-  readonly #namedCredentials: NamedCredentials
+  readonly #namedCredentials: IncludedCredentials
   readonly #parent: ParentRules | undefined
 
   private constructor(
@@ -98,7 +98,7 @@ export class IgnoreRules {
     this.#swarmPatterns = swarmignoreText.trim() === '' ? undefined : ignore().add(pastedPatterns(swarmignoreText))
     // Many `.gitignore` files have `!requirements.txt` after `*.txt`. Such a line is not consent to upload a password.
     const filteredGitignore = gitignoreText.replaceAll(/^!.*\.(txt|in|gitmodules)\s*$/gm, '')
-    this.#namedCredentials = new NamedCredentials(pastedPatterns(`${filteredGitignore}\n${swarmignoreText}`))
+    this.#namedCredentials = new IncludedCredentials(pastedPatterns(`${filteredGitignore}\n${swarmignoreText}`))
     this.#parent = parent
   }
 
@@ -134,7 +134,7 @@ export class IgnoreRules {
     return this.#parent?.rules.isIgnoredForSwarm(`${this.#parent.name}/${path}`) === true
   }
 
-  /** Whether an ignore file names a credential file (`!.env`), so that it is packed. */
+  /** Whether an ignore file explicitly includes a credential file (`!.env`), so that it is packed. */
   namesCredential(path: string): boolean {
     return (
       this.#namedCredentials.has(path) || this.#parent?.rules.namesCredential(`${this.#parent.name}/${path}`) === true

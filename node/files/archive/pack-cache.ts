@@ -1,4 +1,7 @@
-/** Caches the last archive of a few directories, so that unchanged files are neither read nor compressed again. */
+/**
+ * Caches the last archive of a few directories, so that unchanged files are neither read nor compressed again. An
+ * archive is stored either in full, as a base, or as a patch with only the parts that its base lacks.
+ */
 import { randomUUID } from 'node:crypto'
 import { closeSync, linkSync, openSync, readSync, rmSync, type Stats, statfsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,8 @@
-/** Compresses entries in small groups whose boundaries depend only on names and sizes, and reuses unchanged groups. */
+/**
+ * Compresses entries in small groups whose boundaries depend only on names and sizes, and reuses the unchanged groups
+ * of the previous archive. A group is recognized by its paths and stamps (fingerprints of file metadata). It is
+ * "settled" if any change to its files would also change their stamps, so they need not be read again.
+ */
 import { createHash } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, readSync, type Stats } from 'node:fs'
 import { crc32 } from 'node:zlib'
@@ -31,8 +35,8 @@ interface LoadedEntry extends GroupEntry {
 }
 
 /**
- * Produces the zstd blocks between `FRAME_START` and `FRAME_END`, omitting groups that are already in the cached base
- * archive.
+ * Produces the zstd blocks between `FRAME_START` and `FRAME_END`, omitting groups that are already in the base: the
+ * last cached archive that was written in full.
  */
 export class GroupPacker {
   /** All groups, in archive order. */

@@ -1,6 +1,7 @@
 /**
  * Packs a folder as tar + zstd, named by its SHA-256. This hash depends on modification times, unlike
- * `digestOfContent`.
+ * `digestOfContent`. Entries are compressed in small independent groups. If little has changed since the last archive
+ * that was written in full (the base), only a patch with the new groups is written.
  */
 import { randomUUID } from 'node:crypto'
 import { link, mkdir, open, rename, rm, stat } from 'node:fs/promises'

@@ -9,7 +9,7 @@ import { pastedPatterns } from '../../core/text/pasted.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
-import { anyOf, LITERAL_LOGIN, NamedCredentials } from './credentials.ts'
+import { anyOf, LITERAL_LOGIN, IncludedCredentials } from './credentials.ts'
 import { readPatterns } from './ignore-files.ts'
 import { createSettledCheck, stampOf } from './pack-cache.ts'
 
@@ -41,7 +41,10 @@ const PLACEHOLDER_PATTERN =
 export interface PasswordOptions {
   /** Returns advice on how to exclude a file from this kind of upload. */
   keepHere?: (name: string) => string
-  /** The stamps of the files in which the previous scan found nothing, by path. This scan updates the map in place. */
+  /**
+   * The stamps (metadata fingerprints) of the files in which the previous scan found nothing, by path. This scan
+   * updates the map in place.
+   */
   clean?: Map<string, string> | undefined
   nowAt?: number | undefined
 }
@@ -76,7 +79,7 @@ export async function passwordWarnings(
     .sort((a, b) => Number(b.isOfTool) - Number(a.isOfTool) || a.depth - b.depth)
     .filter(({ isOfTool }, at) => isOfTool || at < MAX_FILES)
   if (candidates.length === 0) return []
-  const explicitlyIncluded = new NamedCredentials(pastedPatterns(await readPatterns(join(dir, '.swarmignore'))))
+  const explicitlyIncluded = new IncludedCredentials(pastedPatterns(await readPatterns(join(dir, '.swarmignore'))))
   const found: Array<{ path: string; secret: string }> = []
   const pause = pacer()
   for (const { path, info, isOfTool } of candidates) {

@@ -12,7 +12,7 @@ import { constants, createZstdCompress, zstdCompressSync } from 'node:zlib'
 /** Level 3 is zstd's default. Higher levels take more time than they save on most connections. */
 const params = { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_windowLog]: 21 }
 
-/** The header of a frame with that window, and without size and checksum. */
+/** The header of a frame with the 2 MiB window set in `params`, and without size and checksum. */
 export const FRAME_START: Buffer = Buffer.from('28b52ffd0058', 'hex')
 /** Two blocks that copy 3 bytes each from the offsets 8, 4 and 1. After 8 zeros, they add 9 more. */
 export const RESET: Buffer = Buffer.from('3c00000001540003000b3c00000002540002001c', 'hex')

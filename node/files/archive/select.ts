@@ -77,7 +77,12 @@ export async function selectEntries(
   const ignored = new GitIgnored(rootDir, excludedPaths)
   const pause = pacer()
   const tracked = new TrackedFiles(rootDir)
-  const isKeptByGit = async (path: string, child: Child, rules: IgnoreRules, rule?: GitRule): Promise<boolean> => {
+  const isExemptAsTracked = async (
+    path: string,
+    child: Child,
+    rules: IgnoreRules,
+    rule?: GitRule
+  ): Promise<boolean> => {
     if (rule === undefined || rules.ignores(child.name, child.isFolder, false)) return false
     return (await tracked.exempts(path, rule)) && !(child.entry.isSymbolicLink() && (await linkEscapes(dir, path)))
   }
@@ -94,8 +99,8 @@ export async function selectEntries(
     }
     // Tools, including Swarm, mark their generated folders with a `.gitignore` that ignores even itself. But users mark
     // data folders that way too.
-    const isMarked = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
-    const isGenerated = path !== '' && (isInIgnored || isMarked) && (await ignored.isToolArtifact(path, true))
+    const isSelfIgnoring = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
+    const isGenerated = path !== '' && (isInIgnored || isSelfIgnoring) && (await ignored.isToolArtifact(path, true))
     for (const child of children) {
       await pause()
       signal?.throwIfAborted()
@@ -105,7 +110,7 @@ export async function selectEntries(
       const matchedRule = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
       // Prefer a rule inside the upload, because it exempts fewer tracked files.
       const rule = matchedRule?.isOuter === false ? matchedRule : (inherited ?? matchedRule)
-      if (isIgnored && !(await isKeptByGit(name, child, rules, rule))) {
+      if (isIgnored && !(await isExemptAsTracked(name, child, rules, rule))) {
         if (isOwn && !isGenerated && rule !== undefined) await ignored.add(name, child.isFolder, rules, rule)
         continue
       }

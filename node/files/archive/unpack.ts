@@ -1,6 +1,6 @@
 /** Unpacks an archive into a new folder. Each entry is checked before it is written. */
 import { chmod, mkdir, readdir, rm } from 'node:fs/promises'
-import { quickCalls } from '../../core/disk/file-calls.ts'
+import { createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
 import { nameOf, pathIn } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { type ArchiveContents, beginScan, type InspectOptions } from './inspect.ts'
@@ -10,7 +10,10 @@ import { readTar } from './read-tar.ts'
 import { EntryWriter } from './write-entries.ts'
 
 export interface UnpackedContents extends ArchiveContents {
-  /** One message for each entry that had to be renamed on this file system. Only with `leaveOut`. */
+  /**
+   * One message for each entry that had to be renamed on this file system. Entries are renamed only if the `unsafe`
+   * option is `leaveOut`.
+   */
   renamed: string[]
 }
 
@@ -67,7 +70,7 @@ export async function unpackArchive(
 
 /** Moves all entries of `from` into `to`. For destinations that cannot be replaced, such as mount points. */
 export async function moveEntries(from: string, to: string): Promise<void> {
-  const fsCall = quickCalls()
+  const fsCall = createAdaptiveFileCall()
   for (const name of (await readdir(from, 'buffer')).map(nameOf))
     await fsCall('rename', pathIn(from, name), pathIn(to, name))
 }

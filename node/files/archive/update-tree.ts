@@ -1,5 +1,6 @@
 /**
- * Updates an unpacked archive in place to match another archive, by replacing only the groups of entries that differ.
+ * Updates an unpacked archive in place to match another archive. Archives consist of independently compressed groups of
+ * entries, and only the groups that differ are replaced.
  */
 import { chmodSync, lstatSync, lutimesSync, mkdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'

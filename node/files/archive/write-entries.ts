@@ -1,8 +1,8 @@
 /** Writes the validated entries of an archive into a new folder, on any kind of file system. */
 import { copyFile } from 'node:fs/promises'
 import { posix } from 'node:path'
-import { type FileCall, pooledCall, quickCalls } from '../../core/disk/file-calls.ts'
-import { bytesOf, pathIn, plainPath, shownName } from './byte-names.ts'
+import { type FileCall, pooledCall, createAdaptiveFileCall } from '../../core/disk/file-calls.ts'
+import { bytesOf, pathIn, percentEncodePath, shownName } from './byte-names.ts'
 import { entryOf } from './inspect.ts'
 import { parentOf, trimPath } from './names.ts'
 import type { TarEntry } from './read-tar.ts'
@@ -14,7 +14,7 @@ import type { TarEntry } from './read-tar.ts'
 const BAD_NAME_CODES = ['EEXIST', 'EILSEQ', 'EINVAL', 'ENAMETOOLONG']
 /** The file system of a USB stick has neither links nor modes. */
 const UNSUPPORTED_CODES = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS']
-const MAX_PLAIN_NAME_LENGTH = 100
+const MAX_PORTABLE_STEM_LENGTH = 100
 const MAX_EXTENSION_LENGTH = 20
 const MAX_TRIES = 10_000
 /** Writing or closing a larger file can block on the disk. */
@@ -22,7 +22,7 @@ const MAX_SMALL_BYTES = 1024 * 1024
 
 /**
  * Never follows or overwrites an existing path. Folders and executables get mode 0755, and other files 0644.
- * @param adapts whether to work around names and links that the file system rejects, instead of throwing
+ * @param isLenient whether to work around names and links that the file system rejects, instead of throwing
  * @param keepsModes whether to use the modes from the archive instead
  */
 export class EntryWriter {
@@ -31,7 +31,7 @@ export class EntryWriter {
   /** One message for each renamed entry. */
   readonly renamed: string[] = []
   #dataBytes = 0
-  readonly #fsCall = quickCalls()
+  readonly #fsCall = createAdaptiveFileCall()
   readonly #dest: string
   readonly #isLenient: boolean
   readonly #keepsModes: boolean
@@ -155,8 +155,8 @@ export class EntryWriter {
 
 /** A name that is valid on any file system: `Mu%F1oz.txt`, then `Mu%F1oz-2.txt` and so on. */
 function portableName(name: string, count: number): string {
-  const { name: stem, ext } = posix.parse(plainPath(name).replace(/[ .]+$/, ''))
-  return `${stem.slice(0, MAX_PLAIN_NAME_LENGTH)}${count === 1 ? '' : `-${count}`}${ext.slice(0, MAX_EXTENSION_LENGTH)}`
+  const { name: stem, ext } = posix.parse(percentEncodePath(name).replace(/[ .]+$/, ''))
+  return `${stem.slice(0, MAX_PORTABLE_STEM_LENGTH)}${count === 1 ? '' : `-${count}`}${ext.slice(0, MAX_EXTENSION_LENGTH)}`
 }
 
 /** Files are scanned for zeros in blocks of this size. Stream chunks can be shorter. */

@@ -2,7 +2,7 @@
 import { constants, type Stats } from 'node:fs'
 import { type FileHandle, lstat, open, readlink, stat } from 'node:fs/promises'
 import { Header, type HeaderData } from 'tar/header'
-import { bytesOf, nameOf, pathIn, plainPath, shownName } from './byte-names.ts'
+import { bytesOf, nameOf, pathIn, percentEncodePath, shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
 import { deletedFileMessage, isGone, type SelectedEntry, unreadableFileError } from './select.ts'
 import { BLOCK_BYTES } from './tar-header.ts'
@@ -179,8 +179,12 @@ function encodeHeaders(data: EntryData, { mtimeMs }: Stats): Buffer {
   const timeMs = /(^|\/)swarm-results\/?$/.test(path) ? EARLIEST_MS : Math.max(EARLIEST_MS, mtimeMs)
   const mtime = new Date(timeMs)
   const isUtf8 = path.isWellFormed() && linkpath?.isWellFormed() !== false
-  const target = linkpath === undefined ? {} : { linkpath: plainPath(linkpath) }
-  const { block, needsPax } = encode({ ...data, ...(isUtf8 ? {} : { ...target, path: plainPath(path) }), mtime })
+  const target = linkpath === undefined ? {} : { linkpath: percentEncodePath(linkpath) }
+  const { block, needsPax } = encode({
+    ...data,
+    ...(isUtf8 ? {} : { ...target, path: percentEncodePath(path) }),
+    mtime
+  })
   const records = [paxRecord('mtime', Buffer.from((timeMs / 1000).toFixed(6)))]
   if (!isUtf8) records.push(paxRecord('hdrcharset', Buffer.from('BINARY')))
   if (needsPax || !isUtf8) {

@@ -7,7 +7,7 @@ import { setImmediate as soon, setTimeout as delay } from 'node:timers/promises'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import type { BlobSource, ChunkTarget } from './source.ts'
-import { type Manifest, sealManifest } from './manifest.ts'
+import { type Manifest, encodeBlobManifest } from './manifest.ts'
 
 /** A blob with the bytes of its chunks. */
 export interface MemoryBlob {
@@ -26,7 +26,7 @@ export function memoryBlob(files: Record<string, number[]>, seed = 1): MemoryBlo
       return { sha256: new Uint8Array(createHash('sha256').update(bytes).digest()), length }
     })
   }))
-  return { manifest: sealManifest({ name: 'test', chunker: 'test', files: rows }), chunks }
+  return { manifest: encodeBlobManifest({ name: 'test', chunker: 'test', files: rows }), chunks }
 }
 
 /** Bytes that look random and are the same for the same text. */

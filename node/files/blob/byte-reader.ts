@@ -3,14 +3,14 @@ import { BlobError, BlobErrorCode } from './errors.ts'
 import { takeBuffer } from './buffer-pool.ts'
 
 /** A buffer of any size, as delivered by libp2p streams and HTTP bodies. */
-export type Piece = Uint8Array | { subarray: () => Uint8Array; length: number }
+export type StreamBuffer = Uint8Array | { subarray: () => Uint8Array; length: number }
 
 /**
  * A sequence of buffers. A source with `fill` can write directly into the destination, and reuses the memory of its
  * buffers.
  */
-export interface PieceSource {
-  next: () => Promise<IteratorResult<Piece, unknown>>
+export interface StreamBufferSource {
+  next: () => Promise<IteratorResult<StreamBuffer, unknown>>
   /** Fills all of `target`. Rejects if the stream ends first. */
   fill?: (target: Uint8Array) => Promise<void>
 }
@@ -20,12 +20,12 @@ const MIN_FILL_BYTES = 16 * 1024
 
 /** Reads throw a `BlobError` with the code `cut` if the stream ends early. */
 export class ByteReader {
-  #source: PieceSource
+  #source: StreamBufferSource
   #buffered: Uint8Array = new Uint8Array(0)
   #onData: () => void
 
   /** `onData` is called whenever data arrives. */
-  constructor(source: AsyncIterable<Piece> | PieceSource, onData: () => void = () => {}) {
+  constructor(source: AsyncIterable<StreamBuffer> | StreamBufferSource, onData: () => void = () => {}) {
     this.#source = Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source
     this.#onData = onData
   }

@@ -1,14 +1,15 @@
 /**
- * The node's size-limited cache of complete and partial datasets. A holder, such as a lease, pins a blob. Blobs without
- * holders are evicted in LRU order when space is needed. A kept blob (see `keep`) is a job result that is retained
- * until an expiry time even without holders.
+ * The node's size-limited cache of complete and partial blobs, such as datasets. A holder, such as a lease, pins a
+ * blob. Blobs without holders are evicted in LRU order when space is needed. A kept blob (see `keep`) is a job result
+ * that is retained until an expiry time even without holders.
  *
  * Each blob is a folder `KEY.DISKBYTES` with its `manifest`, its bitfield `have`, and its files by index. Files are
  * written in place, so a complete one can be linked into a lease and served without a copy.
  *
- * Knowing a digest does not prove access, since hubs publish the digests of gated files. So a blob that is held for a
- * `requester` is private to that peer. A blob without one is shared, and must never be filled with private files. The
- * byte ranges cached for split jobs are private too. Their folder grows, so its name has no size.
+ * Knowing a digest does not prove access, since model hubs publish the digests of gated files. So a blob that is held
+ * for a `requester` is private to that peer. A blob without one is shared, and must never be filled with private files.
+ * A job that splits a model across its members caches only byte ranges, which are private too. Their folder grows, so
+ * its name has no size.
  *
  * Up to 0.4.0, a key could be a bare digest, which does not show whether the blob is public. `open` deletes those.
  */
@@ -21,7 +22,7 @@ import { CachedBlob, diskBytesOf } from './cached-blob.ts'
 import { CachedRanges, type ChunkRange, diskBytesOfRange, type StoredRange } from './cached-ranges.ts'
 import { asDiskError } from './file-io.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
-import { type Manifest, openManifest } from './manifest.ts'
+import { type Manifest, decodeBlobManifest } from './manifest.ts'
 import { findOverlappingBlobs } from './overlap.ts'
 import { Queue } from '../../core/queues.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
@@ -131,7 +132,10 @@ export class BlobCache {
     return await this.#load(key, this.#entries.get(key)!).catch(() => undefined)
   }
 
-  /** A kept result with a bare digest may be the only copy, so it stays readable until it expires. */
+  /**
+   * Like the function `keyOf`, but also finds a kept result under the bare digest that 0.4.0 used as its key. That may
+   * be the only copy, so it stays readable until it expires.
+   */
   #keyOf(digest: Digest, requester: PeerId | undefined): string {
     return requester === undefined && this.#keptCopy(digest)?.[0] === digest ? digest : keyOf(digest, requester)
   }
@@ -370,7 +374,7 @@ export class BlobCache {
   #load(key: string, entry: Entry, manifest?: Manifest): Promise<CachedBlob> {
     const folder = this.#folder(key, entry.diskBytes)
     entry.blob ??= (async () => {
-      const resolvedManifest = manifest ?? openManifest(await readFile(join(folder, 'manifest')), digestOf(key))
+      const resolvedManifest = manifest ?? decodeBlobManifest(await readFile(join(folder, 'manifest')), digestOf(key))
       return await CachedBlob.load(folder, resolvedManifest)
     })()
     entry.blob.catch(() => {

@@ -11,7 +11,7 @@ import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
-import type { ChunkTarget, Holding } from './source.ts'
+import type { ChunkTarget, ServedBlob } from './source.ts'
 import type { Manifest } from './manifest.ts'
 import { Queue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -22,8 +22,9 @@ const SAVE_INTERVAL_MS = 1_000
 /** The length of the boot ID at the start of the `have` file. */
 const BOOT_ID_BYTES = 40
 /**
- * Appended to the boot ID. Release 0.4.0 wrote no version, and could record a truncated object as complete. Its records
- * are treated as if from another boot: chunks with digests are verified, and objects are downloaded again.
+ * Appended to the boot ID. Release 0.4.0 wrote no version, and could record a truncated object (a file from an object
+ * store, which has no digest) as complete. Its records are treated as if from another boot: chunks with digests are
+ * verified, and objects are downloaded again.
  */
 const RECORD_VERSION = '/2'
 /**
@@ -40,7 +41,7 @@ export function diskBytesOf({ sizeBytes, bytes, files }: Manifest): number {
 }
 
 /** Created by `BlobCache.hold`. */
-export class CachedBlob implements Holding, ChunkTarget {
+export class CachedBlob implements ServedBlob, ChunkTarget {
   /** The chunks that are on disk. */
   readonly have: Bitfield
   /** The blob's manifest. */
@@ -156,7 +157,8 @@ export class CachedBlob implements Holding, ChunkTarget {
     const path = this.filePath(file)
     const { sizeBytes } = this.sealed.files[file]!
     const stats = statSync(path, { throwIfNoEntry: false })
-    // Opening a full-size file may block in the gate (`privileged/mounts/gate.py`), so this thread must not open it.
+    // A gate (`privileged/mounts/gate.py`) blocks access to files that are still downloading. It may already apply to a
+    // file that has its full size, so this thread must not open such a file.
     if (stats?.size !== sizeBytes) {
       const handle = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644)
       ftruncateSync(handle, sizeBytes)
@@ -183,7 +185,7 @@ export class CachedBlob implements Holding, ChunkTarget {
   async linkFrom(other: CachedBlob): Promise<void> {
     // The key includes the size: with a wrong size, `linkEarly` would truncate the other blob's file.
     const keyOf = ({ sealed }: CachedBlob, file: number): string =>
-      `${sealed.files[file]!.sizeBytes} ${contentOf(sealed, file)}`
+      `${sealed.files[file]!.sizeBytes} ${fileContentKey(sealed, file)}`
     const otherFilesByKey = new Map<string, number>()
     for (const file of other.sealed.files.keys()) if (other.hasFile(file)) otherFilesByKey.set(keyOf(other, file), file)
     for (const [file, { firstChunk, chunkCount }] of this.sealed.files.entries()) {
@@ -293,7 +295,7 @@ export class CachedBlob implements Holding, ChunkTarget {
 }
 
 /** Identifies a file's content by its digest, by those of its chunks, or by its URL and ETag. */
-export function contentOf({ files, chunks }: Pick<Manifest, 'files' | 'chunks'>, file: number): string {
+export function fileContentKey({ files, chunks }: Pick<Manifest, 'files' | 'chunks'>, file: number): string {
   const { firstChunk, chunkCount, sha256: fileDigest, object, path } = files[file]!
   if (object !== undefined) return JSON.stringify([object.store, path, object.etag])
   if (fileDigest !== undefined) return fileDigest

@@ -1,7 +1,7 @@
 /**
- * Caches the byte ranges of a blob that a member of a split job has read. Each is a file `CHUNK-START-END-SHA256` and
- * is verified on every read, so there is no index that a crash could leave stale. Offsets are relative to the start of
- * the chunk.
+ * Caches the byte ranges of a blob that one member has read, in a job that splits a model across its members. Each
+ * range is a file `CHUNK-START-END-SHA256` and is verified on every read, so there is no index that a crash could leave
+ * stale. Offsets are relative to the start of the chunk.
  */
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -14,9 +14,9 @@ import {
   impliedManifest,
   type Manifest,
   type ManifestChunk,
-  sealManifest
+  encodeBlobManifest
 } from './manifest.ts'
-import type { Holding } from './source.ts'
+import type { ServedBlob } from './source.ts'
 
 /** Chunks that are read and hashed at the same time. This keeps the disk and two cores busy. */
 const CONCURRENCY = 3
@@ -53,7 +53,7 @@ export async function buildManifest(files: readonly SourceFile[], name = '', sig
       throw new BlobError(BlobErrorCode.changed, `${file} changed while it was read: wait until it is fully written`)
     rows.push({ path, chunks: chunksFrom(digests, sizeBytes, chunkBytes) })
   }
-  return sealManifest({ name, chunker: fixedChunker(chunkBytes), files: rows })
+  return encodeBlobManifest({ name, chunker: fixedChunker(chunkBytes), files: rows })
 }
 
 /**
@@ -95,7 +95,7 @@ export function chunksFrom(digests: Uint8Array, sizeBytes: number, chunkBytes: n
 /**
  * An immutable local file that peers request by the digest of its content: an archive, an output, a log or a lock file.
  */
-export class WholeFile implements Holding {
+export class WholeFile implements ServedBlob {
   #file: string
   #blob: Blob
   #chunkBytes: number

@@ -14,7 +14,7 @@ import type { FetchEvent } from './fetch-types.ts'
 import { fetchBlob } from './fetch.ts'
 import { asDiskError, readExactly, sha256 } from './file-io.ts'
 import type { BlobSource, ChunkTarget } from './source.ts'
-import { chunkBytesFor, impliedManifest, type Manifest, openManifest } from './manifest.ts'
+import { chunkBytesFor, impliedManifest, type Manifest, decodeBlobManifest } from './manifest.ts'
 
 /** What to fetch, from whom, and into which file. */
 export interface FetchFileOptions {
@@ -34,6 +34,7 @@ export interface FetchFileOptions {
  */
 export async function fetchFile(options: FetchFileOptions): Promise<void> {
   const { blob, signal } = options
+  // Set for a single-chunk file, whose manifest follows from its digest and size.
   const implied = impliedManifest(blob)
   if (implied !== undefined) return await fetchInto(implied, options)
   await trySources(blob.sha256, options.sources, signal, async (manifestSource, sources) => {
@@ -43,7 +44,7 @@ export async function fetchFile(options: FetchFileOptions): Promise<void> {
         sources
       })
     } catch (error) {
-      if (error instanceof WrongManifest)
+      if (error instanceof WrongManifestError)
         options.onEvent?.({
           type: 'banned',
           source: manifestSource.id,
@@ -74,7 +75,7 @@ async function fetchWithManifest(
   const got = await digestOfFile(options.file)
   if (got !== options.blob.sha256) {
     await rm(options.file, { force: true })
-    throw new WrongManifest(manifestSource, options.blob, got)
+    throw new WrongManifestError(manifestSource, options.blob, got)
   }
   for (const event of deferredBans) options.onEvent?.(event)
 }
@@ -89,7 +90,7 @@ async function fetchInto(manifest: Manifest, { blob, file, ...options }: FetchFi
 }
 
 async function requestManifest(source: BlobSource, blob: Blob, signal: AbortSignal): Promise<Manifest> {
-  const manifest = openManifest(await source.manifest(blob.sha256, signal))
+  const manifest = decodeBlobManifest(await source.manifest(blob.sha256, signal))
   const { files, sizeBytes, chunks } = manifest
   if (sizeBytes !== blob.sizeBytes)
     throw new BlobError(
@@ -99,12 +100,12 @@ async function requestManifest(source: BlobSource, blob: Blob, signal: AbortSign
   // The chunk size is derived from the file size, so that all sources agree on it without coordination.
   const chunkBytes = chunkBytesFor([{ path: '', sizeBytes }])
   if (files.length !== 1 || chunks.some(({ index, at }) => at !== index * chunkBytes))
-    throw new WrongManifest(source, blob, manifest.digest)
+    throw new WrongManifestError(source, blob, manifest.digest)
   return manifest
 }
 
 /** A source's manifest does not match the requested file. */
-class WrongManifest extends BlobError {
+class WrongManifestError extends BlobError {
   readonly got: Digest
 
   constructor({ id }: BlobSource, blob: Blob, got: Digest) {

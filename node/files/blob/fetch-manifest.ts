@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { BlobError, BlobErrorCode, isTransient, sourceError } from './errors.ts'
-import { type Manifest, openManifest } from './manifest.ts'
+import { type Manifest, decodeBlobManifest } from './manifest.ts'
 import type { BlobSource } from './source.ts'
 
 /** The maximum number of rounds over the sources, and the initial delay of the exponential backoff between them. */
@@ -20,7 +20,7 @@ export async function fetchManifest(
 ): Promise<Manifest> {
   return await trySources(`the manifest ${address}`, sources, signal, async (source) => {
     try {
-      return openManifest(await source.manifest(address, signal), address)
+      return decodeBlobManifest(await source.manifest(address, signal), address)
     } catch (cause) {
       const { code, message } = sourceError(cause, source.id, signal) as BlobError
       throw new BlobError(code, message.includes(source.id) ? message : `${source.id}: ${message}`, { cause })

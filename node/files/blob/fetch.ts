@@ -2,10 +2,10 @@
  * Fetches a blob: a set of files, split into chunks that are downloaded from several sources in parallel and verified
  * individually.
  *
- * A node serves a blob through the `Holding` interface, over libp2p (`server.ts`) or a job's mesh (`http-route.ts`).
- * The downloader requests the chunks that `Schedule` picks from `StreamSource`s and `HttpSource`s, and writes them into
- * a `BlobCache` or a `FileTarget`. A cached blob is a `Holding` too, so a member can serve its chunks while it is still
- * downloading.
+ * A node serves a blob through the `ServedBlob` interface, over libp2p (`server.ts`) or a job's private network, its
+ * mesh (`http-route.ts`). The downloader requests the chunks that `Schedule` picks from a `StreamSource` or
+ * `HttpSource`, and writes them into a `BlobCache` or a `FileTarget`. A cached blob is a `ServedBlob` too, so a member
+ * can serve its chunks while it is still downloading.
  */
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { FetchTracker } from './fetch-tracker.ts'

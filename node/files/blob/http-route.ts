@@ -9,7 +9,7 @@ import { withResponseMemory } from '../job-api/body-memory.ts'
 import { JobApiRefusal } from '../job-api/refusal.ts'
 import { reply, sendPart } from '../job-api/route.ts'
 import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
-import type { Holding } from './source.ts'
+import type { ServedBlob } from './source.ts'
 import { returnBuffer } from './buffer-pool.ts'
 import { isDigest, readRanges, sendChunks, sentLength } from './wire.ts'
 
@@ -22,7 +22,7 @@ const HTTP_STATUS_BY_CODE: Partial<Record<BlobErrorCode, number>> = {
 }
 
 /** Returns the blob at an address if the job's members may access it. */
-type FindBlob = (address: Digest) => Promise<Holding | undefined>
+type FindBlob = (address: Digest) => Promise<ServedBlob | undefined>
 
 /** A handler for `node:http`, for paths that begin with `/blob/`. Never rejects. */
 export function blobRoute(find: FindBlob): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
@@ -71,7 +71,7 @@ function sendAll(response: ServerResponse, bytes: Uint8Array): void {
   response.end(bytes)
 }
 
-async function streamChunks(holding: Holding, chunks: readonly number[], response: ServerResponse): Promise<void> {
+async function streamChunks(holding: ServedBlob, chunks: readonly number[], response: ServerResponse): Promise<void> {
   const sizeBytes = await responseLength(holding, chunks)
   if (sizeBytes !== undefined) response.setHeader('content-length', sizeBytes)
   let sentBytes = 0
@@ -88,7 +88,7 @@ async function streamChunks(holding: Holding, chunks: readonly number[], respons
 }
 
 /** The length of the response body, or undefined if some chunks are missing. */
-async function responseLength(holding: Holding, chunks: readonly number[]): Promise<number | undefined> {
+async function responseLength(holding: ServedBlob, chunks: readonly number[]): Promise<number | undefined> {
   const have = await holding.bitfield()
   const manifest = await holding.manifest()
   if (!chunks.every((index) => have.has(index))) return undefined

@@ -8,7 +8,7 @@ import { sourceError } from './errors.ts'
 import { MeshConnection } from './mesh-connection.ts'
 import { MAX_MANIFEST_BYTES } from './manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from './source.ts'
-import { receiveChunks, refusalOf, writeRanges } from './wire.ts'
+import { receiveChunks, peerReplyError, writeRanges } from './wire.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { tryParseJsonObject, stringOrEmpty } from '../../core/text/json.ts'
 
@@ -92,7 +92,7 @@ export class HttpSource implements BlobSource {
       const reader = new ByteReader(body)
       if (status !== 200) {
         const { code, message } = tryParseJsonObject(await reader.all(MAX_ERROR_BYTES)) ?? {}
-        throw refusalOf(stringOrEmpty(code), stringOrEmpty(message) || `status ${status}`, this.id)
+        throw peerReplyError(stringOrEmpty(code), stringOrEmpty(message) || `status ${status}`, this.id)
       }
       yield* read(reader)
       // Read the response to its end, so that the connection can be reused.

@@ -13,8 +13,8 @@ import {
   chunksOf,
   impliedManifest,
   MAX_MANIFEST_BYTES,
-  openManifest,
-  sealManifest
+  decodeBlobManifest,
+  encodeBlobManifest
 } from './manifest.ts'
 
 const MIB = 1 << 20
@@ -50,8 +50,8 @@ test('a manifest lists the chunks of all files, and its digest is its address', 
       .digest('hex')
   )
   t.like(manifest.files[1], { path: 'empty', sizeBytes: 0, chunkCount: 0 })
-  t.deepEqual(openManifest(manifest.bytes, manifest.digest), manifest)
-  t.throws(() => openManifest(manifest.bytes, 'a'.repeat(64)), {
+  t.deepEqual(decodeBlobManifest(manifest.bytes, manifest.digest), manifest)
+  t.throws(() => decodeBlobManifest(manifest.bytes, 'a'.repeat(64)), {
     code: 'manifest',
     message: /but aaaa.* was asked for/
   })
@@ -69,7 +69,7 @@ test('a file that got shorter has no digests', async (t) => {
 test('a manifest with unsafe paths or chunk sizes is refused', (t) => {
   const chunk = { sha256: new Uint8Array(32), length: 1 }
   const seal = (paths: string[], chunks = [chunk]) =>
-    sealManifest({ name: '', chunker: 'test', files: paths.map((path) => ({ path, chunks })) })
+    encodeBlobManifest({ name: '', chunker: 'test', files: paths.map((path) => ({ path, chunks })) })
   t.is(seal(['a/b', 'a/c', 'd']).files.length, 3)
   for (const paths of [
     ['/etc/passwd'],
@@ -91,7 +91,7 @@ test('a manifest with unsafe paths or chunk sizes is refused', (t) => {
   t.throws(() => seal(['a'], [{ ...chunk, length: 0 }]), { code: 'manifest' })
   t.throws(() => seal(['a'], [{ ...chunk, sha256: new Uint8Array(31) }]), { code: 'manifest' })
   for (const bytes of [new Uint8Array(0), new Uint8Array([0xff, 0xff]), new Uint8Array(MAX_MANIFEST_BYTES + 1)])
-    t.throws(() => openManifest(bytes), { code: 'manifest' })
+    t.throws(() => decodeBlobManifest(bytes), { code: 'manifest' })
 })
 
 test('chunks get larger so that the manifest stays within its limit, and too large sets are refused', (t) => {
@@ -103,7 +103,7 @@ test('chunks get larger so that the manifest stays within its limit, and too lar
   t.throws(() => chunkBytesFor(many), { code: 'manifest', message: /shards/ })
   const sizeBytes = 90 * 1024
   const chunks = Array.from({ length: sizeBytes }, () => ({ sha256: new Uint8Array(32).fill(255), length: 16 * MIB }))
-  const { bytes } = sealManifest({ name: '', chunker: '', files: [{ path: 'a', chunks }] })
+  const { bytes } = encodeBlobManifest({ name: '', chunker: '', files: [{ path: 'a', chunks }] })
   t.true(bytes.length <= MAX_MANIFEST_BYTES, 'the estimate is not below the encoded size')
 })
 

@@ -1,6 +1,7 @@
 /**
  * The manifest of a blob: its files, and the SHA-256 of each of their chunks. The blob's address is the SHA-256 of the
- * encoded manifest. A manifest from another node is validated before use, since its paths become files.
+ * encoded manifest. A manifest from another node is validated before use, since its paths become files. Functions that
+ * reject one throw a `BlobError` with the code `manifest`.
  */
 import { hash } from 'node:crypto'
 import type { Blob, Digest } from '../../../protocol/messages/messages.ts'
@@ -114,20 +115,20 @@ export function chunkBytesFor(files: ReadonlyArray<{ path: string; sizeBytes: nu
 }
 
 /** Encodes and validates a manifest. Throws `manifest`. */
-export function sealManifest({ name, chunker, files, hub, store }: ManifestParts): Manifest {
+export function encodeBlobManifest({ name, chunker, files, hub, store }: ManifestParts): Manifest {
   const rows = files.map((file) =>
     'sizeBytes' in file
       ? { ...file, chunks: [] }
       : { path: file.path, chunks: [...file.chunks], sizeBytes: totalLength(file.chunks) }
   )
   const sizeBytes = rows.reduce((total, row) => total + row.sizeBytes, 0)
-  return openManifest(
+  return decodeBlobManifest(
     wire.BlobManifest.encode({ name, sizeBytes, chunker, files: rows, ...omitUndefined({ hub, store }) }).finish()
   )
 }
 
 /** Decodes and validates a manifest, and checks its digest if one is given. Throws `manifest`. */
-export function openManifest(bytes: Uint8Array, digest?: Digest): Manifest {
+export function decodeBlobManifest(bytes: Uint8Array, digest?: Digest): Manifest {
   if (bytes.length > MAX_MANIFEST_BYTES)
     throw invalidManifestError(`it has ${bytes.length} bytes, and at most ${MAX_MANIFEST_BYTES} are allowed`)
   const actualDigest = hash('sha256', bytes)
@@ -203,7 +204,7 @@ export function impliedManifest(blob: Blob): Manifest | undefined {
   if (blob.sizeBytes > CHUNK_BYTES) return undefined
   const chunk = { sha256: new Uint8Array(Buffer.from(blob.sha256, 'hex')), length: blob.sizeBytes }
   const chunks = blob.sizeBytes === 0 ? [] : [chunk]
-  return sealManifest({ name: '', chunker: fixedChunker(CHUNK_BYTES), files: [{ path: '', chunks }] })
+  return encodeBlobManifest({ name: '', chunker: fixedChunker(CHUNK_BYTES), files: [{ path: '', chunks }] })
 }
 
 /** The name of the fixed-size chunker. */

@@ -3,7 +3,7 @@
  * body either has a length or ends with the connection, and never uses chunked encoding.
  */
 import type { Socket } from 'node:net'
-import type { PieceSource } from './byte-reader.ts'
+import type { StreamBufferSource } from './byte-reader.ts'
 import { DirectSocket } from './direct-socket.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 
@@ -66,7 +66,7 @@ export class MeshConnection {
 }
 
 /** The body of a response. */
-export class MeshBody implements PieceSource {
+export class MeshBody implements StreamBufferSource {
   /** Bytes that are not read yet. Infinity if the body ends with the connection. */
   left: number
   #socket: DirectSocket

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { JobApiServer } from '../job-api/server.ts'
-import { jobName, ownerName, tempFolder, whyNot } from '../../machine/privileged/_lab.ts'
+import { jobName, ownerName, tempFolder, unavailableReason } from '../../machine/privileged/_lab.ts'
 import { leftovers } from '../../machine/privileged/_leftovers.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
@@ -14,7 +14,7 @@ import { blobRoute } from './http-route.ts'
 import { HttpSource } from './http-source.ts'
 import type { BlobSource, ReceivedChunk } from './source.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard${reason === '' ? '' : `: ${reason}`}]`
 const PORT = 20081

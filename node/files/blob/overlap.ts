@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
-import { contentOf } from './cached-blob.ts'
-import { openManifest } from './manifest.ts'
+import { fileContentKey } from './cached-blob.ts'
+import { decodeBlobManifest } from './manifest.ts'
 
 /** @param folders the folder of every cached blob, keyed by digest */
 export async function findOverlappingBlobs(digest: Digest, folders: ReadonlyMap<Digest, string>): Promise<Digest[]> {
@@ -22,8 +22,8 @@ export async function findOverlappingBlobs(digest: Digest, folders: ReadonlyMap<
 
 async function readContentIds(folder: string, digest: Digest): Promise<string[]> {
   try {
-    const manifest = openManifest(await readFile(join(folder, 'manifest')), digest)
-    return manifest.files.flatMap(({ sizeBytes }, file) => (sizeBytes > 0 ? [contentOf(manifest, file)] : []))
+    const manifest = decodeBlobManifest(await readFile(join(folder, 'manifest')), digest)
+    return manifest.files.flatMap(({ sizeBytes }, file) => (sizeBytes > 0 ? [fileContentKey(manifest, file)] : []))
   } catch (cause) {
     // The blob was evicted in the meantime.
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return []

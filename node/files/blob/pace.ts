@@ -19,7 +19,7 @@ const MAX_WINDOW_BYTES = 24 * 1024 * 1024
 const GUESS_BYTES_PER_MS = 1000
 
 /** Times are monotonic ms. Chunks arrive in the order of their requests. */
-export class Pace {
+export class ThroughputEstimator {
   /** Requested chunks that have not arrived, in order. */
   readonly asked: number[] = []
   #lengths: readonly number[]

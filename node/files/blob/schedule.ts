@@ -4,7 +4,7 @@
  * requested again from faster ones. It does no I/O, and the caller supplies time and randomness.
  */
 import type { Bitfield } from './bitfield.ts'
-import { Pace } from './pace.ts'
+import { ThroughputEstimator } from './pace.ts'
 
 /** Maximum chunks in one request to a fast source. */
 export const MAX_CHUNKS_PER_REQUEST = 4
@@ -37,7 +37,8 @@ interface Source {
   have: Bitfield
   /** Whether the source may get more chunks. */
   grows: boolean
-  pace: Pace
+  /** Estimates the source's throughput. Its `asked` lists the chunks that are pending at this source. */
+  pace: ThroughputEstimator
 }
 
 /** Times are monotonic ms. */
@@ -53,6 +54,7 @@ export class Schedule {
   #requestedFrom = new Map<number, string[]>()
   /** Number of copies of each chunk that are being verified or written. */
   #verifying = new Map<number, number>()
+  /** For each chunk, the number of sources that have it. */
   #sourceCounts: Uint16Array
   /** No chunk before this one is waiting to be requested. */
   #cursor = 0
@@ -74,7 +76,7 @@ export class Schedule {
 
   addSource(id: string, have: Bitfield, grows: boolean): void {
     this.removeSource(id)
-    this.#sources.set(id, { have, grows, pace: new Pace(this.#options.lengths) })
+    this.#sources.set(id, { have, grows, pace: new ThroughputEstimator(this.#options.lengths) })
     this.#adjustSourceCounts(have, 1)
   }
 

@@ -7,7 +7,7 @@ import { Semaphore } from '../../core/semaphore.ts'
 import { Slots } from '../../core/slots.ts'
 import { readFrames, sendAll } from '../../network/p2p/frames.ts'
 import { type BlobError, BlobErrorCode, blobReadError } from './errors.ts'
-import type { Holding } from './source.ts'
+import type { ServedBlob } from './source.ts'
 import { type BlobRequest, decodeRequest, encodeReply, MAX_REPLY_BYTES, MAX_REQUEST_BYTES, sendChunks } from './wire.ts'
 
 /** Maximum concurrent streams, per peer and in total. */
@@ -35,7 +35,7 @@ export interface BlobServerOptions {
    * Looks up a blob for a peer. Rejects with `refused` if the peer is not authorized, whether or not the blob exists,
    * so that its existence does not leak. Rejects with `gone` if this node does not have it.
    */
-  find: (from: PeerId, request: BlobRequest) => Promise<Holding>
+  find: (from: PeerId, request: BlobRequest) => Promise<ServedBlob>
   /** Called with the bytes of each chunk that was sent. */
   onSent?: (request: BlobRequest, bytes: number) => void
   /** Called at most once for each stream, and never for `gone`. */
@@ -76,7 +76,7 @@ export class BlobServer {
     using _ = addAbortListener(this.#stopping.signal, () => stream.abort(new Error('this node is stopping')))
     try {
       await readFrames(stream, { maxBytes: MAX_REQUEST_BYTES, withinMs: REQUEST_TIMEOUT_MS }, async (frame) => {
-        // Finding a file can take long, if it has to be assembled.
+        // Reset the timeouts first: finding an archive can take long if it has to be assembled from a patch.
         onActivity()
         await this.#respond(stream, client, frame)
         onActivity()
@@ -106,7 +106,7 @@ export class BlobServer {
     const { from } = client
     const { signal } = this.#stopping
     let request: BlobRequest
-    let holding: Holding
+    let holding: ServedBlob
     let reply: Uint8Array
     try {
       request = decodeRequest(frame)

@@ -39,14 +39,14 @@ export interface BlobSource {
   have(address: Digest, signal: AbortSignal): Promise<Uint8Array>
   /** Chunks in the order of the request, each as soon as it is complete. */
   read(address: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncIterable<ReceivedChunk>
-  /** Download URLs for files. See `Holding`. */
+  /** Download URLs for files. See `ServedBlob`. */
   links?(address: Digest, files: readonly number[], signal: AbortSignal): Promise<string[]>
   /** Releases its connections. Idempotent. */
   close?(): void
 }
 
 /** A complete or partial blob that this node can serve. */
-export interface Holding {
+export interface ServedBlob {
   /** The manifest. For an unnamed single file it is built on the first call, which may read the whole file. */
   manifest(): Promise<Manifest>
   /** The chunks that are currently present. */
@@ -75,10 +75,10 @@ export interface ChunkTarget {
 export class LocalSource implements BlobSource {
   readonly id: string
   readonly isComplete: boolean
-  #find: (address: Digest) => Promise<Holding>
+  #find: (address: Digest) => Promise<ServedBlob>
 
   /** `find` rejects with `BlobError` if the blob is not here. */
-  constructor(id: string, find: (address: Digest) => Promise<Holding>, isComplete = false) {
+  constructor(id: string, find: (address: Digest) => Promise<ServedBlob>, isComplete = false) {
     this.id = id
     this.isComplete = isComplete
     this.#find = find
@@ -105,10 +105,10 @@ const READ_TIMEOUT_MS = 60_000
 const SLOW_DOWNLOAD_MS = 10_000
 
 /**
- * A dataset for which the requester has only the manifest, because providers download the files from a hub. If the hub
- * is private or the model is gated, this node proxies the files to the providers that need them.
+ * A dataset for which the requester has only the manifest, because providers download the files from a model hub. If
+ * the hub is private or the model is gated, this node proxies the files to the providers that need them.
  */
-export class ListedSet implements Holding {
+export class RemoteDataset implements ServedBlob {
   readonly #manifest: Manifest
   readonly #hub: BlobSource | undefined
   /**

@@ -11,7 +11,7 @@ import { Bitfield } from './bitfield.ts'
 import { BlobError, BlobErrorCode } from './errors.ts'
 import { fetchBlob } from './fetch.ts'
 import { fetchManifest } from './fetch-manifest.ts'
-import type { Holding } from './source.ts'
+import type { ServedBlob } from './source.ts'
 import { blobRoute } from './http-route.ts'
 import { HttpSource } from './http-source.ts'
 import { StreamSource } from './stream-source.ts'
@@ -26,7 +26,7 @@ const quiet = (): AbortSignal => AbortSignal.timeout(30_000)
 const large = (): MemoryBlob => memoryBlob({ a: Array.from({ length: 20 }, () => 300_000), b: [70_000] })
 
 /** A holding in memory. It does not have the chunks in `missing`, and cannot read those in `broken`. */
-function holding({ manifest, chunks }: MemoryBlob, missing: number[] = [], broken: number[] = []): Holding {
+function holding({ manifest, chunks }: MemoryBlob, missing: number[] = [], broken: number[] = []): ServedBlob {
   const have = Bitfield.full(chunks.length)
   for (const index of missing) have.unset(index)
   return {
@@ -39,7 +39,7 @@ function holding({ manifest, chunks }: MemoryBlob, missing: number[] = [], broke
   }
 }
 
-async function httpSource(t: ExecutionContext, given: Holding, id = 'member') {
+async function httpSource(t: ExecutionContext, given: ServedBlob, id = 'member') {
   const sockets: Socket[] = []
   const route = blobRoute(async (address) => (address === 'f'.repeat(64) ? undefined : given))
   const server = createServer((asked, response) => void route(asked, response)).listen(0, '127.0.0.1')

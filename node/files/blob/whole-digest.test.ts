@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { cacheOf, noise, scratch } from '../data/_sets.ts'
 import { BlobCache } from './cache.ts'
-import { fixedChunker, type Manifest, openManifest, sealManifest } from './manifest.ts'
+import { fixedChunker, type Manifest, decodeBlobManifest, encodeBlobManifest } from './manifest.ts'
 
 const MIB = 2 ** 20
 const CONTENT = noise(3 * MIB + 5, 1)
@@ -12,7 +12,7 @@ const digest = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes)
 
 function listOf(path = 'model.safetensors'): Manifest {
   const files = [{ path, sizeBytes: CONTENT.length, sha256: digest(CONTENT) }]
-  return sealManifest({ name: 'a model', chunker: fixedChunker(MIB), files, hub: 'owner/model@0' })
+  return encodeBlobManifest({ name: 'a model', chunker: fixedChunker(MIB), files, hub: 'owner/model@0' })
 }
 
 test('a file with a digest of its own is cut as the chunker says, within the same limits as others', (t) => {
@@ -21,8 +21,12 @@ test('a file with a digest of its own is cut as the chunker says, within the sam
   t.like(files[0], { sizeBytes: CONTENT.length, chunkCount: 4, sha256: digest(CONTENT).toString('hex') })
   t.deepEqual(chunks.map(({ at, length, sha256 }) => [at, length, sha256]).at(-1), [3 * MIB, 5, ''])
   const huge = { path: 'a', sizeBytes: 2 ** 50, sha256: digest(CONTENT) }
-  t.throws(() => sealManifest({ name: '', chunker: fixedChunker(MIB), files: [huge] }), { message: /too many chunks/ })
-  t.throws(() => sealManifest({ name: '', chunker: 'fixed-1', files: [huge] }), { message: /not a valid chunk size/ })
+  t.throws(() => encodeBlobManifest({ name: '', chunker: fixedChunker(MIB), files: [huge] }), {
+    message: /too many chunks/
+  })
+  t.throws(() => encodeBlobManifest({ name: '', chunker: 'fixed-1', files: [huge] }), {
+    message: /not a valid chunk size/
+  })
 })
 
 test('a file with a wrong byte is never complete: all of it is forgotten when the last chunk arrives', async (t) => {
@@ -58,7 +62,7 @@ test('after another boot of the machine a complete file is verified, and the res
   t.teardown(async () => await after.close())
   t.true((await after.find(whole.sealed.digest))?.have.isFull)
   t.is((await after.find(part.sealed.digest))?.have.count, 0)
-  t.is(openManifest(whole.sealed.bytes).digest, whole.sealed.digest)
+  t.is(decodeBlobManifest(whole.sealed.bytes).digest, whole.sealed.digest)
 })
 
 test('a cached file is not reused for a manifest that states another size', async (t) => {
@@ -66,6 +70,6 @@ test('a cached file is not reused for a manifest that states another size', asyn
   const blob = await cache.hold(listOf(), 'me')
   for (const { index, at, length } of blob.sealed.chunks) await blob.write(index, CONTENT.subarray(at, at + length))
   const files = [{ path: 'short', sizeBytes: 1, sha256: digest(CONTENT) }]
-  t.false((await cache.hold(sealManifest({ name: '', chunker: fixedChunker(MIB), files }), 'me')).hasFile(0))
+  t.false((await cache.hold(encodeBlobManifest({ name: '', chunker: fixedChunker(MIB), files }), 'me')).hasFile(0))
   t.true((await cache.hold(listOf('same'), 'me')).hasFile(0))
 })

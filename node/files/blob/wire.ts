@@ -9,7 +9,7 @@ import * as z from 'zod'
 import { wire } from '../../../proto/wire.ts'
 import type { ByteReader } from './byte-reader.ts'
 import { BlobError, BlobErrorCode, blobReadError } from './errors.ts'
-import type { Holding, ReceivedChunk, WantedChunk } from './source.ts'
+import type { ServedBlob, ReceivedChunk, WantedChunk } from './source.ts'
 import { MAX_CHUNK_BYTES, MAX_MANIFEST_BYTES } from './manifest.ts'
 
 /** Enough for an address, a job ID and 64 ranges. */
@@ -85,12 +85,12 @@ export function encodeReply(reply: Partial<BlobReply>): Uint8Array {
 /** Decodes a reply. Throws `malformed`, or the error that the peer reported, with `from` in its message. */
 export function decodeReply(bytes: Uint8Array, from: string): BlobReply {
   const reply = decodeWith(wire.BlobReply, bytes) as BlobReply
-  if (reply.code !== '') throw refusalOf(reply.code, reply.message, from)
+  if (reply.code !== '') throw peerReplyError(reply.code, reply.message, from)
   return reply
 }
 
 /** Converts a peer's error reply into a `BlobError`. */
-export function refusalOf(code: string, message: string, from: string): BlobError {
+export function peerReplyError(code: string, message: string, from: string): BlobError {
   const errorCode = REFUSAL_CODES.find((each) => each === code) ?? BlobErrorCode.cut
   return new BlobError(errorCode, `${from} answers: ${message.slice(0, 500)}`)
 }
@@ -123,7 +123,7 @@ export function sentLength(chunkBytes: number): number {
 }
 
 /** Yields chunks in the format above. The next one is read while one is sent. */
-export async function* sendChunks(holding: Holding, chunks: readonly number[]): AsyncGenerator<Uint8Array> {
+export async function* sendChunks(holding: ServedBlob, chunks: readonly number[]): AsyncGenerator<Uint8Array> {
   let next = startRead(holding, chunks[0])
   for (const [position, index] of chunks.entries()) {
     const result = await next
@@ -170,7 +170,7 @@ interface Range {
   count: number
 }
 
-function startRead(holding: Holding, index: number | undefined): Promise<Uint8Array | BlobError | undefined> {
+function startRead(holding: ServedBlob, index: number | undefined): Promise<Uint8Array | BlobError | undefined> {
   return index === undefined ? Promise.resolve(undefined) : holding.read(index).catch(blobReadError)
 }
 

@@ -2,7 +2,7 @@
 import { mkdtemp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BlobCache } from '../blob/cache.ts'
-import { type BlobSource, type Holding, LocalSource } from '../blob/source.ts'
+import { type BlobSource, type ServedBlob, LocalSource } from '../blob/source.ts'
 import { ArrivingSet } from '../data/arriving-set.ts'
 import { directSource } from './direct-source.ts'
 
@@ -15,7 +15,7 @@ export interface Arrived {
 
 /** @param dir has the provider's cache @param hosts its setting `dataHosts` */
 export async function arrive(
-  holding: Holding,
+  holding: ServedBlob,
   dir: string,
   hosts: string[],
   members: BlobSource[] = []
@@ -24,7 +24,7 @@ export async function arrive(
   const lease = await mkdtemp(join(dir, 'lease-'))
   const folder = join(lease, 'data')
   let relayed = 0
-  const counting: Holding = {
+  const counting: ServedBlob = {
     manifest: async () => manifest,
     bitfield: async () => await holding.bitfield(),
     read: async (index) => ((relayed += 1), await holding.read(index))

@@ -2,7 +2,7 @@
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { type Holding, LocalSource } from '../blob/source.ts'
+import { type ServedBlob, LocalSource } from '../blob/source.ts'
 import { scratch } from '../data/_sets.ts'
 import { listen, sendFile } from '../web/_server.ts'
 import { arrive } from './_arrive.ts'
@@ -20,7 +20,7 @@ async function setUp(t: ExecutionContext, handle: Parameters<typeof listen>[0], 
   const buckets = new Buckets({ dataDir: dir, silentMs })
   t.teardown(() => (buckets.close(), close()))
   buckets.logins.set([BUCKET.url], { endpoint: origin, region: 'us-east-1', keys: KEYS })
-  const hold = async (url = `${origin}/a?secret`): Promise<Holding> =>
+  const hold = async (url = `${origin}/a?secret`): Promise<ServedBlob> =>
     await buckets.holding({ url }, await buckets.list({ url }))
   return { origin, dir, buckets, hold }
 }

@@ -3,23 +3,23 @@ import { join } from 'node:path'
 import { RecentMap } from '../../core/recent-map.ts'
 import { BlobError } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import type { Holding } from '../blob/source.ts'
+import type { ServedBlob } from '../blob/source.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { WebClient } from '../web/web-client.ts'
 import { asPrefix, checkDataUrl, isBucketUrl, parseBucketUrl, redactedUrl } from './address.ts'
-import { BucketError, DeniedError, refused, serverFault } from './errors.ts'
+import { BucketError, DeniedError, refused, bucketServerError } from './errors.ts'
 import { BucketLogins, type Location } from './logins.ts'
 import { PinnedListings } from './pinned-listings.ts'
 import type { S3Client } from './s3-client.ts'
-import { StoredSet } from './stored-set.ts'
+import { BucketDataset } from './stored-set.ts'
 import type { Folders } from './upload-files.ts'
 import type { UploadedFiles, UploadOptions } from './upload.ts'
 
 /** Shorter than a provider's timeout for this node, so that the provider receives the actual error. */
 const IDLE_TIMEOUT_MS = 15_000
-/** A store takes longer to confirm a write. */
+/** Longer, because an object store takes a while to confirm a write. */
 const WRITE_IDLE_TIMEOUT_MS = 60_000
-/** How long a store may keep failing during a job, as a multiple of the idle timeout. */
+/** How long an object store may keep failing during a job, as a multiple of the idle timeout. */
 const MAX_OUTAGE_TIMEOUTS = 4
 /** Long, because a file without an ETag must be read in full. */
 const LIST_TIMEOUT_MS = 6 * 3_600_000
@@ -39,6 +39,7 @@ export interface BucketsOptions {
 /** Close it after use. All methods reject with `BucketError`. */
 export class Buckets {
   readonly logins: BucketLogins
+  /** The saved listings that later jobs of a workload reuse. */
   readonly pinned: PinnedListings
   readonly #options: BucketsOptions
   readonly #idleTimeoutMs: number
@@ -80,18 +81,21 @@ export class Buckets {
     }
   }
 
-  /** Creates the `Holding` through which this node serves the dataset to a job's members. */
-  async holding(location: Location, manifest: Manifest): Promise<Holding> {
+  /**
+   * Creates the `ServedBlob` through which this node serves the dataset to a job's members: as download URLs, or as
+   * proxied bytes.
+   */
+  async holding(location: Location, manifest: Manifest): Promise<ServedBlob> {
     const { url } = location
     const { host } = new URL(manifest.store ?? '')
     const maxOutageMs = MAX_OUTAGE_TIMEOUTS * this.#idleTimeoutMs
-    if (!isBucketUrl(url)) return new StoredSet(manifest, this.#webClient(host), () => url, maxOutageMs)
+    if (!isBucketUrl(url)) return new BucketDataset(manifest, this.#webClient(host), () => url, maxOutageMs)
     const client = await this.#client(location)
     // Discover the bucket's region, which signatures include. Errors are ignored, since later reads report them.
     const key = manifest.name + manifest.files[0]!.path
     await client.send({ method: 'HEAD', key, signal: this.#closed.signal }).catch(() => {})
     const web = this.#webClient(host, this.logins.get(location).caBundle)
-    return new StoredSet(manifest, web, (path) => client.presign(manifest.name + path), maxOutageMs)
+    return new BucketDataset(manifest, web, (path) => client.presign(manifest.name + path), maxOutageMs)
   }
 
   async checkWritable(location: Location): Promise<void> {
@@ -148,7 +152,7 @@ export class Buckets {
 function errorWithUrl(url: string, error: unknown): BucketError {
   const { message, code } = error as NodeJS.ErrnoException
   if (error instanceof BucketError) return new BucketError(error.code, `${redactedUrl(url)}: ${message}`)
-  if (!(error instanceof BlobError)) return serverFault(redactedUrl(url), message || String(code))
+  if (!(error instanceof BlobError)) return bucketServerError(redactedUrl(url), message || String(code))
   const reason = message.replace(/^not a manifest: (.*)/s, '$1; rename or move objects, or use a narrower prefix')
   return refused(`${redactedUrl(url)} cannot be a dataset: ${reason}`)
 }

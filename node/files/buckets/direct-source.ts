@@ -1,12 +1,12 @@
 /**
  * Lets a provider download a dataset directly from an object store or web server. The requester chooses the host, so
- * the provider's host policy applies.
+ * the provider's host policy (the `dataHosts` setting) applies.
  */
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { WebClient } from '../web/web-client.ts'
-import { type Links, ObjectSource } from './object-source.ts'
+import { type FileUrlFetcher, ObjectSource } from './object-source.ts'
 import { hostAccess } from '../web/host-policy.ts'
 
 /**
@@ -40,7 +40,7 @@ export function directClient(url: string, hosts: readonly string[], spoolDir: st
 class DirectSource extends ObjectSource {
   readonly #web: WebClient
 
-  constructor(web: WebClient, manifest: Manifest, links: Links) {
+  constructor(web: WebClient, manifest: Manifest, links: FileUrlFetcher) {
     super(web, manifest, links)
     this.#web = web
   }

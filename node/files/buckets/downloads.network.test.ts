@@ -7,13 +7,13 @@ import { gzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { fetchBlob } from '../blob/fetch.ts'
-import type { Holding } from '../blob/source.ts'
+import type { ServedBlob } from '../blob/source.ts'
 import { cacheOf, scratch } from '../data/_sets.ts'
 import { HubClient, Repository } from '../models/hub-client.ts'
 import { listFile } from '../models/resolve.ts'
 import { listen } from '../web/_server.ts'
 import { WebClient } from '../web/web-client.ts'
-import { MIN_CHUNK_BYTES, sealListed, WebSource } from '../web/web-source.ts'
+import { MIN_CHUNK_BYTES, manifestForListedFiles, WebSource } from '../web/web-source.ts'
 import { arrive } from './_arrive.ts'
 import { KEYS, PATH, RCLONE_MISSING } from './_seaweed.ts'
 import { Buckets } from './buckets.ts'
@@ -82,7 +82,7 @@ async function setUp(t: ExecutionContext, how: Behavior, content: typeof SMALL) 
   const dir = await scratch(t)
   const buckets = new Buckets({ dataDir: dir, silentMs: 120_000 })
   t.teardown(() => (buckets.close(), close()))
-  const hold = async (url: string): Promise<Holding> => {
+  const hold = async (url: string): Promise<ServedBlob> => {
     if (url.startsWith('s3:')) buckets.logins.set([url], { endpoint: origin, region: 'us-east-1', keys: KEYS })
     return await buckets.holding({ url }, await buckets.list({ url }))
   }
@@ -179,7 +179,7 @@ test('a file with a digest, as of a hub, a registry or a mirror, is not complete
   for (const content of [SMALL, LARGE]) {
     const { origin, dir } = await setUp(t, { surplus: 1, length: 'chunked', ranges: 'ignored' }, content)
     const file = { path: 'a', sizeBytes: content.plain.length, sha256: hash('sha256', content.plain, 'buffer') }
-    const manifest = sealListed([file], 'a', 'hub')
+    const manifest = manifestForListedFiles([file], 'a', 'hub')
     const client = new WebClient('hub', { chosen: new URL(origin).host, spoolDir: dir })
     t.teardown(() => client.close())
     const into = await (await cacheOf(t)).hold(manifest, 'lease')

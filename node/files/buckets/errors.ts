@@ -22,6 +22,6 @@ export function refused(message: string): BucketError {
   return new BucketError(BucketErrorCode.refused, message)
 }
 
-export function serverFault(host: string, reason: string): BucketError {
+export function bucketServerError(host: string, reason: string): BucketError {
   return new BucketError(BucketErrorCode.server, `${host}: ${reason}; check that server, or try again later`)
 }

@@ -13,13 +13,13 @@ import {
   MAX_CHUNK_BYTES,
   MAX_CHUNKS,
   MAX_MANIFEST_BYTES,
-  sealManifest
+  encodeBlobManifest
 } from '../blob/manifest.ts'
 import { ACCEPT_GZIP, gunzipped, isGzipped } from '../web/content-encoding.ts'
 import type { WebClient } from '../web/web-client.ts'
 import { MIN_CHUNK_BYTES } from '../web/web-source.ts'
 import { asPrefix } from './address.ts'
-import { refused, serverFault } from './errors.ts'
+import { refused, bucketServerError } from './errors.ts'
 import { etagOf, TRANSCODED_MARK } from './object-source.ts'
 import { childrenOf, type S3Client, textOf } from './s3-client.ts'
 
@@ -54,6 +54,7 @@ export async function listBucket(client: S3Client, key: string, signal: AbortSig
   // paid.
   const { headers } = await client.sendOrThrow({ method: 'HEAD', key: prefix + sample.path, signal })
   if (headers['content-length'] !== undefined) return manifest
+  // There is no size, so the store decompresses objects on the fly. See `TRANSCODED_MARK`.
   const marked = files.map((file) => ({ ...file, etag: file.etag + TRANSCODED_MARK }))
   return buildListing(client.urlOf(prefix), prefix, marked, chunkBytesOf(files))
 }
@@ -75,7 +76,7 @@ async function listPrefix(client: S3Client, prefix: string, signal: AbortSignal)
   const objects: StoredObject[] = []
   const tokens = new Set([''])
   const query: Record<string, string> = { 'list-type': '2', 'encoding-type': 'url', prefix }
-  const invalid = (): Error => serverFault(client.urlOf().host, 'its answer is not a valid S3 listing')
+  const invalid = (): Error => bucketServerError(client.urlOf().host, 'its answer is not a valid S3 listing')
   for (let listBytes = 0; ; ) {
     const { xml } = await client.sendOrThrow({ query, signal })
     if (xml?.name !== 'ListBucketResult') throw invalid()
@@ -191,5 +192,10 @@ function buildListing(
   files: ManifestParts['files'],
   chunkBytes: number
 ): Manifest {
-  return sealManifest({ name, files, chunker: fixedChunker(chunkBytes), store: `${origin}#${hash('sha256', href)}` })
+  return encodeBlobManifest({
+    name,
+    files,
+    chunker: fixedChunker(chunkBytes),
+    store: `${origin}#${hash('sha256', href)}`
+  })
 }

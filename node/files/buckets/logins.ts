@@ -1,6 +1,6 @@
 /**
- * Stores the AWS settings that CLI commands have passed to this node, keyed by URL. Jobs outlive a restart, so the
- * settings are saved in a file that only its owner can read.
+ * Stores the AWS settings (logins) that CLI commands have passed to this node, keyed by URL. Jobs outlive a restart, so
+ * the settings are saved in a file that only its owner can read.
  */
 import { rmSync } from 'node:fs'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'

@@ -14,7 +14,7 @@ import { type ResponseRules, announcedBytes, WebSource } from '../web/web-source
 export const PRESIGNED_URL_TTL_MS = 3_600_000
 
 /** Returns the URLs of the given files of a manifest. */
-export type Links = (files: readonly number[], signal: AbortSignal) => Promise<string[]>
+export type FileUrlFetcher = (files: readonly number[], signal: AbortSignal) => Promise<string[]>
 
 /**
  * Shortens an ETag to 66 bits of its hash, so that more objects fit into a manifest. Returns '' for a weak ETag, which
@@ -38,12 +38,12 @@ function isSameEtag(listedEtag: string, header: string | undefined): boolean {
 
 export class ObjectSource extends WebSource {
   readonly #manifest: Manifest
-  readonly #fetchUrls: Links
+  readonly #fetchUrls: FileUrlFetcher
   readonly #urls: Map<ManifestFile, string>
   /** Batched URL requests, keyed by the index of their first file. */
   readonly #batches = new Map<number, Promise<void>>()
 
-  constructor(server: WebClient, manifest: Manifest, links: Links) {
+  constructor(server: WebClient, manifest: Manifest, links: FileUrlFetcher) {
     const urls = new Map<ManifestFile, string>()
     super(server, manifest, (file) => urls.get(file) ?? '', {
       get: withEncodingNegotiation(server),

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/queues.ts'
-import { type Manifest, openManifest } from '../blob/manifest.ts'
+import { type Manifest, decodeBlobManifest } from '../blob/manifest.ts'
 
 /** The least recently used listings are deleted first. */
 const MAX_LISTINGS = 100
@@ -34,7 +34,7 @@ export class PinnedListings {
   async get(digest: Digest): Promise<Manifest | undefined> {
     const path = join(this.#dir, digest)
     try {
-      const manifest = openManifest(await readFile(path), digest)
+      const manifest = decodeBlobManifest(await readFile(path), digest)
       await utimes(path, new Date(), new Date())
       return manifest
     } catch {

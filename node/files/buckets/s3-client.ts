@@ -5,7 +5,7 @@ import { parseXml, XmlElement } from '@rgrove/parse-xml'
 import aws4 from 'aws4'
 import { ByteReader } from '../blob/byte-reader.ts'
 import { release, STALLED, type WebClient, type WebRequest } from '../web/web-client.ts'
-import { type BucketError, DeniedError, refused, serverFault } from './errors.ts'
+import { type BucketError, DeniedError, refused, bucketServerError } from './errors.ts'
 import type { BucketLogin } from './logins.ts'
 import { PRESIGNED_URL_TTL_MS } from './object-source.ts'
 
@@ -102,7 +102,7 @@ export class S3Client {
         signal.throwIfAborted()
         const { code, message } = error as NodeJS.ErrnoException
         if (code === STALLED) stalls += 1
-        if (attempt >= tries || stalls >= tries / 2) throw serverFault(this.urlOf().host, message || String(code))
+        if (attempt >= tries || stalls >= tries / 2) throw bucketServerError(this.urlOf().host, message || String(code))
       }
       await delay(RETRY_MS * 2 ** (attempt - 1), undefined, { signal })
     }
@@ -124,7 +124,8 @@ export class S3Client {
       string,
       string
     >
-    // Do not follow redirects, which would leak the session token to another host.
+    // `isAnswer` accepts every status as final, so redirects are not followed. They would leak the session token to
+    // another host.
     const webRequest = { method, headers: { ...unsigned, ...headers }, content, signal, isAnswer: () => true }
     const { status, body } = await this.#webClientFor(url.host).get(url, webRequest)
     using _ = setTimeout(

@@ -4,12 +4,12 @@
  */
 import { BlobError, BlobErrorCode, isTransient, sourceError } from '../blob/errors.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import { ListedSet } from '../blob/source.ts'
+import { RemoteDataset } from '../blob/source.ts'
 import type { WebClient } from '../web/web-client.ts'
 import { BucketError } from './errors.ts'
 import { ObjectSource } from './object-source.ts'
 
-export class StoredSet extends ListedSet {
+export class BucketDataset extends RemoteDataset {
   readonly links: (files: readonly number[]) => Promise<string[]>
   readonly #host: string
   readonly #maxOutageMs: number

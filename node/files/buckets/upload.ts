@@ -1,9 +1,10 @@
 /** Uploads directories to a bucket, using multipart uploads for large files. */
 import { Semaphore } from '../../core/semaphore.ts'
-import { refused, serverFault } from './errors.ts'
+import { refused, bucketServerError } from './errors.ts'
 import { CONCURRENCY, findFiles, type Folders, partBytesOf, readPart } from './upload-files.ts'
 import { type S3Client, textOf } from './s3-client.ts'
 
+/** How long a part may wait for one of the concurrent upload slots. */
 const SLOT_WAIT_MS = 86_400_000
 /** With exponential backoff, this is enough to survive a 30 s outage. */
 const MAX_TRIES = 8
@@ -21,10 +22,10 @@ export interface UploadOptions {
   onProgress?: (sentBytes: number, sizeBytes: number) => void
 }
 
-/** Sends a part of a file, and resolves with its ETag. */
+/** Uploads `length` bytes of a file from offset `at`, and resolves with the part's ETag. */
 type PutPart = (at: number, length: number, query: Record<string, string>) => Promise<string>
 
-/** A file on this machine or on a provider. */
+/** A file to upload. It is either on this machine or on a provider. */
 export interface SourceFile {
   key: string
   sizeBytes: number
@@ -110,7 +111,7 @@ async function uploadParts(
     const content = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
     const { xml } = await client.sendOrThrow({ ...request, method: 'POST', query: { uploadId }, content })
     if (xml?.name !== 'CompleteMultipartUploadResult')
-      throw serverFault(client.urlOf().host, `it did not confirm ${key}`)
+      throw bucketServerError(client.urlOf().host, `it did not confirm ${key}`)
   } catch (error) {
     await abortMultipartUpload(client, key, uploadId)
     throw error
@@ -120,7 +121,7 @@ async function uploadParts(
 async function createMultipartUpload(client: S3Client, request: { key: string; signal: AbortSignal }): Promise<string> {
   const { xml } = await client.sendOrThrow({ ...request, method: 'POST', query: { uploads: '' } })
   const uploadId = textOf(xml, 'UploadId')
-  if (uploadId === '') throw serverFault(client.urlOf().host, 'its answer is not that of an S3 server')
+  if (uploadId === '') throw bucketServerError(client.urlOf().host, 'its answer is not that of an S3 server')
   return uploadId
 }
 
@@ -135,10 +136,11 @@ async function abortMultipartUpload(client: S3Client, key: string, uploadId: str
  * Processes items concurrently. After a failure it starts no new ones, and rejects once the running ones have finished.
  */
 async function forEachConcurrently<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const next = items.values()
+  const pendingItems = items.values()
   const failures: Error[] = []
   const worker = async (): Promise<void> => {
-    for (const item of next) if (failures.length === 0) await work(item).catch((error: Error) => failures.push(error))
+    for (const item of pendingItems)
+      if (failures.length === 0) await work(item).catch((error: Error) => failures.push(error))
   }
   await Promise.all(Array.from({ length: CONCURRENCY }, worker))
   if (failures[0] !== undefined) throw failures[0]

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { BlobCache } from '../blob/cache.ts'
-import { type Holding, LocalSource, type ReceivedChunk } from '../blob/source.ts'
+import { type ServedBlob, LocalSource, type ReceivedChunk } from '../blob/source.ts'
 import { openStore } from '../../core/store/store.ts'
 import { DataLibrary } from './library.ts'
 
@@ -52,7 +52,7 @@ export class GatedSource extends LocalSource {
   readonly asked: number[] = []
   #gate: (index: number) => Promise<void>
 
-  constructor(id: string, holding: Holding, gate: (index: number) => Promise<void> = async () => {}) {
+  constructor(id: string, holding: ServedBlob, gate: (index: number) => Promise<void> = async () => {}) {
     super(id, async () => holding, true)
     this.#gate = gate
   }

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { memoryBlob, memorySource } from '../blob/_sources.ts'
-import { ListedSet, LocalSource } from '../blob/source.ts'
+import { RemoteDataset, LocalSource } from '../blob/source.ts'
 import { listen } from '../web/_server.ts'
 import { WebClient } from '../web/web-client.ts'
-import { sealListed, WebSource } from '../web/web-source.ts'
+import { manifestForListedFiles, WebSource } from '../web/web-source.ts'
 import { cacheOf, scratch, writeSet } from './_sets.ts'
 import { DataLibrary } from './library.ts'
 import { createDatabase, section, SectionName } from '../../core/store/database.ts'
@@ -60,7 +60,7 @@ test('a result with only an empty file arrives', async (t) => {
 })
 
 const LAYER = Buffer.from('a layer')
-const LIST = sealListed(
+const LIST = manifestForListedFiles(
   [{ path: 'layer', sizeBytes: LAYER.length, sha256: hash('sha256', LAYER, 'buffer') }],
   'a',
   'hub'
@@ -91,7 +91,7 @@ async function setFrom(t: ExecutionContext, hub: WebSource, ofRequester: WebSour
     requester: 'requester',
     hub: () => hub,
     silencePatienceMs: 1500,
-    sources: [new LocalSource('requester', async () => new ListedSet(LIST, ofRequester), true)],
+    sources: [new LocalSource('requester', async () => new RemoteDataset(LIST, ofRequester), true)],
     signal: new AbortController().signal
   })
 }

@@ -13,7 +13,7 @@ import { type BlobFetch, fetchBlob } from '../blob/fetch.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { FetchEvent, SourceProgress } from '../blob/fetch-types.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import type { BlobSource, Holding } from '../blob/source.ts'
+import type { BlobSource, ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode, failureOf, withoutDigest } from './errors.ts'
 import type { SetProgress } from './progress.ts'
 import type { ServedSet } from './route.ts'
@@ -21,10 +21,11 @@ import { checkPaths } from './scan.ts'
 import { SetFolder, type SetFolderOptions } from './set-folder.ts'
 import { StallWatchdog } from './silence-watch.ts'
 
+/** A download fails once no new chunk has arrived for this long. */
 export const DATA_STALL_TIMEOUT_MS = 600_000
 /**
- * A shorter timeout for hub files, which another provider may be able to reach, and for results of earlier jobs, which
- * can be recomputed.
+ * A shorter stall timeout. It applies to files from a model hub, which another provider may be able to reach, and to
+ * results of earlier jobs, which can be recomputed.
  */
 export const ORIGIN_STALL_TIMEOUT_MS = 120_000
 /** The delay before retrying a fetch that ran out of sources. It doubles up to `MAX_RETRY_MS`. */
@@ -38,12 +39,15 @@ export interface ArrivingSetOptions {
   folder: string
   /** Host folder on the same disk, in which `folder` is prepared. */
   staging: string
-  /** Blocks programs from opening a file until it is complete. See `SetFolderOptions`. */
+  /**
+   * Opens the gate, a helper process that blocks programs from opening a file until it is complete. See
+   * `SetFolderOptions`.
+   */
   gate: SetFolderOptions['gate']
   cache: BlobCache
   /** The name under which the dataset is pinned in the cache until the lease ends. */
   holder: string
-  /** Nodes that may have the set, by peer id. */
+  /** Nodes that may have the dataset. The `id` of each is its peer ID. */
   sources: readonly BlobSource[]
   /** The ID of the source that is the job's requester. */
   requester: string
@@ -73,7 +77,7 @@ export interface ArrivingSetOptions {
   onBadSource?: (event: Extract<FetchEvent, { type: 'banned' }>) => void
 }
 
-/** Call `run` once. */
+/** A dataset that is being downloaded. Call `run` once. */
 export class ArrivingSet implements ServedSet {
   readonly name: string
   readonly sizeBytes: number
@@ -95,6 +99,10 @@ export class ArrivingSet implements ServedSet {
   /** All fetches started so far. A retry starts a new one. */
   readonly #fetches: BlobFetch[] = []
   #nextFetch = Promise.withResolvers<void>()
+  /**
+   * The dataset's entry in the cache. Its `sealed` field is the manifest, and `have` tracks the chunks that are
+   * present.
+   */
   #blob: CachedBlob | undefined
   #cachedBytes = 0
   #isComplete = false
@@ -107,7 +115,7 @@ export class ArrivingSet implements ServedSet {
   #isOriginOnly = false
   /** Whether to fall back to the requester, which proxies files that it does not have itself. */
   #usesRequester = false
-  /** Whether the store has permanently refused this provider. It is then no longer used as a source. */
+  /** Whether the bucket or web server has permanently refused this provider. It is then no longer used as a source. */
   #isStoreRefused = false
   #failure: DataError | undefined
 
@@ -164,7 +172,10 @@ export class ArrivingSet implements ServedSet {
     if (!this.#isOriginOnly && this.#trusts(source)) this.#fetches.at(-1)?.addSource(source)
   }
 
-  /** Other members are not trusted for objects without digests, because tampering would be undetectable. */
+  /**
+   * Whether a source may be used. Objects from a bucket or web server have no digests, so tampering would be
+   * undetectable. Other members are therefore not trusted for a dataset that has such objects.
+   */
   #trusts({ id }: BlobSource): boolean {
     return (
       id === this.#options.requester || this.#blob?.sealed.files.some(({ object }) => object !== undefined) !== true
@@ -175,18 +186,19 @@ export class ArrivingSet implements ServedSet {
     return (await this.#opened.promise).sealed
   }
 
+  /** Resolves once a byte range of a file is cached. A file with a whole-file digest is fetched completely. */
   async ensure(file: number, from: number, to: number): Promise<void> {
     const { sealed } = await this.#opened.promise
     const { sha256: fileDigest, sizeBytes } = sealed.files[file]!
     const [start, end] = fileDigest === undefined || from >= to ? [from, to] : [0, sizeBytes]
     while (start < end) {
       const fetch = this.#fetches.at(-1)
-      const next = this.#nextFetch.promise
+      const nextFetchStarted = this.#nextFetch.promise
       try {
         return await unlessAborted(Promise.resolve(fetch?.ensure(file, start, end)), this.#failed.signal)
       } catch {
         // If the set has failed, this rejects with the reason.
-        await unlessAborted(next, this.#failed.signal)
+        await unlessAborted(nextFetchStarted, this.#failed.signal)
       }
     }
   }
@@ -226,7 +238,7 @@ export class ArrivingSet implements ServedSet {
   }
 
   /** The cached blob, for serving to other members. Undefined until cache space is reserved. */
-  get holding(): Holding | undefined {
+  get holding(): ServedBlob | undefined {
     return this.#blob
   }
 
@@ -278,21 +290,22 @@ export class ArrivingSet implements ServedSet {
     this.#isOriginOnly = this.#options.isHubAlone?.(manifest) === true
     if (this.#isFromHub || this.#isOriginOnly) this.#origin = this.#openHub(manifest)
     else if (manifest.store !== undefined) this.#origin = this.#options.store?.(manifest)
-    this.#blob = await this.#hold(manifest, cached)
+    this.#blob = await this.#pinInCache(manifest, cached)
     if (this.#options.verifiesCache === true) await unlessAborted(this.#blob.verify(), signal)
     const { have } = this.#blob
     for (const { index, length } of manifest.chunks) if (have.has(index)) this.#cachedBytes += length
     return this.#blob
   }
 
-  async #hold(manifest: Manifest, cached: CachedBlob | undefined): Promise<CachedBlob> {
+  async #pinInCache(manifest: Manifest, cached: CachedBlob | undefined): Promise<CachedBlob> {
     const { cache, holder, requester, isShared, signal } = this.#options
     const shared = await cache.find(manifest.digest)
-    // Anyone can create an empty shared blob with this manifest, so only a complete one is used without a check.
+    // Anyone can create an empty shared blob with this manifest, so only a complete one is used without calling
+    // `isShared`.
     if (shared?.have.isFull === true) {
-      const held = await cache.hold(manifest, holder)
+      const pinnedBlob = await cache.hold(manifest, holder)
       // It may have been evicted meanwhile.
-      if (held.have.isFull) return held
+      if (pinnedBlob.have.isFull) return pinnedBlob
     }
     const hasPrivateCopy = cached !== undefined && cached !== shared
     const isPrivate = hasPrivateCopy || (await isShared?.(manifest)) !== true

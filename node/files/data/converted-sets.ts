@@ -31,8 +31,9 @@ export class ConvertedSets {
   }
 
   /**
-   * Copies the converted datasets, and returns a submission that reads the copies and inherits the `--only` rules of
-   * the originals. @throws DataError
+   * Copies the converted datasets, and returns a submission that reads the copies. It inherits the originals' `--only`
+   * rules, which restrict the providers that may receive them.
+   * @throws DataError
    */
   async adopt<S extends Submission>(job: JobId, submission: S): Promise<S> {
     if (submission.data?.some(({ convertedFrom }) => convertedFrom !== undefined) !== true) return submission
@@ -65,14 +66,15 @@ export class ConvertedSets {
 
   async #copy(job: JobId, { name, path = '' }: RequestedData): Promise<string> {
     checkName(name)
-    // Scan the source first, so that copying cannot bypass its checks.
+    // `scan` checks that the file may be read. Run it on the source first, so that copying cannot bypass those checks.
     const [first] = await withDatasetName(name, scan(path))
     if (first?.file !== path)
       throw new DataError(DataErrorCode.unreadable, `dataset ${name}: a converted dataset must be a single file`)
     const folder = join(this.#dir, job, name)
     await makeFolder(folder, 0o700)
     const copy = join(folder, basename(path))
-    // Copy, because a hard link would appear changed once the client deletes its file.
+    // Copy the file. With a hard link, its metadata would change when the client deletes its own link, and it would
+    // count as modified.
     await copyFile(path, copy, constants.COPYFILE_FICLONE)
     await syncTree(join(this.#dir, job))
     return copy

@@ -28,7 +28,10 @@ export interface DataNode {
   list(): Promise<{ sets: DataView[]; cache: CacheView }>
   /** Gives a file or folder a name and hashes it. */
   add(name: string, path: string, only?: string): Promise<DataView>
-  /** Removes the name and its `--only` rule. The files are not deleted. */
+  /**
+   * Removes the name and its `--only` rule, which restricts the providers that may receive the dataset. The files are
+   * not deleted.
+   */
   remove(name: string): Promise<void>
   /**
    * Pins the files of a local dataset, and returns their manifest digest (`listing`). If the dataset already has one,

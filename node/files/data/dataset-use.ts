@@ -3,7 +3,10 @@ export interface DatasetUse {
   name: string
   /** The providers that may receive the dataset, in `--only` syntax. Absent if it is unrestricted. */
   only?: string | undefined
-  /** The file or result through which the job uses the dataset without naming it. Set only for restricted datasets. */
+  /**
+   * The file or result through which the job uses the dataset without naming it. Set only for datasets that have
+   * `only`.
+   */
   via?: string | undefined
 }
 
@@ -21,7 +24,10 @@ export interface JobOrigin {
   jobs?: string[]
   /** The paths where the workload stores the job's results. */
   results?: string[]
-  /** The value of the `only` setting when the workload was submitted. Absent for a job without a workload. */
+  /**
+   * The value of the node's `only` setting (the allowed providers) when the workload was submitted. Absent for a job
+   * without a workload.
+   */
   setting?: string | undefined
   /** Whether the workload replaces the job if it is stopped. */
   isReplica?: boolean

@@ -11,6 +11,7 @@ export interface DiskFile {
   real: string
   /** Device and inode, which hard links share. */
   id: string
+  /** The metadata by which a change to the file is detected. */
   stamp: FileStamp
 }
 
@@ -27,8 +28,8 @@ export function skipUnreachable(error: NodeJS.ErrnoException): undefined {
 }
 
 /**
- * The files at or below these paths. Unlike `scan`, it rejects no entries: a broken link must not disable a dataset's
- * `--only` rule.
+ * The files at or below these paths. Unlike `scan`, it rejects no entries. The result is used to enforce a dataset's
+ * `--only` rule (the providers that may receive it), and a broken link must not disable that rule.
  */
 export async function filesAt(paths: readonly string[]): Promise<DiskFile[]> {
   const files: DiskFile[] = []

@@ -8,7 +8,7 @@ import { hashChunks } from '../blob/chunker.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { readExactly, sha256 } from '../blob/file-io.ts'
 import type { Chunk, Manifest } from '../blob/manifest.ts'
-import type { Holding } from '../blob/source.ts'
+import type { ServedBlob } from '../blob/source.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { type FileStamp, sameStamp, stampOf } from './scan.ts'
 
@@ -22,8 +22,11 @@ export interface PlacedFile {
   start?: number
 }
 
-/** Reading a changed file throws an error with the file's name, and calls `onChanged` once per file. */
-export class InPlaceSet implements Holding {
+/**
+ * A dataset that is served from its original files. Reading a changed file throws an error with the file's name, and
+ * calls `onChanged` once per file.
+ */
+export class InPlaceSet implements ServedBlob {
   readonly root: string
   readonly files: readonly PlacedFile[]
   /** The dataset's manifest. */
@@ -79,7 +82,7 @@ export class InPlaceSet implements Holding {
 }
 
 /**
- * Returns the digests of a file's chunks, as `hashChunks` does. Throws if the file no longer matches `stamp`
+ * Returns the digests of a file's chunks, as `hashChunks` does. Throws if the file's metadata no longer matches `stamp`
  * afterwards.
  * @throws DataError changed, unreadable
  */

@@ -9,6 +9,7 @@ import { fetchBlob } from '../blob/fetch.ts'
 import type { BlobSource } from '../blob/source.ts'
 import { checkPaths } from './scan.ts'
 
+/** The maximum length of an entry in `leftOut`. */
 export const MAX_NOTE_LENGTH = 1000
 
 const COUNT = z.int().min(0)
@@ -21,13 +22,16 @@ const KEPT_RESULT_SCHEMA = z.object({
   untilAt: COUNT,
   /** The provider's network addresses. */
   addrs: z.array(z.string().max(512)).max(64),
-  /** Notes on entries that the manifest cannot represent, see `leftOutOfResult`. Providers of 0.3.0 omit this. */
+  /**
+   * Warnings about result entries that the manifest cannot represent, see `leftOutOfResult`. Providers that run version
+   * 0.3.0 omit this.
+   */
   leftOut: z.array(z.string().max(MAX_NOTE_LENGTH)).max(8).optional()
 })
 export type KeptResult = z.infer<typeof KEPT_RESULT_SCHEMA>
 
 /** Parses a provider's response. Returns undefined if it is not a valid `KeptResult`. */
-export function checkKept(value: unknown): KeptResult | undefined {
+export function parseKeptResult(value: unknown): KeptResult | undefined {
   return KEPT_RESULT_SCHEMA.safeParse(value).data
 }
 

@@ -14,8 +14,8 @@ import {
   fixedChunker,
   type Manifest,
   type ManifestChunk,
-  openManifest,
-  sealManifest
+  decodeBlobManifest,
+  encodeBlobManifest
 } from '../blob/manifest.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
@@ -43,7 +43,10 @@ interface HashedFile extends FileStamp {
   digests: string
 }
 
-/** Its section of the store has the keys `name NAME`, `file PATH` and `set DIGEST ROOT`. */
+/**
+ * The named datasets and the digest cache. Its section of the node's key-value store has the keys `name NAME`, `file
+ * PATH` and `set DIGEST ROOT`.
+ */
 export class DataLibrary {
   #section: Section
   #names = new Map<string, NamedData>()
@@ -58,8 +61,9 @@ export class DataLibrary {
   }
 
   /**
-   * Names and hashes a dataset. Rejects a name that is taken, except to add a rule to a dataset that has none. @throws
-   * DataError
+   * Names and hashes a dataset. Rejects a name that is taken, except to add an `--only` rule to a dataset that has
+   * none.
+   * @throws DataError
    */
   async add(name: string, path: string, wallMs: number, only?: string): Promise<NamedData> {
     checkName(name)
@@ -106,8 +110,8 @@ export class DataLibrary {
   }
 
   /**
-   * Removes a name, its rule and the cached digests of the files under its path. The files are not deleted. @throws
-   * DataError unknown
+   * Removes a name, its rule and the cached digests of the files under its path. The files are not deleted.
+   * @throws DataError unknown
    */
   async remove(name: string): Promise<void> {
     const root = this.path(name)
@@ -123,8 +127,9 @@ export class DataLibrary {
   }
 
   /**
-   * Hashes the current contents of a path. Reads only files without cached digests. @throws DataError
+   * Hashes the current contents of a path. Reads only files without cached digests.
    * @param isResult whether it is a job's result, see `scan`
+   * @throws DataError
    */
   async hash(root: string, isResult = false): Promise<InPlaceSet> {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
@@ -138,7 +143,7 @@ export class DataLibrary {
     }
     const present = new Set(scannedFiles.map(({ file }) => file))
     await this.#forgetDigests((await this.#filesBelow(root)).filter((file) => !present.has(file)))
-    const manifest = sealManifest({ name: '', chunker: fixedChunker(chunkBytes), files })
+    const manifest = encodeBlobManifest({ name: '', chunker: fixedChunker(chunkBytes), files })
     return this.#inPlace(root, manifest, scannedFiles)
   }
 
@@ -153,7 +158,7 @@ export class DataLibrary {
   /** Returns the manifest stored by `save`, or undefined. */
   async list(root: string, digest: Digest): Promise<Manifest | undefined> {
     const bytes = await this.#section.get(`set ${keyOf(root, digest)}`)
-    return bytes === undefined ? undefined : openManifest(bytes, digest)
+    return bytes === undefined ? undefined : decodeBlobManifest(bytes, digest)
   }
 
   /** Returns the manifest stored by `save` for a model address with a commit, or undefined. */

@@ -1,6 +1,6 @@
 /**
- * The comment line that declares a mount in the shell command of a converted task file. Being part of the command, it
- * is preserved in job files and saved jobs.
+ * Returns the comment line that declares a mounted directory in the shell command generated from a SkyPilot task file.
+ * Being part of the command, it is preserved in job files and saved jobs.
  */
 import { hash } from 'node:crypto'
 import { type MountTree, readMountTree } from './mount-tree.ts'

@@ -3,7 +3,7 @@
  * ends.
  */
 import type { Blob, Dataset, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
+import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
 import type { Manifest } from '../blob/manifest.ts'
@@ -35,7 +35,7 @@ export interface RequestedData {
   listing?: Digest | undefined
   /** Whether the folder is a job's result, in which case no files are excluded. */
   isResult?: boolean
-  /** An earlier job has not produced it yet, so it is skipped for now. */
+  /** Set if the dataset is the result of another job that has not produced it yet. It is skipped for now. */
   isPending?: true
   /** The job that produced it. `path` is set if the result was downloaded. */
   from?: JobId
@@ -56,17 +56,22 @@ export interface JobData extends Dataset {
 /** The timeout for fetching a result's manifest from its provider. */
 const RESULT_MANIFEST_TIMEOUT_MS = 20_000
 
+/** A resolved dataset. For a job's result, `keptBy` lists the providers that store it. */
 interface FoundSet extends Pick<JobData, 'root' | 'keptBy'> {
   /** The dataset's manifest. */
   sealed: Manifest
-  holding: Holding
+  /** Serves the dataset's chunks to members. */
+  holding: ServedBlob
   hub?: string | undefined
   endpoint?: string | undefined
 }
 
 export interface OwnSetsOptions {
   library: DataLibrary
-  /** Lists the files of models. Absent only in tests. */
+  /**
+   * Lists the files of models. `passedOn` returns a source through which this node proxies hub files for members.
+   * Absent only in tests.
+   */
   models?: Pick<Models, 'list' | 'hubOf' | 'passedOn'>
   /** Absent only in tests. */
   buckets?: Pick<Buckets, 'list' | 'holding' | 'locate' | 'pinned'>
@@ -80,11 +85,11 @@ export interface OwnSetsOptions {
   onChanged?: (file: string) => void
 }
 
-/** Jobs that read the same files share one `InPlaceSet`. */
+/** Resolves and serves the datasets of this node's jobs. Jobs that read the same files share one `InPlaceSet`. */
 export class OwnSets {
   #options: OwnSetsOptions
   /** Open sets by root and digest. */
-  #openSets = new Map<string, Promise<Holding>>()
+  #openSets = new Map<string, Promise<ServedBlob>>()
   /** The running deletion of old manifests. New ones are saved only after it finishes. */
   #pruning: Promise<void> = Promise.resolve()
 
@@ -182,7 +187,7 @@ export class OwnSets {
       const source = keptSource(peer)
       try {
         const sealed = await fetchManifest(manifest.sha256, [source], AbortSignal.timeout(RESULT_MANIFEST_TIMEOUT_MS))
-        return { root: jobAddress(job), sealed, holding: new ListedSet(sealed, source), keptBy: [{ peer, addrs }] }
+        return { root: jobAddress(job), sealed, holding: new RemoteDataset(sealed, source), keptBy: [{ peer, addrs }] }
       } catch (error) {
         source.close?.()
         fetchError = error
@@ -197,10 +202,10 @@ export class OwnSets {
   }
 
   /**
-   * Opens a job's dataset for serving to its members. Returns undefined if the job has none with this digest. @throws
-   * BlobError changed
+   * Opens a job's dataset for serving to its members. Returns undefined if the job has none with this digest.
+   * @throws BlobError changed
    */
-  async holding(job: JobId, digest: Digest): Promise<Holding | undefined> {
+  async holding(job: JobId, digest: Digest): Promise<ServedBlob | undefined> {
     const found = this.#options.dataOf(job)?.find(({ manifest }) => manifest.sha256 === digest)
     if (found === undefined) return undefined
     const key = keyOf(found.root, digest)
@@ -226,7 +231,7 @@ export class OwnSets {
    * Reopens a dataset after a restart. Jobs from older versions have no saved manifest, so their folder must be
    * unchanged.
    */
-  async #reopen({ name, root, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<Holding> {
+  async #reopen({ name, root, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<ServedBlob> {
     const { library, keptSource, buckets } = this.#options
     try {
       const [holder] = keptBy
@@ -237,7 +242,7 @@ export class OwnSets {
       if (savedManifest !== undefined)
         return holder === undefined
           ? this.#hubSet(savedManifest, hub)
-          : new ListedSet(savedManifest, keptSource?.(holder.peer))
+          : new RemoteDataset(savedManifest, keptSource?.(holder.peer))
       const set = (await library.openSaved(root, manifest.sha256)) ?? (await library.hash(root))
       if (set.sealed.digest === manifest.sha256) return this.#watch(set)
     } catch (cause) {
@@ -246,8 +251,8 @@ export class OwnSets {
     throw changedError(name, root, 'its list of files is different')
   }
 
-  #hubSet(manifest: Manifest, hub: string | undefined): ListedSet {
-    return new ListedSet(manifest, this.#options.models?.passedOn(manifest, hub))
+  #hubSet(manifest: Manifest, hub: string | undefined): RemoteDataset {
+    return new RemoteDataset(manifest, this.#options.models?.passedOn(manifest, hub))
   }
 
   #watch(set: InPlaceSet): InPlaceSet {

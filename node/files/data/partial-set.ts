@@ -26,7 +26,7 @@ export type PartialSetOptions = Pick<
   'dataset' | 'cache' | 'holder' | 'requester' | 'sources' | 'hub' | 'signal' | 'onBadSource'
 >
 
-/** Call `run` once, right away. */
+/** A model of which only the requested ranges are downloaded. Call `run` once, right after construction. */
 export class PartialSet implements ServedSet {
   readonly name: string
   readonly sizeBytes: number

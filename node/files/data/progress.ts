@@ -31,7 +31,7 @@ const STATE_OF_EVENT: Readonly<Record<string, SetState>> = {
 }
 
 /** Parses a member's progress report, dropping invalid entries. */
-export function checkProgress(value: unknown): SetProgress[] {
+export function parseSetProgress(value: unknown): SetProgress[] {
   const entries = Array.isArray(value) ? value.slice(0, MAX_DATASETS) : []
   return entries.flatMap((each) => SetProgressSchema.safeParse(each).data ?? [])
 }
@@ -42,7 +42,7 @@ export function progressIn(events: readonly LogEvent[], attempt: number): SetPro
   for (const event of events) {
     const state = STATE_OF_EVENT[event.event]
     if (state === undefined || event.attempt !== attempt) continue
-    const [set] = checkProgress([{ ...event, state }])
+    const [set] = parseSetProgress([{ ...event, state }])
     if (set !== undefined) sets.set(set.name, set)
   }
   return [...sets.values()]

@@ -17,7 +17,7 @@ const PENALTY_FACTOR = 10
 
 type Options = Pick<ArrivingSetOptions, 'hub' | 'sources' | 'requester' | 'signal' | 'onBadSource'>
 
-/** Contains at least the requested bytes. */
+/** A downloaded range. It contains at least the requested bytes. */
 interface Downloaded {
   range: ChunkRange
   bytes: Uint8Array
@@ -66,8 +66,8 @@ export class RangeDownloader {
 
   #sourcesFor(range: ChunkRange): BlobSource[] {
     const { sources, requester } = this.#options
-    // Use other members only for verifiable data, so that they cannot alter the weights of later jobs. GGUF counts as
-    // verifiable, because llama.cpp looks up its tensors by rank 0's hashes.
+    // Use other members only for verifiable data, so that they cannot alter the cached weights that later jobs load.
+    // GGUF counts as verifiable, because llama.cpp looks up each tensor by the hash that the member with rank 0 sends.
     const isVerifiable = this.#manifest.chunks[range.index]!.sha256 !== '' || /\.gguf$/i.test(this.#pathOf(range))
     const nodes = sources.filter(({ id }) => isVerifiable || id === requester)
     const now = performance.now()

@@ -1,6 +1,6 @@
 /**
- * Detects files of named datasets in a job's upload, by path, inode or content, so that the datasets' `--only` rules
- * can be enforced.
+ * Detects files of named datasets in a job's upload, by path, inode or content. This is needed to enforce each
+ * dataset's `--only` rule, which restricts the providers that may receive it.
  */
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -48,7 +48,7 @@ interface ListedDataset extends NamedData {
   remembered: string[]
 }
 
-/** Stores fingerprints under the key `prints NAME`. */
+/** Its section of the node's key-value store holds each dataset's file fingerprints, under the key `prints NAME`. */
 export class Recognizer {
   readonly #library: DataLibrary
   readonly #section: Section
@@ -167,7 +167,7 @@ function fingerprint(file: string, sizeBytes: number, digest: string): string {
   return `${sizeBytes} ${digest} ${sizeBytes < MIN_UNIQUE_BYTES ? basename(file) : ''}`
 }
 
-/** Empty files have no content to recognize. */
+/** The file sizes of a dataset, except 0: empty files have no content to recognize. */
 function sizesOf({ files, remembered: storedFingerprints }: ListedDataset): number[] {
   const sizes = [
     ...files.map(({ stamp }) => stamp.sizeBytes),

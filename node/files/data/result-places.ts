@@ -1,4 +1,7 @@
-/** Records the locations of job results, so that the `--only` rules of the input datasets also apply to those paths. */
+/**
+ * Records the locations of job results. A dataset's `--only` rule restricts the providers that may receive it, and must
+ * also apply to results that are derived from the dataset.
+ */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { type Section, SYNCED } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
@@ -6,7 +9,10 @@ import { Queue } from '../../core/queues.ts'
 export interface ResultPlace {
   /** The datasets from which the entire location is derived. */
   names?: string[]
-  /** The latest job that produced the entire location. Used for datasets that are named later. */
+  /**
+   * The latest job that produced the entire location. It is used to check datasets that are given a name only after
+   * that job ran.
+   */
   writer?: JobId
   /** The jobs with this location as their `output`, oldest first. Each produced only its own subfolder. */
   jobs?: JobId[]

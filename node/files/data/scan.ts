@@ -15,7 +15,7 @@ import { checkGranted } from '../../core/disk/granted.ts'
 export const COMPLETE_MARK = '.complete'
 /** Maximum files per dataset. A 4 MiB manifest could not list more, and this limit fails early. */
 const MAX_FILES = 100_000
-/** Maximum paths listed in a note. */
+/** Maximum paths listed in a warning. */
 const MAX_PATHS_IN_NOTE = 3
 
 /**
@@ -81,6 +81,7 @@ interface WalkContext {
   /** Real paths of the enclosing folders, to detect symlink cycles. */
   above: Set<string>
   files: FoundFile[]
+  /** Throws if a path belongs to a node's data directory. */
   refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
 }
@@ -132,9 +133,9 @@ async function walk(
 }
 
 /**
- * Describes what `scan` excludes: one note for each credential file, and one for the empty directories. Much faster
+ * Describes what `scan` excludes: one warning for each credential file, and one for the empty directories. Much faster
  * than `scan`, and ignores errors, which `scan` reports.
- * @param isMount whether the job's command recreates the empty directories
+ * @param isMount whether the dataset is a mount of a task file, whose command recreates the empty directories
  */
 export async function leftOutOfSet(root: string, isMount = false): Promise<string[]> {
   const filter = await CredentialFilter.of(root)

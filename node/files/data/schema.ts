@@ -16,6 +16,10 @@ export const DataSchema = z.object({
 
 export const CacheSchema = z.object({ usedBytes: Count, maxBytes: Count })
 
+/**
+ * `widerJobs` lists the jobs that were submitted before the dataset got its `only` rule, and that allow providers which
+ * the rule excludes.
+ */
 export const DataAddedSchema = DataSchema.extend({
   widerJobs: z
     .array(z.object({ job: z.string(), name: z.string(), isStopped: z.boolean() }))

@@ -26,7 +26,7 @@ export interface SetFolderOptions {
   signal: AbortSignal
 }
 
-/** Call `show` once. */
+/** Builds the folder and tracks which of its files are complete. Call `show` once. */
 export class SetFolder {
   readonly #options: SetFolderOptions
   /** The indices of the complete files. */
@@ -40,7 +40,7 @@ export class SetFolder {
   }
 
   /**
-   * Creates the folder with all its files.
+   * Creates the folder with all its files. `blob.sealed` is the manifest that lists them.
    * @param allFilesComplete resolves once all files are complete
    */
   async show(blob: CachedBlob, allFilesComplete: Promise<void>): Promise<void> {

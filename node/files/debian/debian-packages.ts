@@ -4,11 +4,11 @@
  */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
+import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { PackageFinder, PinnedPackages } from '../images/own-images.ts'
 import { StoredImages } from '../images/stored-images.ts'
-import { sealListed } from '../web/web-source.ts'
+import { manifestForListedFiles } from '../web/web-source.ts'
 import { ownWebOptions } from '../web/own-options.ts'
 import { closureOf, type IndexedPackage } from './package-index.ts'
 import { PackageError, PackageErrorCode } from './errors.ts'
@@ -43,9 +43,11 @@ export interface DebianPackagesOptions {
 export class DebianPackages implements PackageFinder {
   readonly #options: DebianPackagesOptions
   readonly #manifests: StoredImages
+  /** The mirror client for jobs that this node submits. Created on first use. */
   #requesterMirror: Mirror | undefined
   /** Recently resolved manifests, keyed by the sorted package names. */
   readonly #resolveCache = new Map<string, { list: Manifest; untilMs: number }>()
+  /** The mirror client for jobs that run on this node. */
   readonly #providerMirror: Mirror
 
   constructor(options: DebianPackagesOptions) {
@@ -55,8 +57,9 @@ export class DebianPackages implements PackageFinder {
   }
 
   /**
-   * Resolves package names to their current files.
-   * @param spec `ffmpeg,git`, or a pinned value that an earlier call returned
+   * Resolves package names to their current files. In the result, `asked` is the pinned spec, `list` the manifest, and
+   * `holding` serves the files to members.
+   * @param spec `ffmpeg,git`, or the `asked` value that an earlier call returned
    * @throws PackageError with advice for the user
    */
   async resolve(spec: string, signal: AbortSignal = new AbortController().signal): Promise<PinnedPackages> {
@@ -72,7 +75,7 @@ export class DebianPackages implements PackageFinder {
   }
 
   /** Reopens the packages of a job that kept running while this node was down. @throws PackageError */
-  async reopen(digest: Digest): Promise<Holding> {
+  async reopen(digest: Digest): Promise<ServedBlob> {
     const stored = await this.#manifests.read(digest)
     if (stored !== undefined) return this.#holding(stored.list)
     throw new PackageError(PackageErrorCode.unknown, "the job's package list no longer exists: run the job again")
@@ -111,11 +114,15 @@ export class DebianPackages implements PackageFinder {
       sizeBytes,
       sha256: new Uint8Array(Buffer.from(sha256, 'hex'))
     }))
-    return sealListed(files, displayNameOf(packages, names, hasSecurity ? '' : NO_SECURITY_WARNING), DEBIAN_HUB)
+    return manifestForListedFiles(
+      files,
+      displayNameOf(packages, names, hasSecurity ? '' : NO_SECURITY_WARNING),
+      DEBIAN_HUB
+    )
   }
 
-  #holding(list: Manifest): Holding {
-    return new ListedSet(list, this.#getRequesterMirror().source(list))
+  #holding(list: Manifest): ServedBlob {
+    return new RemoteDataset(list, this.#getRequesterMirror().source(list))
   }
 
   #getRequesterMirror(): Mirror {
@@ -125,7 +132,7 @@ export class DebianPackages implements PackageFinder {
   }
 }
 
-/** `ffmpeg 7:5.1.6-0+deb12u1, git 1:2.39.5-0+deb12u2` */
+/** The manifest's display name, such as `ffmpeg 7:5.1.6-0+deb12u1, git 1:2.39.5-0+deb12u2`. */
 function displayNameOf(packages: readonly IndexedPackage[], names: readonly string[], note: string): string {
   const requested = packages.filter(({ name }) => names.includes(name))
   const text = requested.map(({ name, version }) => `${name} ${version}`).join(', ')

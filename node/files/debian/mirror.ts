@@ -52,10 +52,13 @@ export class Mirror extends WebClient {
    * @throws PackageError
    */
   async index(dir: string, signal: AbortSignal): Promise<{ index: PackageIndex; hasSecurity: boolean }> {
-    const lists: Array<string | undefined> = []
+    const indexTexts: Array<string | undefined> = []
     for (const suite of [RELEASE.suite, UPDATES_SUITE, SECURITY_SUITE])
-      lists.push(await this.#loadIndex(suite, dir, signal))
-    return { index: new PackageIndex(lists.map((list) => list ?? '')), hasSecurity: lists.at(-1) !== undefined }
+      indexTexts.push(await this.#loadIndex(suite, dir, signal))
+    return {
+      index: new PackageIndex(indexTexts.map((list) => list ?? '')),
+      hasSecurity: indexTexts.at(-1) !== undefined
+    }
   }
 
   /**

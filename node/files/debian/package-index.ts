@@ -22,7 +22,7 @@ export class PackageIndex {
   /** The offset of the stanza of each package's newest version. */
   readonly #offsets = new Map<string, number>()
   /** For each virtual package, the packages that list it in `Provides`. */
-  readonly #providers = new Map<string, string[]>()
+  readonly #virtualPackageProviders = new Map<string, string[]>()
 
   /** @param lists the indexes of the release and of its updates. Among equal versions, the first wins. */
   constructor(lists: readonly string[]) {
@@ -39,7 +39,7 @@ export class PackageIndex {
       // Ignore the `Provides` of older versions.
       if (this.#offsets.get(provider) !== text.lastIndexOf(`Package: ${provider}\n`, index)) continue
       for (const [name = ''] of parseRelations(provided))
-        this.#providers.set(name, [...(this.#providers.get(name) ?? []), provider])
+        this.#virtualPackageProviders.set(name, [...(this.#virtualPackageProviders.get(name) ?? []), provider])
     }
   }
 
@@ -59,7 +59,7 @@ export class PackageIndex {
 
   /** The packages that list this name in `Provides`. */
   providersOf(name: string): readonly string[] {
-    return this.#providers.get(name) ?? []
+    return this.#virtualPackageProviders.get(name) ?? []
   }
 
   /** The packages marked `Essential`, which every Debian system has. */
@@ -115,8 +115,8 @@ export function closureOf(index: PackageIndex, names: readonly string[]): Indexe
 
 /** Adds transitive dependencies, except for the essential packages and the C library. */
 function withDependencies(index: PackageIndex, requested: readonly IndexedPackage[]): Map<string, IndexedPackage> {
-  // The dependencies of essential packages differ between releases (Debian 13 has no libgcrypt20), so they do not
-  // count as installed. libc6 does, because providers report their C library.
+  // The dependencies of essential packages differ between releases (Debian 13 has no libgcrypt20), so they do not count
+  // as installed. libc6 does count, because providers report their libc version, which is checked separately.
   const preinstalled = new Set([...index.essential, 'libc6'])
   const found = new Map(requested.map((one) => [one.name, one]))
   // Iterating over a Map also visits the entries that are added meanwhile.

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import { editDistance } from '../../core/config/errors.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import { type ListedFile, sealListed } from '../web/web-source.ts'
+import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
 import { contentOf, STALLED, type WebContent } from '../web/web-client.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 import {
@@ -154,7 +154,7 @@ function adviceFor(code: string, host: string): string {
 interface ListedImage {
   /** `sha256:…` of the image's own manifest. */
   digest: string
-  /** The blob manifest of the image's files. */
+  /** Swarm's own manifest of the image's files (a blob manifest), as opposed to the registry's manifest. */
   list: Manifest
   config: ImageConfig
   diskBytes: number
@@ -181,7 +181,7 @@ export async function resolveImage(registry: Registry, image: ImageName, signal:
   const { manifest } = parsedManifest
   const config = await reader.blob(manifest.config)
   const parsedConfig = readImageConfig(config, name)
-  const list = sealListed(filesOf(manifest), name, pinnedAddress(image, digest))
+  const list = manifestForListedFiles(filesOf(manifest), name, pinnedAddress(image, digest))
   return { digest, list, config: parsedConfig, diskBytes: diskBytesOf(manifest.layers) }
 }
 

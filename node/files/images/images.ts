@@ -7,7 +7,7 @@ import { allowsRegistry, ANY_IMAGE, namesRegistry } from '../../../protocol/fit/
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { RecentMap } from '../../core/recent-map.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import { type BlobSource, type Holding, ListedSet } from '../blob/source.ts'
+import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { InPlaceSet } from '../data/in-place.ts'
 import { ImageError, ImageErrorCode } from './errors.ts'
 import { buildImage, type BuildOptions, needsImageBuild } from './file/build.ts'
@@ -32,14 +32,17 @@ export interface PinnedImage {
   name: string
   /** `sha256:…` of the image's own manifest. */
   digest: string
-  /** The blob manifest: `config.json` and the layers, as `layers/000.tar.gz`. */
+  /**
+   * The blob manifest, which is Swarm's list of the image's files: `config.json` and the layers, as
+   * `layers/000.tar.gz`.
+   */
   list: Manifest
   /** The registry that providers pull from, or '' if only the requester has the layers. */
   host: string
   /** The address or path that is stored with the job, to reopen the image after a restart. */
   root: string
   /** Serves the image's files to the job's members. */
-  holding: Holding
+  holding: ServedBlob
   config: ImageConfig
   /** The estimated unpacked size of the layers. */
   diskBytes: number
@@ -67,6 +70,7 @@ export class Images {
   readonly #options: ImagesOptions
   #allowed: AllowedRegistries
   readonly #stored: StoredImages
+  /** Registry clients for the jobs that this node submits. They use the user's logins. */
   readonly #ownRegistries: OwnRegistries
   /**
    * Registry clients for leases. They have no login, so that other nodes' jobs cannot read the owner's private images.
@@ -95,7 +99,7 @@ export class Images {
     const isPrivate = await this.#ownRegistries.isPrivate(name, image.digest, signal)
     const root = image.list.hub!
     await this.#stored.save(image)
-    const holding = new ListedSet(image.list, registry.source(image.list))
+    const holding = new RemoteDataset(image.list, registry.source(image.list))
     return { name: imageNameText(name), host: name.host, root, holding, ...image, ...(isPrivate ? { isPrivate } : {}) }
   }
 
@@ -108,13 +112,13 @@ export class Images {
   }
 
   /** Reopens the image of a job that kept running while this node was down. @throws ImageError file */
-  async reopen(root: string, digest: Digest): Promise<Holding> {
+  async reopen(root: string, digest: Digest): Promise<ServedBlob> {
     const { list, placed } = (await this.#stored.read(digest)) ?? {}
     if (list !== undefined && placed !== undefined) return new InPlaceSet(root, list, placed.files)
     const pinned = parsePinnedAddress(root)
     if (list === undefined || pinned === undefined)
       throw new ImageError(ImageErrorCode.file, `the layer list of ${root} no longer exists: run the job again`)
-    return new ListedSet(list, this.#ownRegistries.get(pinned.host).source(list))
+    return new RemoteDataset(list, this.#ownRegistries.get(pinned.host).source(list))
   }
 
   /** Deletes all images except these, a day after their last use. */
@@ -123,8 +127,8 @@ export class Images {
   }
 
   /**
-   * The registry as a source for leases on this node. Undefined if only the requester has the image, or this node's owner did
-   * not allow the registry.
+   * The registry as a source for leases on this node. The manifest's `hub` field has the image's registry address.
+   * Undefined if only the requester has the image, or this node's owner did not allow the registry.
    */
   source(manifest: Manifest): BlobSource | undefined {
     const pinned = parsePinnedAddress(manifest.hub ?? '')
@@ -140,7 +144,10 @@ export class Images {
     return await this.#leaseRegistry(pinned.host).serves(pinned.repository, pinned.digest, deadline)
   }
 
-  /** Whether the image may run here, but must be proxied by its requester. @param hosts from `HostPolicy.hostsFor` */
+  /**
+   * Whether the image may run here, but must be proxied by its requester.
+   * @param hosts the hosts that this node may contact for the job, from `HostPolicy.hostsFor`
+   */
   isRelayed(manifest: Manifest, hosts: readonly string[]): boolean {
     const host = parsePinnedAddress(manifest.hub ?? '')?.host
     return host !== undefined && this.takesAny && !this.#allowed.isNamed(host) && !contactsRegistry(hosts, host)
@@ -194,7 +201,10 @@ export class Images {
   }
 }
 
-/** @param reference the path as the user gave it */
+/**
+ * Builds the `PinnedImage` of a local image. `placed` has the locations of its files and its metadata.
+ * @param reference the path as the user gave it
+ */
 function pinLocalImage(reference: string, { list, placed }: LocalImage): PinnedImage {
   const { files, digest, config, diskBytes } = placed
   const [path = ''] = reference.split(DIGEST_SEPARATOR)

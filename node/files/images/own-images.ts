@@ -5,7 +5,7 @@
 import { stat } from 'node:fs/promises'
 import { basename, isAbsolute } from 'node:path'
 import type { Dataset, Digest, JobId } from '../../../protocol/messages/messages.ts'
-import type { Holding } from '../blob/source.ts'
+import type { ServedBlob } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
 import type { Images, PinnedImage } from './images.ts'
 
@@ -22,26 +22,29 @@ export interface PinnedPackages {
   /** The manifest of the packages and their dependencies. */
   list: Manifest
   /** Serves the packages to the job's members. */
-  holding: Holding
+  holding: ServedBlob
   diskBytes: number
 }
 
 /** Finds packages by their names, as `Images` finds images. */
 export interface PackageFinder {
   resolve: (reference: string, signal?: AbortSignal) => Promise<PinnedPackages>
-  reopen: (digest: Digest) => Promise<Holding>
+  reopen: (digest: Digest) => Promise<ServedBlob>
   retain: (digests: ReadonlySet<Digest>) => Promise<void>
 }
 
 /** The placeholder `root` for packages, which have no address. */
 const PACKAGES_ROOT = 'apt:'
 
-/** Jobs with the same image share one `Holding`. */
+/**
+ * Resolves and serves the images of this node's jobs. Jobs with the same image share one `ServedBlob`, the object that
+ * serves its chunks.
+ */
 export class OwnImages {
   readonly #images: Pick<Images, 'resolve' | 'reopen' | 'retain'>
   readonly #packages: PackageFinder
   readonly #imageOf: (job: JobId) => JobImage | undefined
-  readonly #holdings = new Map<Digest, Promise<Holding>>()
+  readonly #holdings = new Map<Digest, Promise<ServedBlob>>()
 
   /** @param imageOf returns the image stored with a job */
   constructor(
@@ -75,10 +78,10 @@ export class OwnImages {
   }
 
   /**
-   * Opens a job's image for serving to its members. Returns undefined if the job has no image with this digest. @throws
-   * ImageError
+   * Opens a job's image for serving to its members. Returns undefined if the job has no image with this digest.
+   * @throws ImageError
    */
-  async holding(job: JobId, digest: Digest): Promise<Holding | undefined> {
+  async holding(job: JobId, digest: Digest): Promise<ServedBlob | undefined> {
     const storedImage = this.#imageOf(job)
     if (storedImage?.manifest.sha256 !== digest) return undefined
     const opened =
@@ -97,8 +100,8 @@ export class OwnImages {
     // An open image may belong to a job that is being submitted, so it stays until the next call.
     const openDigests = [...this.#holdings.keys()]
     for (const digest of openDigests) if (!needed.has(digest)) this.#holdings.delete(digest)
-    const kept = new Set([...needed, ...openDigests])
-    await Promise.all([this.#images.retain(kept), this.#packages.retain(kept)])
+    const retainedDigests = new Set([...needed, ...openDigests])
+    await Promise.all([this.#images.retain(retainedDigests), this.#packages.retain(retainedDigests)])
   }
 }
 

@@ -15,7 +15,7 @@ import type { ImageName } from './name.ts'
 import { Registry, type RegistryOptions } from './registry.ts'
 
 export interface OwnRegistriesOptions {
-  /** The folder for `GivenLogins`, and for temporary copies of layers. */
+  /** The folder for the logins that the CLI has passed (`GivenLogins`), and for temporary copies of layers. */
   dir: string
   env: NodeJS.ProcessEnv
   /** Whether a registry uses plain HTTP. */

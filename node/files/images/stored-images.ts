@@ -10,7 +10,7 @@ import { DAY_MS } from '../../core/text/duration.ts'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJson } from '../../core/text/json.ts'
-import { type Manifest, openManifest } from '../blob/manifest.ts'
+import { type Manifest, decodeBlobManifest } from '../blob/manifest.ts'
 import type { PlacedFile } from '../data/in-place.ts'
 import type { ImageConfig } from './image-manifest.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
@@ -48,7 +48,7 @@ export class StoredImages {
   /** Archives that are being written. */
   readonly #pendingArchives = new Set<string>()
 
-  /** @param ttlMs how long images are retained after their last use. @default a day */
+  /** @param ttlMs how long images are retained after their last use. The default is a day */
   constructor(dir: string, ttlMs = DAY_MS) {
     this.#dir = dir
     this.#ttlMs = ttlMs
@@ -63,7 +63,7 @@ export class StoredImages {
   /** Returns undefined if the image is missing or damaged. */
   async read(digest: Digest): Promise<StoredImage | undefined> {
     try {
-      const list = openManifest(await readFile(this.#path(digest, MANIFEST_SUFFIX)), digest)
+      const list = decodeBlobManifest(await readFile(this.#path(digest, MANIFEST_SUFFIX)), digest)
       return { list, placed: await readJson<PlacedImage>(this.#path(digest, METADATA_SUFFIX)) }
     } catch {
       return undefined
@@ -75,7 +75,10 @@ export class StoredImages {
     return await this.#search(({ placed }) => placed.origin === origin)
   }
 
-  /** Finds an image by digest, but only if its archive is in this store and therefore immutable. */
+  /**
+   * Finds an image by digest, but only if its archive is in this store and therefore immutable. Images in the user's
+   * own files are not returned.
+   */
   async findOwn(digest: string): Promise<LocalImage | undefined> {
     return await this.#search(
       ({ list, placed }) => placed.digest === digest && placed.files[0]?.file === this.#path(list.digest, TAR_SUFFIX)

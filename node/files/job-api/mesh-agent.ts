@@ -1,6 +1,6 @@
 /**
- * Sends HTTP requests to the job API servers of a job's other members. The connections start inside the job's namespace
- * and go over its mesh.
+ * Sends HTTP requests to the job API servers of a job's other members. The connections start inside the job's network
+ * namespace and go over its mesh, the private network between the members.
  */
 import { Agent, type IncomingMessage, request } from 'node:http'
 import type { Readable } from 'node:stream'
@@ -45,7 +45,10 @@ export class MeshAgent {
     }
   }
 
-  /** Resolves with the response once its headers have arrived. The caller has to read or destroy its body. */
+  /**
+   * Sends a request, and resolves with the response once its headers have arrived. The caller has to read or destroy
+   * its body.
+   */
   async ask(address: string, options: MeshRequest): Promise<IncomingMessage> {
     const { method, path, body, signal, headers = {}, silenceMs = IDLE_TIMEOUT_MS } = options
     const outgoing = request({

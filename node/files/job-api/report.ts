@@ -1,7 +1,8 @@
 /**
  * Receives a program's progress reports and forwards them to the requester. A report is `POST /report {"step": 12,
  * "metrics": {"loss": 0.25}}`. Only the newest one matters, so they are throttled to one per half second. A report with
- * `"now": true`, which a study's trial sends at an early-stopping rung, bypasses the throttle, up to a rate limit.
+ * `"now": true` is urgent and bypasses the throttle, up to a rate limit. A study's trial sends one at each step where
+ * it may be stopped early (a rung).
  */
 import { MAX_METRICS, METRIC_PATTERN } from '../../../protocol/messages/shape.ts'
 import { JobApiRefusal, type JobApiRoute, jsonOf, reply } from './route.ts'

@@ -24,7 +24,10 @@ const TOO_MANY_CURVES_WARNING = `only the first ${MAX_CURVES} logged scalars are
 const BUCKET_DIVISOR = 250
 /** Limits the size of a curve whose step counter keeps going backwards. */
 const MAX_POINTS_AFTER_REWIND = 20_000
-/** Even with the longest names, these limits fit into a Scalars message and a Result message. */
+/**
+ * The size limits of one report. They keep it within the protocol's Scalars and Result messages, even with the longest
+ * curve names.
+ */
 const BATCH_POINTS = 4000
 const SUMMARY_CURVES = 64
 const SUMMARY_POINTS = 1000

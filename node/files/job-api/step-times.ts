@@ -23,9 +23,9 @@ export class StepTimesCollector {
   #isComparing = false
 
   /**
-   * @param otherAddresses returns the mesh addresses of the other members
-   * @param streamedBytes returns the bytes that this member has sent over streams, which the job's network interfaces
-   * do not count
+   * @param otherAddresses returns the other members' addresses in the job's private network (the mesh)
+   * @param streamedBytes returns the bytes that this member has sent over node-to-node streams, which the job's network
+   * interfaces do not count
    */
   constructor(agent: Pick<MeshAgent, 'ask'>, otherAddresses: () => string[], streamedBytes?: () => number | undefined) {
     this.#streamedBytes = streamedBytes
@@ -33,6 +33,7 @@ export class StepTimesCollector {
     this.#otherAddresses = otherAddresses
   }
 
+  /** The route for this member's own processes. */
   readonly route: JobApiRoute = {
     prefix: PATH,
     handle: async (request, response) => {
@@ -47,6 +48,7 @@ export class StepTimesCollector {
     }
   }
 
+  /** The route from which rank 0's node fetches this member's times. */
   readonly meshRoute: JobApiRoute = {
     prefix: PATH,
     handle: (_, response) => reply(response, 200, [...this.#byRank.values()])

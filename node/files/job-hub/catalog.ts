@@ -6,7 +6,7 @@ import type { ArrivingSet } from '../data/arriving-set.ts'
 import { parsePinned } from '../models/address.ts'
 import type { Repository } from '../models/hub-client.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
-import type { HubQuestion } from '../transfer/wire.ts'
+import type { RequesterHubRequest } from '../transfer/wire.ts'
 import { Semaphore } from '../../core/semaphore.ts'
 import { HubFailure, type HubRetryOptions, retrying } from './failure.ts'
 import { GIT_DIGEST, parseSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
@@ -24,12 +24,14 @@ const FAILURE_TTL_MS = 60_000
 /** The requester's machine may be asleep, so it is retried for longer than a hub. */
 const REQUESTER_RETRY_FACTOR = 10
 
+/** A dataset from the job's `--data`. */
 export type NamedSet = Pick<ArrivingSet, 'manifest' | 'whenComplete' | 'path'>
 
 export interface CatalogOptions extends HubRetryOptions {
   /** Opens a repository on the hub that the provider's owner configured, without a token. */
   repository: (name: string) => Repository
-  askRequester: (request: HubQuestion) => Promise<unknown>
+  /** Sends a request to the job's requester. Its `ask` field is the request type. */
+  askRequester: (request: RequesterHubRequest) => Promise<unknown>
   /** The datasets from the job's `--data`. */
   sets: () => readonly NamedSet[]
   /** Called with a line for the job's log. */
@@ -119,6 +121,10 @@ export class Catalog {
     return await this.#withinLimits(async () => await readSnapshot(this.#options.repository(repository), revision))
   }
 
+  /**
+   * Proposes a commit for a revision to the requester. Returns the pinned commit, which differs if another one was
+   * proposed first.
+   */
   async #pin(repository: string, revision: string, commit: string): Promise<string> {
     const request = { ask: 'pin', repository, revision, commit } as const
     return await this.#retryRequester(async () => GIT_DIGEST.parse(await this.#options.askRequester(request)))
@@ -141,11 +147,11 @@ export class Catalog {
     )
   }
 
-  async #withinLimits<T>(list: () => Promise<T>): Promise<T> {
+  async #withinLimits<T>(fetchListing: () => Promise<T>): Promise<T> {
     if (!(await this.#listingSlots.acquire(1, SLOT_WAIT_MS, this.#options.signal))) throw listLimitError()
     try {
       if (this.#totalChars > MAX_LIST_CHARS) throw listLimitError()
-      const found = await list()
+      const found = await fetchListing()
       this.#totalChars += JSON.stringify(found ?? null).length
       return found
     } finally {
@@ -153,11 +159,11 @@ export class Catalog {
     }
   }
 
-  async #memoize(key: string, list: () => Promise<Snapshot>): Promise<Snapshot> {
+  async #memoize(key: string, fetchSnapshot: () => Promise<Snapshot>): Promise<Snapshot> {
     let entry = this.#entries.get(key)
     if (entry === undefined && this.#entries.size >= MAX_LISTS) throw listLimitError()
     if (entry === undefined || performance.now() - (entry.failedAtMs ?? Infinity) > FAILURE_TTL_MS) {
-      entry = { snapshot: list() }
+      entry = { snapshot: fetchSnapshot() }
       this.#entries.set(key, entry)
     }
     try {

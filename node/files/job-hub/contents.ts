@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { RecentMap } from '../../core/recent-map.ts'
 import { Semaphore } from '../../core/semaphore.ts'
-import { contentOf } from '../blob/cached-blob.ts'
+import { fileContentKey } from '../blob/cached-blob.ts'
 import type { ByteRange } from '../job-api/range.ts'
 import type { HubFile } from '../models/file-list.ts'
 import { listFile } from '../models/resolve.ts'
@@ -27,11 +27,12 @@ export interface WantedFile {
   file: HubFile
 }
 
+/** Sends the response. `open` returns a stream of a byte range of the file. */
 type Send = (open: (range: ByteRange) => Readable) => Promise<void>
-type ContentsOptions = CatalogOptions & Pick<LargeFilesOptions, 'trafficLeftBytes'>
+type HubFileContentsOptions = CatalogOptions & Pick<LargeFilesOptions, 'trafficLeftBytes'>
 
-export class Contents {
-  readonly #options: ContentsOptions
+export class HubFileContents {
+  readonly #options: HubFileContentsOptions
   readonly #catalog: Catalog
   readonly #largeFiles: LargeFiles
   readonly #memory = new Semaphore(MEMORY_BYTES)
@@ -39,7 +40,7 @@ export class Contents {
   readonly #recent = new RecentMap<HubFile, Buffer>(2)
   readonly #hashes = new WeakMap<HubFile, Promise<ListedFile>>()
 
-  constructor(options: ContentsOptions, catalog: Catalog, largeFiles: LargeFiles) {
+  constructor(options: HubFileContentsOptions, catalog: Catalog, largeFiles: LargeFiles) {
     this.#options = options
     this.#catalog = catalog
     this.#largeFiles = largeFiles
@@ -54,7 +55,7 @@ export class Contents {
       const manifest = await inDataset.set.manifest()
       return {
         sizeBytes: manifest.files[inDataset.index]!.sizeBytes,
-        etag: contentOf(manifest, inDataset.index) || 'empty'
+        etag: fileContentKey(manifest, inDataset.index) || 'empty'
       }
     }
     const hashed = await this.#withSha256(wanted)

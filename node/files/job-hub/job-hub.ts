@@ -6,17 +6,18 @@ import { parseRange } from '../job-api/range.ts'
 import { bodyOf, type JobApiRoute, queryOf, reply, replyRows, sendPart } from '../job-api/route.ts'
 import { type HubClient, Repository } from '../models/hub-client.ts'
 import { Catalog, type CatalogOptions } from './catalog.ts'
-import { Contents, type WantedFile } from './contents.ts'
+import { HubFileContents, type WantedFile } from './contents.ts'
 import { explainHubError, HubFailure, refusalCode } from './failure.ts'
 import { checkTraffic, LargeFiles, type LargeFilesOptions } from './large-files.ts'
 import { entriesOf, siblingsOf } from './listings.ts'
 import { HUB_PREFIX, type HubRequest, parseHubRequest } from './request.ts'
 import type { Snapshot } from './snapshot.ts'
 
-/** Long, because a rate-limited request waits for up to ten minutes. */
+/** The timeout for requests to the hub. It is long, because a rate-limited request waits for up to ten minutes. */
 const HUB_TIMEOUT_MS = 30 * 60_000
 const IDLE_TIMEOUT_MS = 120_000
 const MAX_BODY_BYTES = 2 ** 20
+/** The maximum number of distinct messages written to the job's log. */
 const MAX_NOTES = 20
 /** HTTP Failed Dependency. Clients would retry a 5xx, but this node has already retried. */
 const STATUS_FAILED_DEPENDENCY = 424
@@ -33,10 +34,11 @@ export interface JobHubOptions extends Omit<CatalogOptions & LargeFilesOptions, 
 export class JobHub implements JobApiRoute {
   readonly prefix = HUB_PREFIX
   readonly maxRequests = 256
+  /** The downloader of large files, which also serves them to the other members. */
   readonly large: LargeFiles
   readonly #options: JobHubOptions
   readonly #catalog: Catalog
-  readonly #contents: Contents
+  readonly #contents: HubFileContents
   readonly #notes = new Set<string>()
 
   constructor(options: JobHubOptions) {
@@ -44,7 +46,7 @@ export class JobHub implements JobApiRoute {
     this.#options = options
     this.#catalog = new Catalog({ ...sharedOptions, onNote: async (text) => await this.#logOnce(text) })
     this.large = new LargeFiles(sharedOptions)
-    this.#contents = new Contents(sharedOptions, this.#catalog, this.large)
+    this.#contents = new HubFileContents(sharedOptions, this.#catalog, this.large)
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -8,9 +8,9 @@ import { type CachedBlob, diskBytesOf } from '../blob/cached-blob.ts'
 import { BlobError, BlobErrorCode, isDigestMismatch } from '../blob/errors.ts'
 import { fetchBlob } from '../blob/fetch.ts'
 import type { Manifest } from '../blob/manifest.ts'
-import type { BlobSource, Holding } from '../blob/source.ts'
+import type { BlobSource, ServedBlob } from '../blob/source.ts'
 import type { Repository } from '../models/hub-client.ts'
-import { type ListedFile, sealListed } from '../web/web-source.ts'
+import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
 import { HubFailure, type HubRetryOptions, retrying } from './failure.ts'
 
 const SPACE_POLL_MS = 500
@@ -34,14 +34,14 @@ export class LargeFiles {
   /** The manifest digests of files that are confirmed to be public on the hub. */
   readonly #publicFiles = new Set<Digest>()
   readonly #downloads = new Map<CachedBlob, Promise<void>>()
-  #holdCount = 0
+  #pinnedFileCount = 0
 
   constructor(options: LargeFilesOptions) {
     this.#options = options
   }
 
   /** Serves a file to the other members, but only if this job has requested it. */
-  async holding(address: Digest): Promise<Holding | undefined> {
+  async holding(address: Digest): Promise<ServedBlob | undefined> {
     return this.#publicFiles.has(address) ? await this.#options.cache.find(address) : undefined
   }
 
@@ -49,7 +49,7 @@ export class LargeFiles {
   async use(name: string, commit: string, file: ListedFile, send: (path: string) => Promise<void>): Promise<void> {
     const { cache, repository, onUse } = this.#options
     // The manifest omits all names, so that every repository and commit with this content shares one cache entry.
-    const manifest = sealListed([{ ...file, path: 'content' }], '', '')
+    const manifest = manifestForListedFiles([{ ...file, path: 'content' }], '', '')
     const url = repository(name).fileUrl(commit, file.path)
     if (!this.#publicFiles.has(manifest.digest)) {
       // Hubs list the digests of gated files too, and those must not enter the shared cache.
@@ -58,8 +58,8 @@ export class LargeFiles {
       onUse(manifest.digest)
     }
     const holder = `hub ${randomUUID()}`
-    const blob = await this.#hold(manifest, holder)
-    this.#holdCount += 1
+    const blob = await this.#pinInCache(manifest, holder)
+    this.#pinnedFileCount += 1
     try {
       if (!blob.have.isFull && !this.#downloads.has(blob)) {
         const download = this.#download(blob, repository(name).source(manifest, url))
@@ -72,7 +72,7 @@ export class LargeFiles {
       await send(blob.filePath(0))
     } finally {
       await cache.release(holder)
-      this.#holdCount -= 1
+      this.#pinnedFileCount -= 1
     }
   }
 
@@ -80,9 +80,9 @@ export class LargeFiles {
    * Pins a file in the cache. Clients download several shards at once, so one that does not fit waits for the others,
    * which have their own timeouts.
    */
-  async #hold(manifest: Manifest, holder: string): Promise<CachedBlob> {
+  async #pinInCache(manifest: Manifest, holder: string): Promise<CachedBlob> {
     const { cache, signal, patienceMs } = this.#options
-    for (let waitedMs = 0; ; waitedMs = this.#holdCount > 0 ? 0 : waitedMs + SPACE_POLL_MS) {
+    for (let waitedMs = 0; ; waitedMs = this.#pinnedFileCount > 0 ? 0 : waitedMs + SPACE_POLL_MS) {
       try {
         return await cache.hold(manifest, holder)
       } catch (error) {

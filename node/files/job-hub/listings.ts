@@ -13,6 +13,7 @@ export interface TreeEntry {
   lfs?: { oid: string; sha256: string; size: number | null; pointerSize: number }
 }
 
+/** The `siblings` rows of a revision response, which is Hugging Face's name for a repository's files. */
 export function* siblingsOf({ commit, files }: Snapshot): Generator<object> {
   for (const file of files) {
     const { path, size, oid, lfs } = fileEntry(commit, file)

@@ -13,7 +13,7 @@ import type { JobData } from '../data/own-sets.ts'
 import { isHubAddress, isRevision, parseHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
-import type { HubQuestion } from '../transfer/wire.ts'
+import type { RequesterHubRequest } from '../transfer/wire.ts'
 import { refusalCode } from './failure.ts'
 import { readSmallFile, readSnapshot } from './snapshot.ts'
 
@@ -38,8 +38,11 @@ export class RequesterHub {
     this.#options = options
   }
 
-  /** Handles a request from a member of the job. Null means that the job has no access to the requested resource. */
-  async answer(job: JobId, request: HubQuestion): Promise<unknown> {
+  /**
+   * Handles a request from a member of the job. Its `ask` field is the request type. Returns null if the job has no
+   * access to the requested resource.
+   */
+  async answer(job: JobId, request: RequesterHubRequest): Promise<unknown> {
     if (request.ask === 'pin') return await this.#pinQueue.run(async () => await this.#pin(job, request))
     return await this.#read(job, request).catch((error: Error) => {
       if (refusalCode(error) !== undefined) return null
@@ -48,7 +51,7 @@ export class RequesterHub {
   }
 
   /** Pins a revision to a commit. The first commit proposed by any job of a workload wins. */
-  async #pin(job: JobId, { repository, revision, commit }: HubQuestion & { ask: 'pin' }): Promise<string> {
+  async #pin(job: JobId, { repository, revision, commit }: RequesterHubRequest & { ask: 'pin' }): Promise<string> {
     const { config, files } = this.#options
     const workloadPinsFile = files.get(job)?.origin?.pins
     const file = workloadPinsFile === undefined ? files.pinsFile(job) : join(config.dataDir, workloadPinsFile)
@@ -62,7 +65,7 @@ export class RequesterHub {
     return commit
   }
 
-  async #read(job: JobId, request: Exclude<HubQuestion, { ask: 'pin' }>): Promise<unknown> {
+  async #read(job: JobId, request: Exclude<RequesterHubRequest, { ask: 'pin' }>): Promise<unknown> {
     const { files, models } = this.#options
     const datasets = (files.get(job)?.data ?? [])
       .flatMap(({ root, hub }) => (isHubAddress(root) ? [{ ...parseHubAddress(root), hub }] : []))

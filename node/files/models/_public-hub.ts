@@ -6,7 +6,7 @@ import { PUBLIC_HUB } from './named-hub.ts'
 const PROBE_MS = 30_000
 
 /** Why a model cannot be had here, as a part of a test's title. Empty if it can. */
-export async function whyAway(model: string): Promise<string> {
+export async function hubUnavailableReason(model: string): Promise<string> {
   const client = new HubClient(PUBLIC_HUB)
   try {
     const signal = AbortSignal.timeout(PROBE_MS)

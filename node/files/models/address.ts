@@ -57,7 +57,10 @@ export function parsePinned(hub: string): { repository: string; commit: string }
   return isRepository(repository) && COMMIT.test(commit) && extraParts.length === 0 ? { repository, commit } : undefined
 }
 
-/** Branches such as `refs/pr/1` have slashes, which are written as %2F. */
+/**
+ * Whether a string is a valid branch, tag or commit. Branches such as `refs/pr/1` have slashes, which an address writes
+ * as %2F.
+ */
 export function isRevision(text: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/.test(text) && !text.includes('..')
 }

@@ -18,6 +18,7 @@ export interface HubSplit {
 }
 
 /**
+ * Resolves a dataset address to the files of one split.
  * @param kind the default split, if the address names none
  * @throws ModelError
  */

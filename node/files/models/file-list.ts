@@ -38,7 +38,11 @@ function hasSizeAndDigest({ sizeBytes, sha256, git }: HubFile): boolean {
   return sizeBytes !== undefined && (sha256 ?? git) !== undefined
 }
 
-/** The commit of a revision, and its files. @throws ModelError */
+/**
+ * The commit of a revision, and its files. `info` has the other fields of the hub's response. Error messages name the
+ * repository by its `wanted` field.
+ * @throws ModelError
+ */
 export async function filesOf(
   repository: Repository,
   revision: string

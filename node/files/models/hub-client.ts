@@ -49,7 +49,8 @@ export class HubClient extends WebClient {
     return await super.get(from, {
       ...request,
       authorization: token && `Bearer ${token}`,
-      // Do not follow such a redirect: it already has the file's metadata, which its target lacks.
+      // Treat a redirect with `x-linked-etag` as the final response to a HEAD request. It has the file's metadata,
+      // which the redirect's target lacks.
       isAnswer: (headers) => request.method === 'HEAD' && headers['x-linked-etag'] !== undefined
     })
   }

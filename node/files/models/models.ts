@@ -21,8 +21,8 @@ export const NO_HUB = 'none'
  */
 const LIST_TIMEOUT_MS = 30 * 60_000
 /**
- * The timeout for `describe`, after which the command continues without the metadata. A longer configured hub timeout
- * raises it, up to `MAX_DESCRIBE_TIMEOUT_MS`.
+ * The timeout for `describe`, after which the command continues without the metadata. A longer idle timeout for the hub
+ * (`silentMs`) raises it, up to `MAX_DESCRIBE_TIMEOUT_MS`.
  */
 const DESCRIBE_TIMEOUT_MS = 15_000
 const MAX_DESCRIBE_TIMEOUT_MS = 120_000
@@ -100,8 +100,8 @@ export class Models {
 
   /** The hub client for leases on this node, without a token. Undefined if hub access is disabled. */
   get providerHub(): HubClient | undefined {
-    // Leases normally do not use the owner's proxy, but a compute node can reach the internet only through its login
-    // node.
+    // Leases normally do not use the owner's proxy, but a compute node in a Slurm cluster can reach the internet only
+    // through its login node.
     if (this.#leaseClient !== undefined && !this.#usesLoginRelay && loginRelayIn(this.#env) !== undefined) {
       this.#usesLoginRelay = true
       this.#leaseClient = new HubClient(this.#setting ?? PUBLIC_HUB, hubOptions(this.#env))
@@ -109,7 +109,10 @@ export class Models {
     return this.#leaseClient
   }
 
-  /** Opens a repository for one of this node's own jobs, with the user's token. @param hub the result of `hubOf` */
+  /**
+   * Opens a repository for one of this node's own jobs, with the user's token.
+   * @param hub the result of `hubOf`
+   */
   ownRepository(name: string, hub: string | undefined, signal: AbortSignal): Repository {
     return new Repository(this.#client(hub), name, signal)
   }

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { HUB_ADDRESS } from '../../core/config/groups/provider.ts'
 import { cacheFolder } from '../../core/disk/user-folders.ts'
 import { ownWebOptions } from '../web/own-options.ts'
-import { TOKEN } from '../web/stored-tokens.ts'
+import { TOKEN_PATTERN } from '../web/stored-tokens.ts'
 import type { HubOptions } from './hub-client.ts'
 import { pastedValue } from '../../core/text/pasted.ts'
 import { peekText } from '../../core/disk/text-file.ts'
@@ -24,7 +24,10 @@ export function namedHub(env: NodeJS.ProcessEnv): string | undefined {
   throw new Error(`HF_ENDPOINT: '${hub}' is not accepted; use a URL like ${PUBLIC_HUB}`)
 }
 
-/** The connection options for the hub. Throws if a file that a variable names cannot be read. */
+/**
+ * The connection options for the hub. `silentMs` is the idle timeout. Throws if a file that a variable names cannot be
+ * read.
+ */
 export function hubOptions(env: NodeJS.ProcessEnv): HubOptions {
   const seconds = [env['HF_HUB_DOWNLOAD_TIMEOUT'], env['HF_HUB_ETAG_TIMEOUT']].map(Number).filter((each) => each > 0)
   return {
@@ -41,7 +44,7 @@ export function hubOptions(env: NodeJS.ProcessEnv): HubOptions {
 export function personalToken(env: NodeJS.ProcessEnv): string | undefined {
   if (/^(1|true|yes|on)$/i.test(env['HF_HUB_DISABLE_IMPLICIT_TOKEN'] ?? '')) return undefined
   const token = pastedValue(env['HF_TOKEN'] || env['HUGGING_FACE_HUB_TOKEN'] || readToken(env))
-  return TOKEN.test(token) ? token : undefined
+  return TOKEN_PATTERN.test(token) ? token : undefined
 }
 
 /** Reads the token that `hf auth login` stored. */

@@ -3,12 +3,12 @@ import test from 'ava'
 import { fetchBlob } from '../blob/fetch.ts'
 import { cacheOf } from '../data/_sets.ts'
 import { Models } from './models.ts'
-import { whyAway } from './_public-hub.ts'
+import { hubUnavailableReason } from './_public-hub.ts'
 
 /** 47 MB, all of them weights. */
 const MODEL = 'timm/resnet18.a1_in1k'
 
-const reason = await whyAway(MODEL)
+const reason = await hubUnavailableReason(MODEL)
 const real = reason === '' ? test : test.skip
 
 real(`a model comes from the public hub by its name alone${reason}`, async (t) => {

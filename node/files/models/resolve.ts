@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import type { Manifest } from '../blob/manifest.ts'
 import { isGzipped } from '../web/content-encoding.ts'
-import { type ListedFile, sealListed } from '../web/web-source.ts'
+import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
 import { type HubAddress, hubAddressText } from './address.ts'
 import { chooseFiles, patternsFor } from './choice.ts'
 import { describeFiles, filesOf, type HubFile } from './file-list.ts'
@@ -45,7 +45,7 @@ export async function resolveModel(
   hashedFiles.sort((a, b) => (a.path < b.path ? -1 : 1))
   const pinned = { repository: requested.repository, revision: commit, files: patterns }
   const hub = `${requested.repository}@${commit}`
-  return { address: hubAddressText(pinned), manifest: sealListed(hashedFiles, hub, hub) }
+  return { address: hubAddressText(pinned), manifest: manifestForListedFiles(hashedFiles, hub, hub) }
 }
 
 /**

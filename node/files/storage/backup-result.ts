@@ -9,14 +9,20 @@ import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { pathProblem } from '../archive/names.ts'
 import type { UnpackedOutput } from '../transfer/job-files.ts'
-import { fillFresh, outputFolderName, type Provider } from '../transfer/output-folder.ts'
+import { fillNewFolder, outputFolderName, type Provider } from '../transfer/output-folder.ts'
 import type { DiskStore } from './disk-store.ts'
 import type { StorageEntry } from './entry.ts'
 
 const MAX_INDEX_BYTES = 64 * 1024 * 1024
-/** Written by `_swarm_saving/index.py`. Links have no key. */
+/**
+ * The backup's index, written by `_swarm_saving/index.py`. It maps each path to the storage key of its content. Links
+ * have no key.
+ */
 const IndexSchema = z.object({ files: z.record(z.string(), z.object({ key: z.string().optional() })) })
-/** As in any result, $SWARM_OUTPUT overrides the working directory. */
+/**
+ * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
+ * $SWARM_OUTPUT overrides one with the same path in the working directory.
+ */
 const SOURCE_PREFIXES = ['work/', 'output/']
 const ENDED_REASON = 'the job ended before it could restart'
 
@@ -36,7 +42,7 @@ export async function unpackBackup(
     if (files.size === 0) return undefined
     const sizeBytes = [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
-    const { folder } = await fillFresh(parent, outputFolderName(row, [row]), 1, async (partial) => {
+    const { folder } = await fillNewFolder(parent, outputFolderName(row, [row]), 1, async (partial) => {
       for (const [path, { sha256 }] of files) {
         await makeFolder(dirname(join(partial, path)))
         await copyFile(store.path(sha256), join(partial, path), constants.COPYFILE_FICLONE)

@@ -1,8 +1,8 @@
 /**
- * A job's storage on this disk: objects addressed by SHA-256, and an index that maps the program's keys to them. The
- * index is a journal, and a change is committed once its line is synced, so a crash never leaves a partial object. Keys
- * are never used as host paths. An entry whose object is not on this disk stays in the index and is reported as
- * missing.
+ * The on-disk copy of a job's storage, the file store where its program saves checkpoints. It has objects addressed by
+ * SHA-256, and an index that maps the program's keys to them. The index is a journal, and a change is committed once
+ * its line is synced, so a crash never leaves a partial object. Keys are never used as host paths. An entry whose
+ * object is not on this disk stays in the index and is reported as missing.
  */
 import { randomBytes } from 'node:crypto'
 import { mkdir, readdir, rm } from 'node:fs/promises'
@@ -175,9 +175,9 @@ export class DiskStore {
     return this.#enqueue(async () => {
       await this.#index.rewrite(version, entries)
       this.#version = version
-      const kept = new Set(entries.map(({ key }) => key))
+      const newKeys = new Set(entries.map(({ key }) => key))
       const unreferenced = entries.flatMap((entry) => this.#put(entry))
-      for (const key of [...this.#entries.keys()]) if (!kept.has(key)) unreferenced.push(...this.#drop(key))
+      for (const key of [...this.#entries.keys()]) if (!newKeys.has(key)) unreferenced.push(...this.#drop(key))
       await this.#releaseRefs(unreferenced)
     })
   }
@@ -211,19 +211,19 @@ export class DiskStore {
         throw new JobApiRefusal(400, `these bytes are not ${sha256}`)
       return await this.#fileQueue.run(async () => {
         if (!this.has(written.sha256)) await moveIntoPlace(file, this.path(written.sha256))
-        return this.#hold(written)
+        return this.#pinObject(written)
       })
     } finally {
       await rm(file, { force: true })
     }
   }
 
-  #hold({ sha256, sizeBytes }: { sha256: string; sizeBytes: number }): ReceivedObject {
+  #pinObject({ sha256, sizeBytes }: { sha256: string; sizeBytes: number }): ReceivedObject {
     this.#addRef(sha256, sizeBytes).isOnDisk = true
-    let isHeld = true
+    let isPinned = true
     const release = async (): Promise<void> => {
-      if (isHeld) await this.#releaseRef(sha256)
-      isHeld = false
+      if (isPinned) await this.#releaseRef(sha256)
+      isPinned = false
     }
     return { sha256, sizeBytes, release }
   }

@@ -1,6 +1,6 @@
 /**
- * Schemas for the entries of a job's storage and for changes to them. Both need validation, since they also come from
- * other nodes.
+ * Schemas for the entries of a job's storage (the file store for its checkpoints) and for changes to them. Both need
+ * validation, since they also come from other nodes.
  */
 import * as z from 'zod'
 import { JobApiRefusal } from '../job-api/route.ts'

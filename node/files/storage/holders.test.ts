@@ -3,7 +3,7 @@ import test from 'ava'
 import { scratch } from '../data/_sets.ts'
 import { systemClock } from '../../core/clock.ts'
 import { sendLine } from '../transfer/wire.ts'
-import { PROGRAM_ROOM } from './room.ts'
+import { PROGRAM_STORAGE } from './room.ts'
 import { StorageService } from './service.ts'
 
 test('a holder whose index is too large is told to stop', async (t) => {
@@ -11,7 +11,7 @@ test('a holder whose index is too large is told to stop', async (t) => {
   const closed = new Promise((resolve) => far.addEventListener('close', resolve))
   const service = new StorageService({
     self: 'requester',
-    room: PROGRAM_ROOM,
+    room: PROGRAM_STORAGE,
     config: { dataDir: await scratch(t), network: 'lab', storageMib: 1, savedMib: 1, retentionMs: 1000 },
     clock: systemClock,
     network: { openStream: async () => near },

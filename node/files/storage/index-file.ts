@@ -1,6 +1,7 @@
 /**
- * The journal of a storage, `index.ndjson`: one line with all entries, then one line for each change. It is compacted
- * when most of its lines are outdated, so that its size stays proportional to the number of entries.
+ * The journal of a job's storage (the file store for its checkpoints), `index.ndjson`: one line with all entries, then
+ * one line for each change. It is compacted when most of its lines are outdated, so that its size stays proportional to
+ * the number of entries.
  */
 import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Writes and hashes an incoming object, within the space reserved for it. */
+/** Writes and hashes an object that is uploaded to a job's checkpoint storage, within the space reserved for it. */
 import { createHash } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'

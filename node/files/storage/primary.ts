@@ -1,6 +1,7 @@
 /**
- * The primary copy of a running attempt's storage, on the job's head member. It accepts files from the job's processes,
- * and acknowledges them once a second member has them too.
+ * The primary copy of a running attempt's storage, the file store for its checkpoints. It lives on the head member,
+ * which hosts the job's shared services such as the Ray head node. It accepts files from the job's processes, and
+ * acknowledges them once a second member has them too.
  */
 import type { Readable } from 'node:stream'
 import type { Clock } from '../../core/clock.ts'
@@ -17,7 +18,7 @@ export interface PrimaryStorageOptions {
   clock: Clock
   /** Limit for all objects together. */
   maxBytes: number
-  /** Whether to reject files that would leave too little disk space for programs. See `StorageRoom`. */
+  /** Whether to reject files that would leave too little disk space for programs. See `StorageSpec`. */
   sparesDisk?: boolean
   /** Resolves when the files of earlier attempts are restored. All calls wait for it. */
   restored: Promise<void>

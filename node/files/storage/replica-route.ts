@@ -1,11 +1,11 @@
 /**
- * The job API routes `/replica` and `/saved-replica` on the job's mesh, through which the head member replicates a
- * storage to this member.
+ * The job API routes `/replica` and `/saved-replica`, served on the job's private network. Through them, the head
+ * member (which has the primary copy of the job's checkpoint storage) replicates a storage to this member.
  */
 import { JobApiRefusal, type JobApiRoute, jsonOf, lengthOf, pathOf, reply } from '../job-api/route.ts'
 import { isEntry, isOp, isVersion } from './entry.ts'
 import type { ReceivedObject, DiskStore } from './disk-store.ts'
-import { PROGRAM_ROOM } from './room.ts'
+import { PROGRAM_STORAGE } from './room.ts'
 
 const MAX_INDEX_BYTES = 8 * 1024 * 1024
 /** The head member sends changes sequentially, plus a ping every second. */
@@ -15,13 +15,15 @@ const MAX_REQUESTS = 16
 const MAX_PENDING_OBJECTS = 64
 
 /**
+ * Creates the route. The last parameter selects which of the job's two storages it serves. With `sparesDisk`, objects
+ * are rejected when disk space is low.
  * @param storeOf opens this member's store on the first request
  * @param maxBytes the size limit for one storage on this member's disk
  */
 export function replicaRoute(
   storeOf: () => Promise<DiskStore>,
   maxBytes: number,
-  { replicaPath: prefix, sparesDisk } = PROGRAM_ROOM
+  { replicaPath: prefix, sparesDisk } = PROGRAM_STORAGE
 ): JobApiRoute {
   const pendingObjects = new Map<string, ReceivedObject>()
   /**

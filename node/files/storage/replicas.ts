@@ -1,8 +1,8 @@
 /**
- * Replicates a job's storage: every change goes to one other member before it is committed. That member is marked as
- * down after the protocol's heartbeat timeout, or immediately if its job API is closed. The next member then gets a
- * full copy. If none is left, the head member continues with a single copy. A member that was marked as down may be
- * used again once it has responded.
+ * Replicates a job's checkpoint storage from the head member, which has the primary copy. Every change goes to one
+ * other member before it is committed. That member is marked as down after the protocol's heartbeat timeout, or
+ * immediately if its job API is closed. The next member then gets a full copy. If none is left, the head member
+ * continues with a single copy. A member that was marked as down may be used again once it has responded.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
@@ -34,7 +34,7 @@ const OBJECT_IDLE_TIMEOUT_MS = 90_000
 /** A member that can hold the replica. */
 export interface ReplicaMember {
   peer: PeerId
-  /** Address in the job's mesh. */
+  /** Its address in the job's private network (the mesh). */
   address: string
 }
 
@@ -56,8 +56,10 @@ export interface ReplicasOptions {
 }
 
 interface Candidate extends ReplicaMember {
+  /** When the member last responded, on the monotonic clock. */
   heardMonoMs: number
   isSynced: boolean
+  /** When the member was marked as down. Undefined while it is up. */
   givenUpMonoMs: number | undefined
   /** Aborts pending requests when the member is marked as down. A connection to a dead host would hang for longer. */
   requests: AbortController
@@ -198,8 +200,8 @@ export class Replicas {
     if (!candidate.isSynced) await this.#sync(candidate)
     if (op === undefined) return
     const { store } = this.#options
-    // A program that got no response resends its file, and the member already has that object. If not, it rejects the
-    // change and gets a full copy.
+    // Skip the object if the key already has this content. A program that got no response resends its file, and the
+    // member has the object from the first try. If it does not, it rejects the change and gets a full copy.
     const isNew = op.op === 'put' && store.get(op.entry.key)?.sha256 !== op.entry.sha256
     if (isNew && op.entry.sha256 !== '') await this.#sendObject(candidate, op.entry.sha256)
     const { attempt, seq } = store.version

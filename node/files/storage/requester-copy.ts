@@ -1,14 +1,14 @@
 /**
- * The requester's copy of a job's storage. A single-provider job has no second member to replicate to, so the requester
- * makes the copy: after each progress report, and periodically for programs that never report. If the provider is lost,
- * a later attempt restores from this copy.
+ * The requester's copy of a job's checkpoint storage. A single-provider job has no second member to replicate to, so
+ * the requester makes the copy: after each progress report, and periodically for programs that never report. If the
+ * provider is lost, a later attempt restores from this copy.
  */
 import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
 import { restoreStorage } from './restore.ts'
-import { PROGRAM_ROOM, type StorageRoom } from './room.ts'
+import { PROGRAM_STORAGE, type StorageSpec } from './room.ts'
 import type { StorageService } from './service.ts'
 
 /**
@@ -29,8 +29,10 @@ const MAX_FINAL_COPY_ROUNDS = 3
 export interface RequesterCopiesOptions {
   self: PeerId
   storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'>
-  /** Which of a job's two storages to copy. Default: the program's own. */
-  room?: StorageRoom
+  /**
+   * Which of a job's two storages to copy: the program's own (the default), or the automatic backup of its other files.
+   */
+  room?: StorageSpec
   events: Pick<EventLog, 'subscribe' | 'emit'>
   /** Returns the provider of a single-provider job that may resume on another. Undefined for all other jobs. */
   onlyProvider: (job: JobId) => PeerId | undefined
@@ -98,18 +100,18 @@ export class RequesterCopies {
   #onRunning(job: JobId, event: LogEvent): void {
     const { copyEveryMs = COPY_EVERY_MS, onlyProvider } = this.#options
     const peer = onlyProvider(job)
-    const copy = (): void => {
+    const copyPeriodically = (): void => {
       const state = this.#jobs.get(job)
       if (state?.isEmpty === true) state.reportsSkipped = state.reportsToSkip
       this.#onProgress(job, { ...event, ...(peer && { peer }) })
     }
     clearInterval(this.#timers.get(job))
-    this.#timers.set(job, setInterval(copy, copyEveryMs).unref())
+    this.#timers.set(job, setInterval(copyPeriodically, copyEveryMs).unref())
   }
 
   /**
-   * The provider may be about to shut down and lose its disk. It waits for a request that confirms that the copy is
-   * complete.
+   * Makes a final copy when the provider withdraws from the lease. It may be about to shut down and lose its disk, and
+   * waits for a request that confirms that the copy is complete.
    */
   #onWithdrawn(job: JobId, { attempt = 1, peer = '' }: LogEvent): void {
     if (peer === this.#options.self) return
@@ -163,7 +165,7 @@ export class RequesterCopies {
    * not respond.
    */
   async #copyFrom(peer: PeerId, job: JobId, attempt: number, state: CopyState): Promise<'all' | 'some' | 'nothing'> {
-    const { self, storages, events, room = PROGRAM_ROOM } = this.#options
+    const { self, storages, events, room = PROGRAM_STORAGE } = this.#options
     const source = storages.source(self, job, attempt)
     const index = await source
       .index(peer, AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(10_000)]), state.completeVersion)

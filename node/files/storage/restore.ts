@@ -1,6 +1,6 @@
 /**
- * Restores a job's storage from earlier attempts. Of the holders (the nodes that have a copy), it uses the one with the
- * newest version.
+ * Restores a job's checkpoint storage from earlier attempts. Of the holders (the nodes that have a copy), it uses the
+ * one with the newest version.
  */
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -40,7 +40,10 @@ export interface RestoreOptions {
    * an earlier one. It replaces the previous copy only once complete, since the provider may leave midway.
    */
   isCopy?: true
-  /** Whether this member replaces a lost head, in which case versions of the current attempt are accepted too. */
+  /**
+   * Whether this member replaces a lost head member, which had the primary copy. Versions of the current attempt are
+   * then accepted too.
+   */
   isTakeover?: boolean
   /** @default 30000 */
   restoreTimeoutMs?: number | undefined
@@ -78,9 +81,9 @@ export async function fetchMissing(options: RestoreOptions, entry: StorageEntry)
 }
 
 /**
- * Retries until a holder responds or the restore timeout passes. Holders require a ticket from the requester, and a
- * brief requester outage must not start the job with an empty storage: its writes would then supersede all earlier
- * data.
+ * Retries until a holder responds or the restore timeout passes. Holders require a ticket (a permission signed by the
+ * requester), so all requests fail while the requester is offline. A brief outage must not start the job with an empty
+ * storage: its writes would then supersede all earlier data.
  */
 async function fetchIndexesWithRetry(options: RestoreOptions): ReturnType<typeof fetchIndexes> {
   const { store, holders, signal, restoreTimeoutMs = RESTORE_TIMEOUT_MS } = options

@@ -3,7 +3,7 @@
  * backs up the files that the program writes elsewhere, so that a later attempt has them too. They have separate
  * limits, and only changes to the first count as the program's progress.
  */
-export interface StorageRoom {
+export interface StorageSpec {
   /** The request kind with which other nodes fetch it, and the name of its folder on disk. */
   kind: 'storage' | 'saved'
   /** The setting that limits its size on one node. */
@@ -19,14 +19,14 @@ export interface StorageRoom {
   sparesDisk: boolean
 }
 
-export const PROGRAM_ROOM: StorageRoom = {
+export const PROGRAM_STORAGE: StorageSpec = {
   kind: 'storage',
   limit: 'storageMib',
   path: '/storage',
   replicaPath: '/replica',
   sparesDisk: false
 }
-export const SAVED_ROOM: StorageRoom = {
+export const BACKUP_STORAGE: StorageSpec = {
   kind: 'saved',
   limit: 'savedMib',
   path: '/saved',

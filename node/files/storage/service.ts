@@ -2,10 +2,10 @@
  * The node's service for job storage: files such as checkpoints that a job's program writes to `/storage`, and that
  * survive the loss of a provider.
  *
- * The program writes to its member's job API (`storage-route.ts`). The head member serves all members (`primary.ts`)
- * from its disk (`disk-store.ts`), and replicates to one other member (`replicas.ts`, `replica-route.ts`). The job's
- * next attempt restores the files of earlier ones (`restore.ts`). For a single-provider job, the requester keeps the
- * second copy (`requester-copy.ts`).
+ * The program writes to its member's job API (`storage-route.ts`). One member, the head, serves all members
+ * (`primary.ts`) from its disk (`disk-store.ts`), and replicates to one other member (`replicas.ts`,
+ * `replica-route.ts`). The job's next attempt restores the files of earlier ones (`restore.ts`). For a single-provider
+ * job, the requester keeps the second copy (`requester-copy.ts`).
  */
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ import type { StorageAccess } from '../transfer/server.ts'
 import { sendBytes, sendJson, sendLine, type StorageRequest } from '../transfer/wire.ts'
 import { compareVersions, indexIn, type StorageVersion } from './entry.ts'
 import type { StorageSource } from './restore.ts'
-import type { StorageRoom } from './room.ts'
+import type { StorageSpec } from './room.ts'
 import { StoreRegistry } from './store-registry.ts'
 
 /** The status of the requester's copy of a storage on this node. */
@@ -39,7 +39,10 @@ const MIB = 1024 * 1024
 
 export interface StorageServiceOptions {
   self: PeerId
-  room: StorageRoom
+  /**
+   * Which of a job's two storages this service handles: the program's own, or the automatic backup of its other files.
+   */
+  room: StorageSpec
   config: Pick<Config, 'dataDir' | 'network' | 'storageMib' | 'savedMib' | 'retentionMs'>
   clock: Clock
   network: Dialler
@@ -59,7 +62,10 @@ export class StorageService implements StorageAccess {
   sentBytes = 0
   readonly #options: StorageServiceOptions
   readonly #timer: NodeJS.Timeout
-  /** The status of each requester's copy, keyed by job. */
+  /**
+   * The status of each requester's copy, keyed by job. `requests` counts its requests in progress, and `askedMono` is
+   * when the last one ended.
+   */
   readonly #copyStatusByJob = new Map<JobId, { changes: number; requests: number; askedMono: number }>()
 
   constructor(options: StorageServiceOptions) {
@@ -82,7 +88,7 @@ export class StorageService implements StorageAccess {
         : String(
             await requestTransferJson(network, requester, { kind: 'ticket', job, attempt }, signal, MAX_TICKET_BYTES)
           )
-    // One ticket is valid at all holders.
+    // One ticket is valid at all nodes that have a copy.
     let ticket: Promise<string> | undefined
     const requestOf = async (sha256: string, signal: AbortSignal, have?: StorageVersion): Promise<StorageRequest> => {
       ticket ??= fetchTicket(signal)

@@ -1,5 +1,6 @@
 /**
- * `/storage` and `/saved` of the job API, where all members of a job see the same files. The head member serves them,
+ * `/storage` and `/saved` of the job API, where all members of a job see the same files. `/storage` is for the
+ * program's checkpoints, and `/saved` for the automatic backup of its other files. One member, the head, serves them,
  * and the others forward to it. PUT responds once the change is committed, and creates a folder if the path ends in
  * `/`. GET supports a single range. HEAD returns metadata. `?list` lists a folder (recursively with `&deep`). DELETE
  * removes a path (recursively with `?deep`).
@@ -13,7 +14,7 @@ import { parseRange } from '../job-api/range.ts'
 import { JobApiRefusal, type JobApiRoute, lengthOf, pathOf, queryOf, reply, replyRows } from '../job-api/route.ts'
 import { checkKey } from './entry.ts'
 import type { PrimaryStorage } from './primary.ts'
-import { PROGRAM_ROOM } from './room.ts'
+import { PROGRAM_STORAGE } from './room.ts'
 import type { RequesterCopyStatus } from './service.ts'
 import type { StorageListingRow } from './listing.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
@@ -28,7 +29,7 @@ const MAX_REQUESTS = 64
  */
 export function storageRoute(
   open: () => Promise<PrimaryStorage>,
-  prefix = PROGRAM_ROOM.path,
+  prefix = PROGRAM_STORAGE.path,
   copyStatus: () => RequesterCopyStatus | undefined = () => undefined
 ): JobApiRoute {
   return {
@@ -119,7 +120,7 @@ const FORWARDED_HEADERS = ['content-length', 'content-type', 'range', 'transfer-
 export function forwardRoute(
   agent: Pick<MeshAgent, 'ask'>,
   headAddress: () => string | undefined,
-  prefix = PROGRAM_ROOM.path,
+  prefix = PROGRAM_STORAGE.path,
   headChanged = new AbortController().signal
 ): JobApiRoute {
   return {

@@ -1,6 +1,6 @@
 /**
- * The stores on this node's disk, one per job. A store is in use while a lease of its job runs. Afterwards it is
- * retained as long as the job's result, so that a later attempt can resume from it.
+ * The checkpoint stores on this node's disk, one per job. A store is in use while a lease of its job runs. Afterwards
+ * it is retained as long as the job's result, so that a later attempt can resume from it.
  */
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,7 +13,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 
 /** A store's metadata, saved in `note.json`. */
-export interface StoreNote {
+export interface StoreMetadata {
   requester: PeerId
   retentionMs: number
   /** When a lease last had it open, in epoch ms. */
@@ -50,7 +50,7 @@ export class StoreRegistry {
   }
 
   /** Opens the store of a job. Each `acquire` needs a `release`. */
-  async acquire(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+  async acquire(job: JobId, metadata: Omit<StoreMetadata, 'usedAt'>): Promise<DiskStore> {
     return await this.#queues.run(job, async () => await this.#acquire(job, metadata))
   }
 
@@ -79,7 +79,7 @@ export class StoreRegistry {
   }
 
   /** Reads a store's metadata. Returns undefined if the store does not exist. */
-  async note(job: JobId): Promise<StoreNote | undefined> {
+  async note(job: JobId): Promise<StoreMetadata | undefined> {
     return await readJson(join(this.#dir, job, 'note.json'))
   }
 
@@ -118,7 +118,7 @@ export class StoreRegistry {
     }
   }
 
-  async #acquire(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+  async #acquire(job: JobId, metadata: Omit<StoreMetadata, 'usedAt'>): Promise<DiskStore> {
     const opened = this.#openStores.get(job) ?? { store: await this.#openStore(job, metadata), users: 0 }
     opened.users += 1
     this.#openStores.set(job, opened)
@@ -132,7 +132,7 @@ export class StoreRegistry {
     if (note === undefined) return false
     // Delete an empty store, including its folder.
     if (store.entries().length === 0) await this.#remove(job)
-    else await this.#writeNote(job, { ...note, usedAt: this.#clock.wallMs(), bytes: store.bytes })
+    else await this.#writeMetadata(job, { ...note, usedAt: this.#clock.wallMs(), bytes: store.bytes })
     return store.bytes !== note.bytes
   }
 
@@ -140,14 +140,14 @@ export class StoreRegistry {
     if (!this.#openStores.has(job)) await rm(join(this.#dir, job), { recursive: true, force: true })
   }
 
-  async #openStore(job: JobId, metadata: Omit<StoreNote, 'usedAt'>): Promise<DiskStore> {
+  async #openStore(job: JobId, metadata: Omit<StoreMetadata, 'usedAt'>): Promise<DiskStore> {
     // A store that was not closed or deleted cleanly can be opened as is: it detects missing objects itself.
     await makeFolder(join(this.#dir, job), 0o700)
-    await this.#writeNote(job, { ...metadata, usedAt: this.#clock.wallMs() })
+    await this.#writeMetadata(job, { ...metadata, usedAt: this.#clock.wallMs() })
     return await DiskStore.open(join(this.#dir, job))
   }
 
-  async #writeNote(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreNote): Promise<void> {
+  async #writeMetadata(job: JobId, { requester, retentionMs, usedAt, bytes }: StoreMetadata): Promise<void> {
     const note = JSON.stringify({ requester, retentionMs, usedAt, bytes })
     await replaceFile(join(this.#dir, job, 'note.json'), note)
   }

@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava'
 import type { Stream } from '@libp2p/interface'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { Blob } from '../../../protocol/messages/messages.ts'
-import type { Holding } from '../blob/source.ts'
+import type { ServedBlob } from '../blob/source.ts'
 import { createMetrics } from '../../core/events/prometheus.ts'
 import { createP2p } from '../../network/p2p/create-p2p.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
@@ -17,7 +17,7 @@ import { openStore } from '../../core/store/store.ts'
 import { BlobStore } from './blobs.ts'
 import { TransferClient } from './client.ts'
 import type { LiveLog } from './live-log.ts'
-import type { Local, LocalLease } from './local.ts'
+import type { LocalResources, LocalLease } from './local.ts'
 import type { UsageFeed } from '../../core/usage/feed.ts'
 import type { PairFeed } from './pair-feed.ts'
 import { NodeBlobs } from './node-blobs.ts'
@@ -50,7 +50,7 @@ const noPort = async (): Promise<never> => {
 }
 
 /** A node without jobs. */
-const nothing: Local = {
+const nothing: LocalResources = {
   blob: () => undefined,
   env: async () => ({}),
   liveLog: () => undefined,
@@ -96,7 +96,7 @@ export interface Serving {
   usage?: UsageFeed
   paths?: PairFeed
   /** A data set that is served under any digest. */
-  data?: Holding
+  data?: ServedBlob
   lock?: Promise<string>
   /** Puts a line between the client and these addresses, and returns where it begins. */
   line?: (addresses: string[]) => Promise<string[]>

@@ -4,13 +4,19 @@ import type { TransferRequest } from './wire.ts'
 
 /** Access checks for an attempt of a job. Each comment says on which node the check applies, and who is allowed. */
 export interface Access {
-  /** On the requester: providers with an award or commitment in the current attempt may fetch the archive. */
+  /**
+   * On the requester: providers that were selected in the current attempt (with an Award or Commit message) may fetch
+   * the working directory's archive.
+   */
   mayFetchWork(peer: PeerId, job: JobId, attempt: number, sha256: string): boolean
   /** On the requester: the job's committed members. */
   mayFetchEnv(peer: PeerId, job: JobId, attempt: number): boolean
   /** On a provider: the members of the attempt. They may also fetch the wheels in the lock file. */
   mayFetchLock(peer: PeerId, job: JobId, attempt: number): boolean
-  /** On a provider with the lease or its result: the requester, the lead and the job's delegates. */
+  /**
+   * On a provider with the lease or its result: the requester, the lead and the job's delegates (members that sign for
+   * the requester while it is offline).
+   */
   mayFetchBlob(peer: PeerId, job: JobId, attempt: number): boolean
   /** On a provider: the requester. If every member runs a process, also the lead, which merges their logs. */
   mayReadLog(peer: PeerId, job: JobId, attempt: number): boolean
@@ -45,12 +51,13 @@ const ACCESS_CHECKS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Acce
   patch: 'elsewhere',
   // The key from the service's invitation is checked.
   service: 'elsewhere',
-  // A double-lease check. Its content is signed, and the response reveals nothing about this node's own jobs.
+  // Checks whether a provider has leased the same units twice. Its content is signed, and the response reveals nothing
+  // about this node's own jobs.
   promise: 'elsewhere',
   // A peer can delete only its own data.
   forget: 'elsewhere',
   volumes: 'elsewhere',
-  // The provider's own rules decide.
+  // A benchmark request. The provider's own rules decide.
   measure: 'elsewhere'
 }
 

@@ -32,7 +32,7 @@ export async function sendTransferRequest(
   signal: AbortSignal
 ): Promise<TransferResponse> {
   const stream = await network.openStream(to, signal)
-  using _ = guard(stream, signal)
+  using _ = guardStream(stream, signal)
   try {
     await sendLine(stream, request)
     const reader = new StreamReader(stream)
@@ -91,7 +91,7 @@ export async function* readTransferBody(
   signal: AbortSignal
 ): AsyncGenerator<Uint8Array> {
   const { stream } = reader
-  using watchdog = guard(stream, signal)
+  using watchdog = guardStream(stream, signal)
   let remainingBytes = sizeBytes
   try {
     while (remainingBytes > 0) {
@@ -111,7 +111,7 @@ export async function* readTransferBody(
 /**
  * Aborts a stream, and so its reader, when the signal aborts or after the idle timeout. `refresh` resets the timeout.
  */
-export function guard(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
+export function guardStream(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
   const abortListener = addAbortListener(signal, () => stream.abort(new Error('no longer wanted')))
   const onIdleTimeout = (): void =>
     stream.abort(new TransferError(TransferErrorCode.cut, `no data received for ${IDLE_TIMEOUT_MS / 1000} s`))

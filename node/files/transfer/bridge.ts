@@ -14,7 +14,7 @@ const CHUNK_BYTES = 256 * 1024
  * Pipes two duplexes into each other, with half-close support. If one is aborted, the other is reset too, so that
  * truncated data is not mistaken for complete. Resolves when both are closed.
  */
-export async function join(one: Duplex, other: Duplex): Promise<void> {
+export async function join(first: Duplex, second: Duplex): Promise<void> {
   const forward = async (side: Duplex, destination: Duplex): Promise<void> => {
     // Otherwise Node ends the other direction too, as soon as this one has ended.
     side.allowHalfOpen = true
@@ -24,7 +24,7 @@ export async function join(one: Duplex, other: Duplex): Promise<void> {
     if (!side.destroyed) await closed
     if (!side.readableEnded || !side.writableFinished) resetStream(destination)
   }
-  await Promise.all([forward(one, other), forward(other, one)])
+  await Promise.all([forward(first, second), forward(second, first)])
 }
 
 function resetStream(side: Duplex): void {

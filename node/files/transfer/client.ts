@@ -12,17 +12,17 @@ import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
 import { fetchFile } from '../blob/fetch-file.ts'
 import type { KeptResult } from '../data/kept-result.ts'
-import { checkProgress, type SetProgress } from '../data/progress.ts'
+import { parseSetProgress, type SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { PairView } from '../../network/paths/view.ts'
 import { StoredVolume } from '../stored-volume.ts'
-import { checkPiece, type UsagePiece } from '../../core/usage/view.ts'
+import { sanitizeUsageUpdate, type UsageUpdate } from '../../core/usage/view.ts'
 import { sendTransferRequest, requestTransferJson, type Dialler } from './ask.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { requestDeletion, type DeletionResponse, type DeletionScope } from './deletion.ts'
 import { duplexOf } from './bridge.ts'
-import { forgetLocalJob, requireLocalLease, type Local } from './local.ts'
+import { forgetLocalJob, requireLocalLease, type LocalResources } from './local.ts'
 import { requestKeepResult } from './kept-results.ts'
 import { requestLockFile } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
@@ -42,7 +42,7 @@ export interface StreamOpener extends Dialler {
   openBlobStream(to: PeerId, signal?: AbortSignal): Promise<Stream>
 }
 
-/** A file to fetch: the `work` archive, or an output or log (`blob`) of an attempt. */
+/** A file to fetch: an attempt's working directory archive (`work`), an output or log (`blob`), or a Python wheel. */
 export interface BlobRequest {
   kind: 'work' | 'blob' | 'wheel'
   job: JobId
@@ -53,12 +53,13 @@ export interface BlobRequest {
 /** All methods take a signal. They reject with `TransferError` or the signal's reason. */
 export class TransferClient {
   #network: StreamOpener
-  #local: Local
+  /** Handles the requests that are addressed to this node itself, without the network. */
+  #local: LocalResources
   #metrics: Metrics
   #emit: EmitTo
   #openBlobStream = (to: PeerId, signal: AbortSignal): Promise<Stream> => this.#network.openBlobStream(to, signal)
 
-  constructor(network: StreamOpener, local: Local, metrics: Metrics, emit: EmitTo = () => {}) {
+  constructor(network: StreamOpener, local: LocalResources, metrics: Metrics, emit: EmitTo = () => {}) {
     this.#network = network
     this.#local = local
     this.#metrics = metrics
@@ -147,6 +148,7 @@ export class TransferClient {
     this.#emit({ event: 'transfer:liar', job, attempt, peer, sha256: blob.sha256, chunk: index, expected, got })
   }
 
+  /** Sends a request of the job's model hub proxy to the requester. */
   async askHub(requester: PeerId, request: TransferRequest & { kind: 'hub' }, signal: AbortSignal): Promise<unknown> {
     if (requester === this.#network.self) return await this.#local.hub?.answer(request.job, request.question)
     return await requestTransferJson(this.#network, requester, request, signal, MAX_HUB_RESPONSE_BYTES)
@@ -205,7 +207,7 @@ export class TransferClient {
     return StoredVolume.array().parse(found)
   }
 
-  /** A member's self-reported step timings, for display only. */
+  /** A member's self-reported timings of its work on an attempt, for display only. */
   async fetchSpans(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<StepSpan[]> {
     const value = await requestTransferJson(this.#network, member, { kind: 'spans', job, attempt }, signal)
     return Array.isArray(value) ? value.filter(isSpan).slice(0, MAX_SPANS) : []
@@ -213,12 +215,12 @@ export class TransferClient {
 
   /** A member's self-reported dataset download progress, for display only. */
   async fetchData(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): Promise<SetProgress[]> {
-    return checkProgress(await requestTransferJson(this.#network, member, { kind: 'data', job, attempt }, signal))
+    return parseSetProgress(await requestTransferJson(this.#network, member, { kind: 'data', job, attempt }, signal))
   }
 
   /**
-   * Streams the program's log from `offset`. Returns when the log is complete. Throws `cut` if the stream ends before
-   * that.
+   * Streams the program's log from `offset`. Returns when the log is complete. Throws a `TransferError` with the code
+   * `cut` if the stream ends before that.
    */
   async *followLog(
     lead: PeerId,
@@ -252,15 +254,15 @@ export class TransferClient {
   }
 
   /** Streams a member's usage in an attempt: first all known values, then updates. Returns when its part is over. */
-  async *followUsage(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): AsyncGenerator<UsagePiece> {
+  async *followUsage(member: PeerId, job: JobId, attempt: number, signal: AbortSignal): AsyncGenerator<UsageUpdate> {
     if (member === this.#network.self) return yield* this.#local.lease(job, attempt)?.usage.feed.read(signal) ?? []
     const frames = this.#readFrames(member, { kind: 'usage', job, attempt }, MAX_JSON_BYTES, signal)
-    for await (const bytes of frames) yield checkPiece(JSON.parse(bytes.toString('utf8')))
+    for await (const bytes of frames) yield sanitizeUsageUpdate(JSON.parse(bytes.toString('utf8')))
   }
 
   /**
-   * Streams a response of length-prefixed frames, up to the empty frame that ends it. Throws `cut` if the stream ends
-   * before that.
+   * Streams a response of length-prefixed frames, up to the empty frame that ends it. Throws a `TransferError` with the
+   * code `cut` if the stream ends before that.
    */
   async *#readFrames(
     from: PeerId,

@@ -56,7 +56,10 @@ interface LogFollower {
   ended: Promise<void>
 }
 
-/** Handles the effects `followLogs` and `fetchResult`. Both are idempotent. */
+/**
+ * Executes two effects (commands) of the requester's state machine: `followLogs` and `fetchResult`. Both are
+ * idempotent.
+ */
 export class Collector {
   #options: CollectorOptions
   #outputs: OutputFetcher
@@ -259,13 +262,17 @@ async function completeLog(
 }
 
 /** Appends the lines that only the new lead's log has, keeping the lines of lost members. */
-async function continueLog(file: string, startOffset: number, fetch: (into: string) => Promise<void>): Promise<void> {
-  const merged = `${file}.tail`
+async function continueLog(
+  file: string,
+  startOffset: number,
+  downloadInto: (into: string) => Promise<void>
+): Promise<void> {
+  const tempFile = `${file}.tail`
   try {
-    await fetch(merged)
-    for await (const chunk of missingLines(file, startOffset, () => createReadStream(merged)))
+    await downloadInto(tempFile)
+    for await (const chunk of missingLines(file, startOffset, () => createReadStream(tempFile)))
       await appendFile(file, chunk)
   } finally {
-    await rm(merged, { force: true })
+    await rm(tempFile, { force: true })
   }
 }

@@ -17,7 +17,10 @@ const REMAINING = z.object({
    */
   kind: z.enum(['data', 'environment']),
   digest: DIGEST,
-  /** `other-requester` is permanent. `in-use` lasts until the job that uses the content ends, so retry. */
+  /**
+   * Why the content remains. `other-requester`: another requester has it too, which is permanent. `in-use`: a job is
+   * using it, so retry after that job ends.
+   */
   reason: z.enum(['other-requester', 'in-use'])
 })
 /** Content of the job that the provider still has. */

@@ -30,7 +30,7 @@ export interface JobRecipe {
   jobFile?: string | undefined
   /** The command as typed, if it begins with a runner such as `uv run` that determines the packages. */
   command?: string[] | undefined
-  /** For `JobView.typedCommand`. */
+  /** The command as it is shown to the user. See `JobView.typedCommand`. */
   typedCommand?: string[] | undefined
   /** Absolute paths that were excluded from the upload, such as env files. */
   without?: string[] | undefined
@@ -38,9 +38,9 @@ export interface JobRecipe {
 
 /** A job's inputs other than its archive, datasets and image. */
 export interface JobInputs {
-  /** Keyed digests of the environment variables' values, by variable name. */
+  /** Keyed hashes of the environment variables' values, by variable name. */
   variables: Record<string, string>
-  /** Keyed digest of the requested packages and their Python version. */
+  /** A keyed hash of the requested packages and their Python version. */
   packages: string
   /** The jobs of `--after`. */
   after: string[]
@@ -59,6 +59,7 @@ export interface UnpackedOutput {
   /** Size of the unpacked files, or of the archive if they are missing. */
   sizeBytes: number
   missing: boolean
+  /** What is missing from the output, or why all of it is missing. Empty if it is complete. */
   reason: string
   /** Set if the result stays with its provider, even if `folder` has a copy of it. */
   kept?: KeptResult
@@ -79,7 +80,10 @@ export interface JobRecord {
   output: string
   upload?: ResultUpload
   archive: Blob
-  /** The job owns these two blobs. It owns `archive` only once the complete archive has had to be assembled. */
+  /**
+   * For an incremental upload: the digests of the base archive and of the patch. The job owns these two blobs in the
+   * blob store. It owns `archive` only once the complete archive has had to be assembled.
+   */
   archiveParts?: { base: Digest; patch: Digest }
   /** The number of files in the archive. */
   files: number
@@ -102,9 +106,9 @@ export interface JobRecord {
   variables?: string[]
   /** Providers are asked to install its working directory as a package. */
   installsProject?: true
-  /** It was submitted with wheels in place of its conda environment. */
+  /** Set if the job was submitted with wheels in place of its conda environment. */
   lostConda?: true
-  /** Providers were sent the project's declared requirements. */
+  /** Set if providers were sent the requirements that the project declares. */
   isDeclared?: true
   /** How the submitted packages differ from the project's. */
   packageChanges?: string[]
@@ -112,7 +116,7 @@ export interface JobRecord {
   recipe?: JobRecipe
   /** Absent without a recipe, and in jobs of 0.5.0 and older. */
   inputs?: JobInputs
-  /** Why a job that waited for other jobs was refused afterwards. */
+  /** For a job that waited for other jobs: why its submission was rejected once the wait was over. */
   refusal?: { code: string; message: string }
   /** Files missing from the results of the jobs that it depends on. */
   leftOut?: string[]
@@ -123,7 +127,10 @@ export interface JobRecord {
    * @default 0
    */
   logBase?: number
-  /** @default none */
+  /**
+   * The start offset and the members of each attempt's part of the log.
+   * @default none
+   */
   logParts?: LogPart[]
   /**
    * The log file may have markers around stderr output. `logBase` counts them, and the offsets of `logParts` do not.

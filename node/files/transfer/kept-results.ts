@@ -12,7 +12,7 @@ import { Queue } from '../../core/queues.ts'
 import { within } from '../../core/waiting.ts'
 import type { BlobCache } from '../blob/cache.ts'
 import { buildManifest, type SourceFile } from '../blob/chunker.ts'
-import { checkKept, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
+import { parseKeptResult, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
 import { leftOutOfResult } from '../data/result-notes.ts'
 import { scan } from '../data/scan.ts'
 import { pollUntilReady } from './ask.ts'
@@ -37,7 +37,7 @@ export interface KeptResultsOptions {
 export class KeptResults {
   readonly #options: KeptResultsOptions
   /** Cached responses, keyed by job and archive digest. Each job's result can be deleted separately. */
-  readonly #kept = new Map<string, Promise<KeptResult>>()
+  readonly #responses = new Map<string, Promise<KeptResult>>()
   readonly #pending = new Set<KeepRequest>()
   /** Unpacks one result at a time, since all of them compete for the same free space. */
   readonly #unpackQueue = new Queue()
@@ -56,14 +56,14 @@ export class KeptResults {
     const { blobs } = this.#options
     if (blobs.sizeOf(sha256, attemptOwner(job, attempt)) === undefined)
       throw new TransferError(TransferErrorCode.refused, `${job}/${attempt} has no result ${sha256} here`)
-    const keeping = this.#kept.get(key) ?? this.#unpackQueue.run(async () => await this.#keep(request))
-    this.#kept.set(key, keeping)
+    const keeping = this.#responses.get(key) ?? this.#unpackQueue.run(async () => await this.#keep(request))
+    this.#responses.set(key, keeping)
     this.#pending.add(request)
-    const forget = (): void => {
+    const onSettled = (): void => {
       this.#pending.delete(request)
-      setTimeout(() => this.#kept.delete(key), RESPONSE_CACHE_MS).unref()
+      setTimeout(() => this.#responses.delete(key), RESPONSE_CACHE_MS).unref()
     }
-    keeping.then(forget, forget)
+    keeping.then(onSettled, onSettled)
     const kept = await within(LONG_POLL_MS, keeping)
     if (kept === undefined) throw new TransferError(TransferErrorCode.busy, 'the result is still being unpacked')
     return kept
@@ -86,15 +86,15 @@ export class KeptResults {
       await unpackArchive(blobs.path(sha256), folder, limits)
       // Anyone who knows the manifest's digest may fetch the files. A random salt prevents deriving the digest from
       // guessed content.
-      const sealed = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
+      const resultManifest = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))
       const leftOut = (await leftOutOfResult(folder)).map((note) => note.slice(0, MAX_NOTE_LENGTH))
       const untilAt = clock.wallMs() + Math.min(keepMs, MAX_RETENTION_MS)
-      const requester = await this.#options.onKeep(request, sealed.digest, untilAt)
-      await cache.keep(sealed, folder, untilAt, requester)
-      const manifest = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
+      const requester = await this.#options.onKeep(request, resultManifest.digest, untilAt)
+      await cache.keep(resultManifest, folder, untilAt, requester)
+      const manifest = { sha256: resultManifest.digest, sizeBytes: resultManifest.bytes.length }
       return {
         manifest,
-        sizeBytes: sealed.sizeBytes,
+        sizeBytes: resultManifest.sizeBytes,
         untilAt,
         addrs: addrs(),
         ...(leftOut.length === 0 ? {} : { leftOut })
@@ -124,7 +124,7 @@ async function filesIn(folder: string): Promise<SourceFile[]> {
 export async function requestKeepResult(sendRequest: () => Promise<unknown>, signal: AbortSignal): Promise<KeptResult> {
   const shouldRetry = (error: unknown): boolean =>
     error instanceof TransferError && error.code === TransferErrorCode.busy
-  const kept = checkKept(await pollUntilReady(sendRequest, shouldRetry, signal))
+  const kept = parseKeptResult(await pollUntilReady(sendRequest, shouldRetry, signal))
   if (kept !== undefined) return kept
   throw new TransferError(TransferErrorCode.badRequest, 'the answer does not describe a result')
 }

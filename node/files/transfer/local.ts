@@ -10,9 +10,9 @@ import { TransferError, TransferErrorCode } from './errors.ts'
 import type { LiveLog } from './live-log.ts'
 import type { PairFeed } from './pair-feed.ts'
 import type { Sender } from './upload/difference.ts'
-import type { HubQuestion, KeepRequest, UploadRequest } from './wire.ts'
+import type { RequesterHubRequest, KeepRequest, UploadRequest } from './wire.ts'
 
-export interface Local {
+export interface LocalResources {
   /** Path of a blob in this node's store. */
   blob(sha256: string): string | undefined
   /** Serves the archives of this node's jobs. Absent only in tests. */
@@ -31,7 +31,7 @@ export interface Local {
   /** Lists the volumes of `from`, or removes one. Absent until the node has started. */
   volumes?: (from: PeerId, remove: string | undefined) => Promise<StoredVolume[]>
   /** Handles model hub requests from members of this node's jobs. Absent only in tests. */
-  hub?: { answer(job: JobId, request: HubQuestion): Promise<unknown> }
+  hub?: { answer(job: JobId, request: RequesterHubRequest): Promise<unknown> }
   /** A lease that is being prepared or is running here. */
   lease(job: JobId, attempt: number): LocalLease | undefined
 }
@@ -60,7 +60,7 @@ export interface LocalLease {
 }
 
 /** @throws TransferError if the lease is not here */
-export function requireLocalLease(local: Pick<Local, 'lease'>, job: JobId, attempt: number): LocalLease {
+export function requireLocalLease(local: Pick<LocalResources, 'lease'>, job: JobId, attempt: number): LocalLease {
   const lease = local.lease(job, attempt)
   if (lease === undefined) throw new TransferError(TransferErrorCode.gone, `${job}/${attempt} is not running here`)
   return lease
@@ -68,7 +68,7 @@ export function requireLocalLease(local: Pick<Local, 'lease'>, job: JobId, attem
 
 /** @throws TransferError, with `busy` if the requester should retry */
 export async function forgetLocalJob(
-  local: Pick<Local, 'forget'>,
+  local: Pick<LocalResources, 'forget'>,
   scope: DeletionScope,
   from: PeerId
 ): Promise<SignedDeletion> {

@@ -9,7 +9,10 @@ import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
 /** How long the lead holds a request open. Shorter than the client's idle timeout. */
 const LONG_POLL_MS = 10_000
 
-/** Builds the lead's response. Throws `gone` if there is no lock yet, `failed` if there will be none. */
+/**
+ * Builds the lead's response. Throws a `TransferError` with the code `gone` if there is no lock file yet, or `failed`
+ * if there will be none.
+ */
 export async function lockResponse(pendingLock: Promise<string> | undefined): Promise<{ lock: string }> {
   const lock = await within(LONG_POLL_MS, Promise.resolve(pendingLock)).catch((cause: unknown) => {
     throw new TransferError(TransferErrorCode.failed, (cause as Error).message, { cause })
@@ -20,7 +23,8 @@ export async function lockResponse(pendingLock: Promise<string> | undefined): Pr
 
 /** Retries the request until the lead has the lock. Rejects with `failed`, or the signal's reason. */
 export async function requestLockFile(sendRequest: () => Promise<unknown>, signal: AbortSignal): Promise<string> {
-  // Retry after a refusal too: the lead may not have received the Commit message yet.
+  // Retry after a refusal too: the lead may not have received the requester's Commit message yet, which lists the
+  // members.
   const shouldRetry = (error: unknown): boolean =>
     !(error instanceof TransferError) || error.code === TransferErrorCode.refused || isTransient(error)
   const { lock } = (await pollUntilReady(sendRequest, shouldRetry, signal)) as { lock?: unknown }

@@ -100,6 +100,7 @@ const CUT_OFF_SUFFIX = ' [cut off: the lead was lost]'
 /** Leads split lines well below this length. */
 const MAX_LINE_BYTES = 1024 * 1024
 
+/** Splits a merged log into lines, and attributes each to its rank and stream. */
 class RankLines {
   /** The unfinished line, as Latin-1. */
   rest = ''
@@ -121,9 +122,9 @@ class RankLines {
 }
 
 /**
- * A new lead merges the ranks' logs again, in a different order. Each rank's own lines keep their order, so counting
- * them shows which are missing. Yields the lines of `merged` to append to `file`, in which the attempt begins at offset
- * `base`.
+ * When the lead is lost, a new lead merges the ranks' logs again, in a different order. Each rank's own lines keep
+ * their order, so counting them shows which are missing. Yields the lines of `merged` to append to `file`, in which the
+ * attempt begins at offset `base`.
  */
 export async function* missingLines(
   file: string,

@@ -11,7 +11,10 @@ export const DEBUGGER_NOTE = `${NOTE}debugger: `
 
 /** Prefix of an outcome's `detail` when the exit code comes from the setup script. */
 export const SETUP_FAILURE = 'the setup script failed: '
-/** Prefix of an outcome's `detail` when it lists how the job differs from its project. */
+/**
+ * Prefix of an outcome's `detail` when a strict job fails because its environment differs from its project's. The
+ * differences follow.
+ */
 export const STRICT_FAILURE = 'the job is strict, and differs from its project: '
 
 /** These two lines enclose the setup script's output and the subsequent list of differences from the project. */

@@ -7,7 +7,7 @@ import type { Stream } from '@libp2p/interface'
 import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { BlobCache } from '../blob/cache.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
-import { type BlobSource, type Holding, LocalSource } from '../blob/source.ts'
+import { type BlobSource, type ServedBlob, LocalSource } from '../blob/source.ts'
 import { WholeFile } from '../blob/chunker.ts'
 import { BlobServer } from '../blob/server.ts'
 import { StreamSource } from '../blob/stream-source.ts'
@@ -28,7 +28,7 @@ export interface NodeBlobsOptions {
   access: Access
   blobs: BlobStore
   /** A dataset of one of this node's jobs; undefined if the job has none with this digest. */
-  dataOf: (job: JobId, digest: Digest) => Promise<Holding | undefined>
+  dataOf: (job: JobId, digest: Digest) => Promise<ServedBlob | undefined>
   /** A wheel on this disk that a lease's environment needs. Undefined if there is none with this digest. */
   wheelOf?: (job: JobId, attempt: number, digest: Digest) => Promise<(Blob & { file: string }) | undefined>
   /** Assembles the archive of one of this node's jobs in `blobs`, if only its parts are stored. */
@@ -92,15 +92,17 @@ export class NodeBlobs {
   /**
    * A source for the job's datasets on `peer`: over libp2p, or directly if that is this node. The caller closes the
    * source.
+   * @param isComplete whether `peer` is known to have all chunks
    */
   dataSource(peer: PeerId, job: JobId, attempt: number, isComplete: boolean): BlobSource {
     const scope = { kind: BlobKind.data, job, attempt }
-    return this.#source(peer, scope, isComplete, async (address) => await this.#data(job, address))
+    return this.#source(peer, scope, isComplete, async (address) => await this.#datasetHolding(job, address))
   }
 
   /** A source for the results of earlier jobs that a provider stores. The caller closes the source. */
   keptSource(peer: PeerId): BlobSource {
-    // Only the address matters. The job ID is a placeholder, because older versions refuse a request without one.
+    // Only the address (the manifest's digest) matters. The job ID is a placeholder, because older versions refuse a
+    // request without one.
     const scope = { kind: BlobKind.kept, job: 'j-0000000000000000', attempt: 1 }
     return this.#source(peer, scope, true, async (address) => await this.#find(peer, { ...scope, address }))
   }
@@ -109,7 +111,7 @@ export class NodeBlobs {
     peer: PeerId,
     scope: BlobScope,
     isComplete: boolean,
-    findLocal: (address: Digest) => Promise<Holding>
+    findLocal: (address: Digest) => Promise<ServedBlob>
   ): BlobSource {
     const { self, network } = this.#options
     if (peer === self) return new LocalSource(self, findLocal, isComplete)
@@ -125,27 +127,29 @@ export class NodeBlobs {
   async #find(
     from: PeerId,
     { kind, job, attempt, address }: Pick<BlobRequest, keyof BlobScope | 'address'>
-  ): Promise<Holding> {
+  ): Promise<ServedBlob> {
     const { access } = this.#options
     switch (kind) {
       case BlobKind.work:
         if (!access.mayFetchWork(from, job, attempt, address)) break
         await this.#options.assemble?.(job, address)
-        return this.#file(address, job)
+        return this.#storedFile(address, job)
       case BlobKind.blob:
-        if (access.mayFetchBlob(from, job, attempt)) return this.#file(address, `${job}/${attempt}`)
+        if (access.mayFetchBlob(from, job, attempt)) return this.#storedFile(address, `${job}/${attempt}`)
         break
       case BlobKind.data:
-        if (access.mayFetchEnv(from, job, attempt)) return await this.#data(job, address)
+        if (access.mayFetchEnv(from, job, attempt)) return await this.#datasetHolding(job, address)
         break
       case BlobKind.wheel:
         if (access.mayFetchLock(from, job, attempt)) return await this.#wheel(job, attempt, address)
         break
       case BlobKind.kept: {
-        // Only the requester, and the members of its jobs, know the address.
+        // No access check is needed: only the requester, and the members of its jobs, know the address (the manifest's
+        // digest).
         const kept = await this.cache.findKept(address)
         if (kept !== undefined) return kept
-        // The requester treats a refusal as data loss, and might then have the only copy deleted.
+        // Report `gone`, which is transient. The requester treats a refusal as data loss, and might then have the only
+        // copy deleted.
         if (this.cache.isKept(address)) throw new BlobError(BlobErrorCode.gone, 'the stored result cannot be read')
         break
       }
@@ -153,27 +157,27 @@ export class NodeBlobs {
     throw new BlobError(BlobErrorCode.refused, `${kind} of ${job}/${attempt} is not for this peer`)
   }
 
-  #file(sha256: Digest, owner: string): Holding {
+  #storedFile(sha256: Digest, owner: string): ServedBlob {
     const { blobs } = this.#options
     const sizeBytes = blobs.sizeOf(sha256, owner)
     if (sizeBytes === undefined) throw new BlobError(BlobErrorCode.gone, `${sha256} of ${owner} is not here`)
     return this.#cachedFile({ sha256, sizeBytes }, blobs.path(sha256))
   }
 
-  async #wheel(job: JobId, attempt: number, digest: Digest): Promise<Holding> {
+  async #wheel(job: JobId, attempt: number, digest: Digest): Promise<ServedBlob> {
     const wheel = await this.#options.wheelOf?.(job, attempt, digest)
     if (wheel === undefined) throw new BlobError(BlobErrorCode.gone, `the wheel ${digest} is not here`)
     return this.#cachedFile(wheel, wheel.file)
   }
 
   /** Caches the chunk digests of the most recently requested files. */
-  #cachedFile({ sha256, sizeBytes }: Blob, path: string): Holding {
+  #cachedFile({ sha256, sizeBytes }: Blob, path: string): ServedBlob {
     const entry = this.#hashedFiles.get(sha256) ?? { file: new WholeFile(path, { sha256, sizeBytes }), sentBytes: 0 }
     this.#hashedFiles.set(sha256, entry)
     return entry.file
   }
 
-  async #data(job: JobId, digest: Digest): Promise<Holding> {
+  async #datasetHolding(job: JobId, digest: Digest): Promise<ServedBlob> {
     const holding = await this.#options.dataOf(job, digest)
     if (holding === undefined) throw new BlobError(BlobErrorCode.refused, `${digest} is not a dataset of ${job}`)
     return holding

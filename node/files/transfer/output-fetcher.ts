@@ -13,7 +13,7 @@ import type { BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'
 import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
 import type { JobFiles, JobRecord, UnpackedOutput } from './job-files.ts'
-import { logNumberOf, outputFolderName, unpackFresh } from './output-folder.ts'
+import { logNumberOf, outputFolderName, unpackToNewFolder } from './output-folder.ts'
 
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
 
@@ -66,7 +66,7 @@ export class OutputFetcher {
       (each) => each.peer === peer && each.sha256 === blob.sha256 && !each.missing
     )
     if (existingRow !== undefined) return { row: existingRow, isRetryable: false }
-    const unpacked = {
+    const baseRow = {
       peer,
       name,
       folder: '',
@@ -75,10 +75,11 @@ export class OutputFetcher {
       missing: false,
       reason: ''
     }
-    // A result from several providers must be assembled here, so only a single output can stay with its provider.
+    // A result from several providers must be assembled here, so only a single output can stay with its provider. With
+    // `comesToo`, it is downloaded as well.
     const kept = outputs.length === 1 ? await this.#keep(effect, output, record, signal) : undefined
     if (kept !== undefined && record.keep?.comesToo !== true)
-      return { row: { ...unpacked, sizeBytes: kept.sizeBytes, kept }, isRetryable: false }
+      return { row: { ...baseRow, sizeBytes: kept.sizeBytes, kept }, isRetryable: false }
     try {
       if (blob.sizeBytes > maxBytes * (1 + ARCHIVE_OVERHEAD))
         throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result allows ${formatMib(maxBytes)} here`)
@@ -92,13 +93,19 @@ export class OutputFetcher {
       const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
       // Providers on older versions limit only the size of the archive.
       const maxUnpackedBytes = Math.max(maxBytes, OLD_RESULT_BYTES)
-      const fresh = await unpackFresh(blobs.path(blob.sha256), record.output, folder, firstNumber, maxUnpackedBytes)
-      const row = { ...unpacked, ...(kept && { kept }), ...fresh }
+      const unpackResult = await unpackToNewFolder(
+        blobs.path(blob.sha256),
+        record.output,
+        folder,
+        firstNumber,
+        maxUnpackedBytes
+      )
+      const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
       await this.#saveUnpacked(record, row)
       if (blob.sizeBytes > MAX_KEPT_ARCHIVE_BYTES) await blobs.release(blob.sha256, resultOwner(job))
       return { row, isRetryable: false }
     } catch (error) {
-      return { row: { ...unpacked, missing: true, reason: (error as Error).message }, isRetryable: isTransient(error) }
+      return { row: { ...baseRow, missing: true, reason: (error as Error).message }, isRetryable: isTransient(error) }
     }
   }
 

@@ -13,8 +13,8 @@ import { checkGranted } from '../../core/disk/granted.ts'
 export type Provider = Pick<Output, 'peer' | 'name'>
 
 /**
- * Notes in a result that list its missing files. The packer (`pack.py`) writes them, or the provider if packing failed.
- * This node appends the entries that it does not unpack to the second one.
+ * Notes are text files in a result. These two list its missing files. The packer (`pack.py`) writes them, or the
+ * provider if packing failed. This node appends the entries that it does not unpack to the second one.
  */
 export const LOST_NOTE = 'swarm-lost.txt'
 const LEFT_OUT_NOTE = 'swarm-left-out.txt'
@@ -38,21 +38,21 @@ const MAX_REASON_LENGTH = 2000
 const MAX_NOTE_BYTES = 1024 * 1024
 
 /** A one-line summary of the files missing from a result; '' if there are none. */
-async function missingFrom(folder: string, leftOut: readonly string[]): Promise<string> {
+async function summarizeMissing(folder: string, leftOut: readonly string[]): Promise<string> {
   const texts = await Promise.all([LOST_NOTE, LEFT_OUT_NOTE].map(async (note) => await readNote(folder, note)))
   return summarize([...texts.join('\n').split('\n'), ...leftOut], `${LOST_NOTE} and ${LEFT_OUT_NOTE}`)
 }
 
 /** A one-line summary of the working directory's files that the result omits; '' if there are none. */
-async function leftBehindIn(folder: string): Promise<string> {
+async function summarizeLeftBehind(folder: string): Promise<string> {
   const lineOf = async (note: string): Promise<string> => summarize((await readNote(folder, note)).split('\n'), note)
   const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
   return joinLeftBehind(left, deleted)
 }
 
-function summarize(all: readonly string[], notes: string): string {
-  const lines = all.filter((line) => line !== '')
-  const suffix = lines.length > MAX_LISTED_FILES ? `; ${notes} name all ${lines.length}` : ''
+function summarize(allLines: readonly string[], noteNames: string): string {
+  const lines = allLines.filter((line) => line !== '')
+  const suffix = lines.length > MAX_LISTED_FILES ? `; ${noteNames} name all ${lines.length}` : ''
   return `${lines.slice(0, MAX_LISTED_FILES).join('; ').slice(0, MAX_REASON_LENGTH)}${suffix}`
 }
 
@@ -148,7 +148,7 @@ async function exists(path: string): Promise<boolean> {
 const queues = new KeyedQueue()
 
 /** An output that was unpacked. */
-export interface FreshOutput {
+export interface UnpackedFolder {
   folder: string
   /** The size of the files. */
   sizeBytes: number
@@ -164,18 +164,23 @@ export interface FreshOutput {
  * @param firstNumber the first number to try
  * @param maxBytes the size limit for its files, excluding holes in sparse files
  */
-export async function unpackFresh(
+export async function unpackToNewFolder(
   archive: string,
   parent: string,
   name: string,
   firstNumber = 1,
   maxBytes = Infinity
-): Promise<FreshOutput> {
-  return await fillFresh(parent, name, firstNumber, async (tempDir) => await unpackInto(archive, tempDir, maxBytes))
+): Promise<UnpackedFolder> {
+  return await fillNewFolder(parent, name, firstNumber, async (tempDir) => await unpackInto(archive, tempDir, maxBytes))
 }
 
-/** Copies an unpacked output to a new folder, named as in `unpackFresh`. Resolves with its path. */
-export async function copyFresh(folder: string, parent: string, name: string, firstNumber: number): Promise<string> {
+/** Copies an unpacked output to a new folder, named as in `unpackToNewFolder`. Resolves with its path. */
+export async function copyToNewFolder(
+  folder: string,
+  parent: string,
+  name: string,
+  firstNumber: number
+): Promise<string> {
   const copy = async (tempDir: string): Promise<object> => {
     await cp(folder, tempDir, {
       recursive: true,
@@ -185,11 +190,11 @@ export async function copyFresh(folder: string, parent: string, name: string, fi
     })
     return {}
   }
-  return (await fillFresh(parent, name, firstNumber, copy)).folder
+  return (await fillNewFolder(parent, name, firstNumber, copy)).folder
 }
 
 /** Fills a temporary folder, then renames it to the first free name. */
-export async function fillFresh<T extends object>(
+export async function fillNewFolder<T extends object>(
   parent: string,
   name: string,
   firstNumber: number,
@@ -203,7 +208,7 @@ export async function fillFresh<T extends object>(
     for (let next = firstNumber + 1; await exists(folder); next++) folder = join(parent, nthName(next, name))
     await rm(tempDir, { recursive: true, force: true })
     const filled = await fill(tempDir)
-    // The providers delete their copies once the result is stored here.
+    // The move must be durable, because the providers delete their copies once the result is stored here.
     await moveIntoPlace(tempDir, folder)
     return { ...filled, folder }
   })
@@ -215,7 +220,7 @@ export async function unpackInto(
   tempDir: string,
   maxBytes: number,
   signal?: AbortSignal
-): Promise<Omit<FreshOutput, 'folder'>> {
+): Promise<Omit<UnpackedFolder, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_SPARSE_RATIO * maxBytes, maxDataBytes: maxBytes }
   const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
@@ -224,8 +229,8 @@ export async function unpackInto(
     unsafe: 'leaveOut',
     keepsModes: true
   })
-  const reason = await missingFrom(tempDir, leftOut)
-  const leftBehind = await leftBehindIn(tempDir)
+  const reason = await summarizeMissing(tempDir, leftOut)
+  const leftBehind = await summarizeLeftBehind(tempDir)
   await addToNote(tempDir, LEFT_OUT_NOTE, leftOut)
   await addToNote(tempDir, RENAMED_NOTE, renamed)
   return { sizeBytes: unpackedBytes, reason, ...(leftBehind === '' ? {} : { leftBehind }) }

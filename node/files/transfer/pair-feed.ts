@@ -1,13 +1,14 @@
 /**
- * A live feed of a member's network paths to the other members. The job's requester subscribes to it and shows it to
- * the user, so the requester must treat the data as untrusted.
+ * A live feed of a member's network paths to the other members. A pair is this member's connection to one other member,
+ * and its candidates are the addresses that were tried for it. The job's requester subscribes to the feed and shows it
+ * to the user, so the requester must treat the data as untrusted.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import * as z from 'zod'
-import { Progressing } from '../../core/changes.ts'
+import { ProgressNotifier } from '../../core/changes.ts'
 import { type CandidateView, type PairView, relayNameOf, usedCandidate } from '../../network/paths/view.ts'
 
-/** Path changes come in bursts while a mesh forms. They are batched for this long. */
+/** Path changes come in bursts while the job's network is set up. They are batched for this long. */
 const BATCH_MS = 250
 
 const MAX_PAIRS = 256
@@ -16,7 +17,8 @@ const MAX_TEXT = 200
 
 export class PairFeed {
   #pairs: readonly PairView[] = []
-  readonly #updates = new Progressing()
+  /** Wakes the readers when `tell` is called. */
+  readonly #updates = new ProgressNotifier()
 
   /** Replaces the current state and notifies readers. */
   publish(pairs: readonly PairView[]): void {
@@ -24,7 +26,7 @@ export class PairFeed {
     this.#updates.tell()
   }
 
-  /** Readers still get the last state. */
+  /** Ends the feed. Readers still get the last state. */
   end(): void {
     this.#updates.end()
   }
@@ -39,7 +41,7 @@ export class PairFeed {
   }
 }
 
-/** Truncates the candidate list, but keeps the candidate in use, which may be at any index. */
+/** Truncates the candidate list, but keeps the candidate in use. Its index, `used`, may be beyond the limit. */
 function limitCandidates(pair: PairView): PairView {
   if (pair.candidates.length <= MAX_CANDIDATES) return pair
   const inUse = usedCandidate(pair)

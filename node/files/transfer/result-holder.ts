@@ -28,7 +28,10 @@ export interface ResultHolderOptions {
   emit: EmitTo
 }
 
-/** Handles the effects `keepOutputs` and `dropOutputs`. Repeating one during a fetch changes nothing. */
+/**
+ * Executes two effects (commands) of the provider's state machine: `keepOutputs` and `dropOutputs`. Repeating one
+ * during a fetch changes nothing.
+ */
 export class ResultHolder {
   #options: ResultHolderOptions
   #running = new Map<string, AbortController>()
@@ -66,8 +69,8 @@ export class ResultHolder {
     const owner = attemptOwner(job, attempt)
     if (blob.sizeBytes > MAX_KEPT_BYTES) return blobs.sizeOf(blob.sha256, owner) !== undefined
     try {
-      await blobs.obtain(blob, owner, clock.wallMs(), async (part) => {
-        await client.fetchBlob({ kind: 'blob', job, attempt, blob }, [...new Set(holders)], part, signal)
+      await blobs.obtain(blob, owner, clock.wallMs(), async (partialFile) => {
+        await client.fetchBlob({ kind: 'blob', job, attempt, blob }, [...new Set(holders)], partialFile, signal)
       })
       return true
     } catch (error) {

@@ -17,7 +17,7 @@ import { TransferError, TransferErrorCode } from './errors.ts'
 import { JobFiles } from './job-files.ts'
 import { ResultHolder } from './result-holder.ts'
 import { resultOwner } from './output-fetcher.ts'
-import { unpackFresh } from './output-folder.ts'
+import { unpackToNewFolder } from './output-folder.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
 const JOB = 'j-0123456789abcdef'
@@ -269,7 +269,7 @@ test('the log and the folders of a result have one number, whichever of an earli
 test('what is left out on either side is named in the reason', async (t) => {
   const { dir } = await setUp(t)
   const unpack = async (parts: Parameters<typeof rawTar>[0]): Promise<string> =>
-    (await unpackFresh(writeArchive(join(dir, 'archive'), rawTar(parts)), join(dir, 'out'), 'alice')).reason
+    (await unpackToNewFolder(writeArchive(join(dir, 'archive'), rawTar(parts)), join(dir, 'out'), 'alice')).reason
   t.is(await unpack([{ path: 'fine' }]), '')
   t.is(
     await unpack([
@@ -292,7 +292,7 @@ test('a result whose notes are links or very long is unpacked as it is', async (
     { path: 'swarm-lost.txt', content: 'a\n'.repeat(2 ** 20) },
     { path: 'pipe', type: '6' }
   ]
-  const { folder, reason } = await unpackFresh(writeArchive(join(dir, 'archive'), rawTar(parts)), dir, 'alice')
+  const { folder, reason } = await unpackToNewFolder(writeArchive(join(dir, 'archive'), rawTar(parts)), dir, 'alice')
   t.is(await readFile(join(folder, 'model'), 'utf8'), 'weights')
   t.regex(reason, /^a; a; .* name all 524289$/)
 })
@@ -371,7 +371,7 @@ test('results that are unpacked into one folder at the same time are all complet
   await mkdir(join(dir, 'made'))
   for (let file = 0; file < 100; file++) await writeFile(join(dir, 'made', `${file}`), 'x')
   const { file } = await packDirectory(join(dir, 'made'), { into: join(dir, 'packed') })
-  const results = await Promise.all([1, 2, 3].map(async () => await unpackFresh(file, join(dir, 'out'), 'alice')))
+  const results = await Promise.all([1, 2, 3].map(async () => await unpackToNewFolder(file, join(dir, 'out'), 'alice')))
   t.deepEqual(results.map(({ folder }) => basename(folder)).toSorted(), ['alice', 'alice-2', 'alice-3'])
   for (const { folder } of results) t.is((await readdir(folder)).length, 100)
 })

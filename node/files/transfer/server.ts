@@ -12,7 +12,7 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import { type Access, isAllowed } from './access.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { duplexOf, servePort, serveSocket } from './bridge.ts'
-import { forgetLocalJob, requireLocalLease, type Local } from './local.ts'
+import { forgetLocalJob, requireLocalLease, type LocalResources } from './local.ts'
 import type { Uploader } from './upload/uploader.ts'
 import type { DirectUploads } from './direct-upload/provider.ts'
 import { lockResponse } from './lock.ts'
@@ -43,7 +43,7 @@ const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usa
 /** How long a peer may take to send its request. */
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** Remote access to the run storages on this node. */
+/** Remote access to the checkpoint storages of jobs on this node. */
 export interface StorageAccess {
   /** Issues a ticket with which this node, as the job's requester, authorizes a member to fetch the storage. */
   ticket(peer: PeerId, job: JobId, attempt: number): string
@@ -54,7 +54,7 @@ export interface StorageAccess {
 /** Dependencies and request handlers of `TransferServer`. */
 export interface ServerOptions {
   access: Access
-  local: Local
+  local: LocalResources
   /** Whether requesters may attach to their running jobs here. */
   letsIn: () => boolean
   /**
@@ -64,15 +64,18 @@ export interface ServerOptions {
   service: (key: string, from: PeerId) => Promise<(connection: Duplex) => void>
   /** Lets a peer benchmark this node's units. Rejects if that is not allowed, or not possible now. */
   measure: (from: PeerId) => Promise<(connection: Duplex) => Promise<void>>
-  /** Detects double leases by comparing what a provider signed for this node and for others. */
+  /**
+   * Handles a `promise` request. It detects whether a provider has leased the same units twice, by comparing what the
+   * provider signed for this node and for others.
+   */
   promises: (request: DoubleLeaseRequest, from: PeerId) => object
-  /** Serves the files that attempts left in a run's storage on this node. */
+  /** Serves the files that attempts left in a job's checkpoint storage on this node. */
   storages: StorageAccess
-  /** Serves the saved copies of files that programs wrote outside the run's storage. */
+  /** Serves the automatic backup of files that programs wrote outside that storage. */
   saved: Pick<StorageAccess, 'serve'>
   uploader: Pick<Uploader, 'serve'>
   directUploads: Pick<DirectUploads, 'serve'>
-  /** How long each step of an attempt took on this node. */
+  /** How long each phase of an attempt took on this node. */
   spans: (job: JobId, attempt: number) => Promise<StepSpan[]>
   /** Download progress of the attempt's datasets on this node. */
   data: (job: JobId, attempt: number) => Promise<SetProgress[]>
@@ -177,11 +180,11 @@ export class TransferServer {
       case 'bucket':
         return await this.#options.directUploads.serve(reader, request, from, this.#stopping.signal)
       case 'log':
-        return await this.#log(stream, request)
+        return await this.#serveLog(stream, request)
       case 'paths':
-        return await this.#feed(stream, request, local.lease(job, attempt)?.paths)
+        return await this.#serveFeed(stream, request, local.lease(job, attempt)?.paths)
       case 'usage':
-        return await this.#feed(stream, request, local.lease(job, attempt)?.usage.feed)
+        return await this.#serveFeed(stream, request, local.lease(job, attempt)?.usage.feed)
       case 'dashboard': {
         // Ray's dashboard accepts commands, so it gives the same access to the job as a shell.
         this.#assertAttachAllowed()
@@ -227,7 +230,7 @@ export class TransferServer {
     }
   }
 
-  async #log(stream: Stream, { job, attempt, offset }: TransferRequest & { kind: 'log' }): Promise<void> {
+  async #serveLog(stream: Stream, { job, attempt, offset }: TransferRequest & { kind: 'log' }): Promise<void> {
     const log = this.#options.local.liveLog(job, attempt)
     if (log === undefined) throw new TransferError(TransferErrorCode.gone, `the log of ${job}/${attempt} is not here`)
     await this.#sendChunks(
@@ -238,7 +241,7 @@ export class TransferServer {
   }
 
   /** Streams a feed's updates as JSON. */
-  async #feed(
+  async #serveFeed(
     stream: Stream,
     { job, attempt }: TransferRequest,
     feed: { read: (signal: AbortSignal) => AsyncIterable<unknown> } | undefined

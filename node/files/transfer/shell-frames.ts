@@ -4,7 +4,7 @@
  */
 
 /** Frame types that `swarm job exec` sends. The first frame is always `start`. */
-export const Sent = {
+export const SentFrameType = {
   /** JSON with `argv`, `variables` and, for a terminal, `size`: its rows and columns. */
   start: 's',
   input: 'i',
@@ -14,10 +14,10 @@ export const Sent = {
   /** The number of a signal. */
   signal: 'k'
 } as const
-type Sent = (typeof Sent)[keyof typeof Sent]
+type Sent = (typeof SentFrameType)[keyof typeof SentFrameType]
 
 /** Frame types that `swarm job exec` receives. The last frame is always `exit`. */
-export const Received = {
+export const ReceivedFrameType = {
   output: 'o',
   errors: 'e',
   /** The exit code, or the negative number of the signal that ended the program. */
@@ -69,7 +69,7 @@ export class FrameReader {
   }
 
   #onContent(content: Buffer): void {
-    if (this.#letter !== Received.exit) return this.#onFrame(this.#letter, content)
+    if (this.#letter !== ReceivedFrameType.exit) return this.#onFrame(this.#letter, content)
     this.#exitChunks.push(content)
     if (this.#remainingBytes > 0) return
     this.#onFrame(this.#letter, Buffer.concat(this.#exitChunks))

@@ -17,12 +17,16 @@ const JOB_FIELDS = { job: z.string().regex(/^j-[0-9a-f]{16}$/), attempt: z.int()
 const NO_JOB_FIELDS = { job: z.literal(''), attempt: z.literal(0) }
 
 const REPOSITORY_FIELDS = { repository: z.string().max(256), revision: SHORT_TEXT }
+/**
+ * A request of a job's model hub proxy. `ask` is its type: pin a revision to a commit, list a repository, or read a
+ * small file.
+ */
 const HUB_REQUEST = z.discriminatedUnion('ask', [
   z.object({ ask: z.literal('pin'), ...REPOSITORY_FIELDS, commit: z.string().regex(/^[0-9a-f]{40}$/) }),
   z.object({ ask: z.literal('list'), ...REPOSITORY_FIELDS }),
   z.object({ ask: z.literal('file'), ...REPOSITORY_FIELDS, path: z.string() })
 ])
-export type HubQuestion = z.infer<typeof HUB_REQUEST>
+export type RequesterHubRequest = z.infer<typeof HUB_REQUEST>
 
 /**
  * One request. Files (archives, outputs and complete logs) are fetched over `/swarm/blob/1.0.0`.
@@ -36,7 +40,7 @@ const REQUEST = z.discriminatedUnion('kind', [
       'lock',
       /** The requester's permission for a member to fetch a `storage`. */
       'ticket',
-      /** How long each step took on this node. */
+      /** How long each phase of the attempt took on this node. */
       'spans',
       /** This node's download progress for the job's datasets. */
       'data',
@@ -52,8 +56,8 @@ const REQUEST = z.discriminatedUnion('kind', [
   /** Follows the program's log. */
   z.object({ kind: z.literal('log'), ...JOB_FIELDS, offset: COUNT }),
   /**
-   * An object from one of a run's two storages, or the storage's index if the digest is empty. `saved` (since 0.3.0)
-   * holds Swarm's copies of files that the program wrote elsewhere.
+   * An object from one of a job's two storages, or the storage's index if the digest is empty. `storage` holds the
+   * program's checkpoints. `saved` (since 0.3.0) holds Swarm's copies of files that the program wrote elsewhere.
    */
   z.object({
     kind: z.enum(['storage', 'saved']),
@@ -73,8 +77,9 @@ const REQUEST = z.discriminatedUnion('kind', [
   /** A connection to this node's services, using the key from an invitation. Since 0.2.0. */
   z.object({ kind: z.literal('service'), ...NO_JOB_FIELDS, key: SHORT_TEXT }),
   /**
-   * Submits a lease time that a provider signed, or a double-lease proof against it, each as base64 or empty
-   * (`node/jobs/double-leases/`). The response contains any known proof. Since 0.3.0.
+   * A check whether a provider has leased the same units twice (`node/jobs/double-leases/`). Submits a lease time that
+   * the provider signed, or a proof of a double lease, each as base64 or empty. The response contains any known proof.
+   * Since 0.3.0.
    */
   z.object({ kind: z.literal('promise'), ...NO_JOB_FIELDS, provider: SHORT_TEXT, time: z.string(), proof: z.string() }),
   /** Tells the provider to store the packed result with this digest, see `kept-results.ts`. Since 0.3.0. */
@@ -120,7 +125,7 @@ const RESPONSE = z.union([
 ])
 export type TransferResponse = z.infer<typeof RESPONSE>
 
-/** How long a step took on one node. `startAt` is wall clock in ms. */
+/** How long one phase of an attempt (`step`) took on one node. `startAt` is wall clock in ms. */
 export interface StepSpan {
   step: string
   startAt: number
@@ -175,7 +180,7 @@ export class StreamReader {
     return next.done === true ? undefined : next.value
   }
 
-  /** Exactly `length` bytes. Throws `cut` if the stream ends before. */
+  /** Reads exactly `length` bytes. Throws a `TransferError` with the code `cut` if the stream ends before. */
   async exactly(length: number): Promise<Buffer> {
     const parts: Uint8Array[] = []
     let receivedBytes = 0

@@ -1,4 +1,4 @@
-/** For files that a server compresses even though the client did not request it. */
+/** Gzip handling for files that a server compresses even though the client did not request it. */
 import type { IncomingMessage } from 'node:http'
 import { pipeline, type Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'

@@ -1,7 +1,8 @@
 /**
- * Which hosts a provider's node may contact for a job. A requester can name three kinds of host: a dataset's store, a
- * result's bucket, and an image's registry. Traffic for disallowed hosts goes through the requester instead. The owner
- * chooses the model hub, package indexes, conda channel and Debian mirror; a job only names files there.
+ * Decides which hosts a provider's node may contact for a job. A requester can name three kinds of host: a dataset's
+ * store, a result's bucket, and an image's registry. Traffic for disallowed hosts goes through the requester instead.
+ * The provider's owner chooses the model hub, package indexes, conda channel and Debian mirror; a job only names files
+ * there.
  */
 import { allowsRegistry, namesRegistry } from '../../../protocol/fit/image.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
@@ -21,13 +22,16 @@ export interface HostUser {
 }
 
 export interface HostPolicy {
-  /** The setting `dataHosts` as it applies to this requester now. */
+  /** The allowed hosts: the provider's `dataHosts` setting, as it applies to this requester now. */
   hostsFor: (requester: PeerId) => readonly string[]
-  /** Records requests in the owner's history. */
+  /** Returns a callback that records the job's web requests in the provider's usage history. */
   meterFor: (user: HostUser) => Meter
 }
 
-/** A `listed` server may have any IP address; a `public` one must have a public address. */
+/**
+ * `listed`: the owner named this host explicitly, so it may have any IP address. `public`: it is allowed, but only at a
+ * public address.
+ */
 export type HostAccess = 'listed' | 'public' | 'refused'
 
 /** @param hosts from `hostsFor` */
@@ -37,7 +41,8 @@ export function hostAccess(hosts: readonly string[], { host, origin, protocol }:
 }
 
 /**
- * Whether to contact a registry that the `images` setting allows without naming it.
+ * Whether this node may contact a registry directly. Applies to registries that the `images` setting allows but does
+ * not list by name.
  * @param hosts from `hostsFor`
  */
 export function contactsRegistry(hosts: readonly string[], registry: string): boolean {

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto'
 import { mock } from 'node:test'
 import test from 'ava'
-import { ListedSet } from '../blob/source.ts'
+import { RemoteDataset } from '../blob/source.ts'
 import { listen } from './_server.ts'
 import { WebClient } from './web-client.ts'
-import { sealListed, WebSource } from './web-source.ts'
+import { manifestForListedFiles, WebSource } from './web-source.ts'
 
 for (const [takesMs, expected] of [
   [25_000, 1],
@@ -24,8 +24,12 @@ for (const [takesMs, expected] of [
       })
       const web = new WebClient('slow', { chosen: new URL(url).host })
       t.teardown(() => (web.close(), close()))
-      const manifest = sealListed([{ path: 'a', sizeBytes: 4, sha256: hash('sha256', 'rows', 'buffer') }], 'a', 'hub')
-      const set = new ListedSet(manifest, new WebSource(web, manifest, () => url))
+      const manifest = manifestForListedFiles(
+        [{ path: 'a', sizeBytes: 4, sha256: hash('sha256', 'rows', 'buffer') }],
+        'a',
+        'hub'
+      )
+      const set = new RemoteDataset(manifest, new WebSource(web, manifest, () => url))
       for (const readers of [2, 1])
         for (const bytes of await Promise.all(Array.from({ length: readers }, async () => await set.read(0)))) {
           t.is(Buffer.from(bytes!).toString(), 'rows')

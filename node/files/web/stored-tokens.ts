@@ -6,7 +6,7 @@ import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
 
 /** Matches tokens that are valid in an HTTP header. Cloud tokens can be several KiB long. */
-export const TOKEN: RegExp = /^[\x21-\x7e]{1,8192}$/
+export const TOKEN_PATTERN: RegExp = /^[\x21-\x7e]{1,8192}$/
 
 export class StoredTokens {
   readonly #file: string | undefined
@@ -16,7 +16,7 @@ export class StoredTokens {
   constructor(file?: string) {
     this.#file = file
     const stored = file === undefined ? {} : readJsonSync<Record<string, string>>(file)
-    this.#tokens = new Map(Object.entries(stored ?? {}).filter(([, token]) => TOKEN.test(token)))
+    this.#tokens = new Map(Object.entries(stored ?? {}).filter(([, token]) => TOKEN_PATTERN.test(token)))
   }
 
   get(server: string): string | undefined {
@@ -25,7 +25,7 @@ export class StoredTokens {
 
   /** Returns whether the stored token changed. */
   set(server: string, token: string): boolean {
-    if (!TOKEN.test(token) || this.#tokens.get(server) === token) return false
+    if (!TOKEN_PATTERN.test(token) || this.#tokens.get(server) === token) return false
     this.#tokens.set(server, token)
     this.#save()
     return true

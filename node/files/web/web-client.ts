@@ -147,8 +147,8 @@ export class WebClient {
   readonly #idleTimeoutMs: number
   readonly #agents: { 'http:': http.Agent; 'https:': https.Agent }
   /**
-   * Replaces the HTTPS agent if the proxy changed. An agent reads the proxy variables once, but the relay on a
-   * cluster's login node gets a new address at each restart.
+   * Replaces the HTTPS agent if the proxy changed. An agent reads the proxy variables only once. But in a cluster, the
+   * proxy may be a relay on the login node, which gets a new address at each restart.
    */
   readonly #refreshProxyAgent: () => void
   /** Whether the configured server has a private address. Known after its first response. */
@@ -174,8 +174,9 @@ export class WebClient {
     this.#configuredHost = chosen
     this.#access = access
     this.#isRequester = isRequester
-    // For the owner's hub or index, allow any global address: a VPN or campus network may have its own route to the
-    // CDN, and there is no other way to reach it.
+    // The usual check also rejects global addresses that are routed on this machine's own networks. Skip that part for
+    // a server that the owner configured: a VPN or campus network may have its own route to that server's CDN, and
+    // there is no other way to reach it.
     this.#isPublic = chosen === undefined ? isPublicAddress : isGlobalAddress
     this.#tls = tls
     this.#busy = new BusyServers(onWait)

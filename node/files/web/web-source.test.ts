@@ -3,15 +3,19 @@ import { readdirSync, readFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import test, { type ExecutionContext } from 'ava'
 import { fetchBlob } from '../blob/fetch.ts'
-import { ListedSet } from '../blob/source.ts'
+import { RemoteDataset } from '../blob/source.ts'
 import { cacheOf, noise, scratch } from '../data/_sets.ts'
 import { listen } from './_server.ts'
 import { contentOf, WebClient } from './web-client.ts'
-import { sealListed, WebSource } from './web-source.ts'
+import { manifestForListedFiles, WebSource } from './web-source.ts'
 
 const CHUNK_BYTES = 4 * 2 ** 20
 const FILE = Buffer.from(noise(4.1 * CHUNK_BYTES, 1))
-const LIST = sealListed([{ path: 'layer', sizeBytes: FILE.length, sha256: hash('sha256', FILE, 'buffer') }], 'a', 'hub')
+const LIST = manifestForListedFiles(
+  [{ path: 'layer', sizeBytes: FILE.length, sha256: hash('sha256', FILE, 'buffer') }],
+  'a',
+  'hub'
+)
 
 /** A server that ignores `Range`. */
 async function opened(t: ExecutionContext, send: (response: ServerResponse, count: number) => void, silentMs = 60_000) {
@@ -44,7 +48,7 @@ test('a provider downloads a file once from a server that ignores Range, and aga
 
 test('a requester passes on chunks in any order to several providers from one download', async (t) => {
   const { source, requests } = await opened(t, (response) => response.end(FILE))
-  const set = new ListedSet(LIST, source)
+  const set = new RemoteDataset(LIST, source)
   const pass = async (order: number[]): Promise<void> => {
     for (const index of order) t.true(isChunk(await set.read(index), index))
   }
@@ -64,7 +68,7 @@ test('a reader that gives up does not end the download of a whole file', async (
   left.abort(new Error('left'))
   await t.throwsAsync(chunks.next(), { message: 'left' })
   ;(await rest.promise).end(FILE.subarray(CHUNK_BYTES))
-  t.true(isChunk(await new ListedSet(LIST, source).read(4), 4))
+  t.true(isChunk(await new RemoteDataset(LIST, source).read(4), 4))
   t.is(requests(), 1)
 })
 
@@ -73,7 +77,7 @@ test('the download of a whole file ends when its source is closed', async (t) =>
   const { source } = await opened(t, (response) => {
     response.on('close', closed.resolve).write(FILE.subarray(0, CHUNK_BYTES))
   })
-  t.true(isChunk(await new ListedSet(LIST, source).read(0), 0))
+  t.true(isChunk(await new RemoteDataset(LIST, source).read(0), 0))
   source.close()
   t.timeout(10_000)
   await closed.promise
@@ -81,7 +85,7 @@ test('the download of a whole file ends when its source is closed', async (t) =>
 
 test('a whole file of another size than listed is refused', async (t) => {
   const { source } = await opened(t, (response) => response.end('<html>'))
-  await t.throwsAsync(new ListedSet(LIST, source).read(1), { code: 'refused', message: /has 6 bytes for layer/ })
+  await t.throwsAsync(new RemoteDataset(LIST, source).read(1), { code: 'refused', message: /has 6 bytes for layer/ })
 })
 
 test('a server that stalls before or within its answer is named with the cause', async (t) => {
@@ -93,7 +97,7 @@ test('a server that stalls before or within its answer is named with the cause',
   ]
   for (const stall of stalls) {
     const { source } = await opened(t, stall, 200)
-    await t.throwsAsync(new ListedSet(LIST, source).read(0), { message: 'cache: no data received for 0.2 s' })
+    await t.throwsAsync(new RemoteDataset(LIST, source).read(0), { message: 'cache: no data received for 0.2 s' })
   }
   const { client, url } = await opened(t, (response) => response.write('{'))
   const answer = await client.get(url, { signal: new AbortController().signal })

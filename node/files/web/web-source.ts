@@ -14,7 +14,7 @@ import {
   type Manifest,
   type ManifestFile,
   type ManifestParts,
-  sealManifest
+  encodeBlobManifest
 } from '../blob/manifest.ts'
 import type { BlobSource, ReceivedChunk, WantedChunk } from '../blob/source.ts'
 import { gunzipped } from './content-encoding.ts'
@@ -31,7 +31,7 @@ interface ChunkRange {
 
 /** Hooks for servers that may return a different version or encoding of a file than the manifest lists. */
 export interface ResponseRules {
-  /** Replaces the client's `get`. */
+  /** Sends the request, in place of `WebClient.get`. */
   get: (url: string | URL, request: WebRequest, file: ManifestFile) => Promise<WebResponse>
   /** Returns an error if the response is unacceptable. */
   check: (response: WebResponse, file: ManifestFile) => Error | undefined
@@ -48,8 +48,8 @@ export class WebSource implements BlobSource {
   readonly #rules: ResponseRules | undefined
   readonly #urlOf: (file: ManifestFile) => string
   /**
-   * Cached redirect targets, by file index. Servers rate-limit requests for them, and sign them for about an hour.
-   * Resolves with undefined if the request fails.
+   * Cached redirect targets, by file index. Servers rate-limit the requests that return these signed URLs, and each URL
+   * is valid for about an hour. A promise resolves with undefined if its request fails.
    */
   readonly #redirectUrls = new Map<number, Promise<URL | undefined>>()
   /** Files that the server sent in full despite a range request. */
@@ -79,11 +79,11 @@ export class WebSource implements BlobSource {
   async *read(_: Digest, chunks: readonly WantedChunk[], signal: AbortSignal): AsyncGenerator<ReceivedChunk> {
     for (const chunkRange of this.#coalesce(chunks)) {
       try {
-        const from = await this.#open(chunkRange, signal)
-        if (!(from instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, from), chunkRange)
+        const source = await this.#open(chunkRange, signal)
+        if (!(source instanceof Spool)) yield* this.#chunksOf(addAbortSignal(signal, source), chunkRange)
         else
           for (const { index, length, skipBytes = 0 } of chunkRange.chunks)
-            yield { index, bytes: await from.read(this.#manifest.chunks[index]!.at + skipBytes, length, signal) }
+            yield { index, bytes: await source.read(this.#manifest.chunks[index]!.at + skipBytes, length, signal) }
       } catch (error) {
         this.hasTimedOut = (error as NodeJS.ErrnoException).code === STALLED
         throw sourceError(error, this.id, signal)
@@ -161,16 +161,16 @@ export class WebSource implements BlobSource {
   /** Returns the stream or spool to read the chunks from. Throws if the response does not contain them. */
   #accept(response: WebResponse, chunkRange: ChunkRange): Readable | Spool {
     const { status, body, url } = response
-    const listed = this.#manifest.files[chunkRange.file]!
-    const { path, sizeBytes } = listed
-    const [, sent] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
-    const isRange = status === 206 && sent === `${chunkRange.start}-${chunkRange.end - 1}`
-    const problem = this.#rules?.check(response, listed)
+    const manifestFile = this.#manifest.files[chunkRange.file]!
+    const { path, sizeBytes } = manifestFile
+    const [, sentRange] = /^bytes (\d+-\d+)\/(\d+|\*)$/.exec(body.headers['content-range'] ?? '') ?? []
+    const isRange = status === 206 && sentRange === `${chunkRange.start}-${chunkRange.end - 1}`
+    const problem = this.#rules?.check(response, manifestFile)
     if (problem !== undefined || (!isRange && status !== 200)) {
       body.destroy()
-      throw problem ?? refusal(this.id, path, status, url.host === new URL(this.#urlOf(listed)).host)
+      throw problem ?? httpStatusError(this.id, path, status, url.host === new URL(this.#urlOf(manifestFile)).host)
     }
-    const needsGunzip = this.#rules?.needsGunzip(response, listed) === true
+    const needsGunzip = this.#rules?.needsGunzip(response, manifestFile) === true
     const total = needsGunzip ? undefined : announcedBytes(response)
     if (total !== undefined && total !== sizeBytes) {
       body.destroy()
@@ -178,12 +178,12 @@ export class WebSource implements BlobSource {
     }
     const content = needsGunzip ? gunzipped(body) : body
     if (isRange || this.#isEntireFile(chunkRange)) return content
-    return this.#spool(chunkRange.file, content, total === undefined && listed.object !== undefined)
+    return this.#spool(chunkRange.file, content, total === undefined && manifestFile.object !== undefined)
   }
 
   /**
-   * The last chunk is held back until the response ends. For an object in a store, all chunks are, because only its
-   * length can be verified.
+   * Splits a response body into chunks. The last chunk is held back until the response ends. For a file from an object
+   * store (`object`), all chunks are held back: it has no digests, so only its total length can be verified.
    */
   async *#chunksOf(body: Readable, { file, start, end, chunks }: ChunkRange): AsyncGenerator<ReceivedChunk> {
     const { path, object } = this.#manifest.files[file]!
@@ -242,9 +242,9 @@ async function* withExactLength(body: Readable, length: number, server: string, 
 }
 
 /** A refusal by the server itself is permanent. Errors from its redirect targets may be temporary. */
-function refusal(server: string, path: string, status: number, isFinal: boolean): BlobError {
+function httpStatusError(server: string, path: string, status: number, isFromOriginalHost: boolean): BlobError {
   const description = `${server} answers ${status} for ${path}`
-  if (isFinal && (status === 401 || status === 403 || status === 404))
+  if (isFromOriginalHost && (status === 401 || status === 403 || status === 404))
     return new BlobError(BlobErrorCode.refused, `${description}: this provider cannot download it`)
   return new BlobError(BlobErrorCode.busy, description)
 }
@@ -262,7 +262,7 @@ export interface ListedFile {
  * Builds a manifest for files on a web server that provides only whole-file digests.
  * @param hub the files' location, as recorded in the manifest
  */
-export function sealListed(listed: readonly ListedFile[], name: string, hub: string): Manifest {
+export function manifestForListedFiles(listed: readonly ListedFile[], name: string, hub: string): Manifest {
   const chunkBytes = Math.max(MIN_CHUNK_BYTES, chunkBytesFor(listed))
   const files: ManifestParts['files'] = listed.map(({ path, sizeBytes, sha256 }) =>
     // For a single-chunk file, the file's digest is also the chunk's.
@@ -270,5 +270,5 @@ export function sealListed(listed: readonly ListedFile[], name: string, hub: str
       ? { path, sizeBytes, sha256 }
       : { path, chunks: sizeBytes === 0 ? [] : [{ sha256, length: sizeBytes }] }
   )
-  return sealManifest({ name, chunker: fixedChunker(chunkBytes), files, hub })
+  return encodeBlobManifest({ name, chunker: fixedChunker(chunkBytes), files, hub })
 }

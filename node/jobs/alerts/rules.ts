@@ -8,7 +8,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { isProviderFault } from '../../../protocol/market/past-failures.ts'
 import type { Idle } from '../../core/usage/idle.ts'
 import { CPU_METER, type UsageMeter } from '../../core/usage/view.ts'
-import type { Missed } from '../hosted/passed-by.ts'
+import type { MissedJobs } from '../hosted/passed-by.ts'
 import type { JobView } from '../job.ts'
 import type { HostedView, NodeStatus } from '../node.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
@@ -23,10 +23,10 @@ export interface AlertFacts {
   jobs: readonly JobView[]
   /** Jobs whose GPUs are idle. */
   idle: ReadonlyArray<{ job: JobView; idle: Idle }>
-  /** What others have run here in the last seven days. */
+  /** The jobs that other nodes have run on this machine in the last seven days. */
   hosted: readonly HostedView[]
-  /** Jobs of the last seven days that wanted a lower price. */
-  missed: Missed
+  /** Jobs of the last seven days that this machine missed because they wanted a lower price. */
+  missed: MissedJobs
   wallet?: WalletWarnings
 }
 

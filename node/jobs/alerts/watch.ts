@@ -23,11 +23,15 @@ export class Alerts {
     this.#options = options
   }
 
+  /** The active alerts. */
   get views(): readonly AlertView[] {
     return this.#views
   }
 
-  /** @param facts rejects while the node stops */
+  /**
+   * Starts the periodic evaluation.
+   * @param facts returns a snapshot of the node's state; it rejects during shutdown, which is ignored
+   */
   start(facts: () => Promise<AlertFacts>): void {
     const { everyMs = INTERVAL_MS } = this.#options
     this.#timer = setInterval(
@@ -44,6 +48,7 @@ export class Alerts {
     clearInterval(this.#timer)
   }
 
+  /** Evaluates all rules against a snapshot, and emits an event for each alert that was raised or has ended. */
   look(facts: AlertFacts): void {
     const previousRules = new Set(this.#views.map(({ rule }) => rule))
     this.#views = (Object.entries(RULES) as Array<[RuleName, Rule]>).flatMap(

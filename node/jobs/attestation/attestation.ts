@@ -19,7 +19,7 @@ export const RENEW_MS = HOUR_MS
 export const VALID_MS = 2 * HOUR_MS
 /** A TPM can take a minute to derive its key. */
 const CHALLENGE_TIMEOUT_MS = 3 * MINUTE_MS
-/** Bounded, because anyone with a join token can check in under many peer IDs. */
+/** Pending challenges are capped, because anyone with a join token can connect under many peer IDs. */
 const MAX_CHALLENGES = 1024
 const MAX_REFUSALS = 32
 
@@ -141,7 +141,7 @@ export class Attestation {
       const qualifying = qualifyingData({ network, owner: self, peer, nonce: challenge.nonce })
       const match = verifyAttestation(evidence, qualifying, this.#stored)
       this.#refusals.delete(peer)
-      // Each boot has a new peer ID, and a machine runs only its latest boot.
+      // A machine gets a new peer ID at each boot, so drop the verdicts for its earlier peer IDs.
       const otherMachines = others.filter(({ machine }) => machine !== match.machine)
       this.#setVerdicts([...otherMachines, { peer, ...match, at: now() }])
       return undefined

@@ -23,7 +23,8 @@ export interface Allowlists {
 }
 
 /**
- * Returns the names of the machine and the image. @throws AttestationError, which names the first register that differs
+ * Returns the names of the matching machine and image.
+ * @throws AttestationError, which names the first register that differs
  */
 export function verifyAttestation(
   evidence: Evidence,
@@ -43,7 +44,8 @@ export function verifyAttestation(
   for (const pcr of [12, 13] as const) if (pcrs[pcr] !== ZERO_PCR) throw mismatch(pcr, 'is not zero')
   const sameKernel = lists.images.filter(({ pcr11 }) => pcr11 === pcrs[11])
   if (sameKernel.length === 0) throw mismatch(11, 'is not that of a listed image')
-  // Any program can extend PCR 11 to that value. Only the firmware's PCR 4 shows what has booted.
+  // PCR 11 alone proves nothing, because any program can extend it to the expected value. Only PCR 4, which the
+  // firmware measures, shows what has booted.
   const image = sameKernel.find(({ pcr4 }) => pcr4.includes(pcrs[4]))
   if (image === undefined) throw mismatch(4, 'shows that the listed image was not booted directly')
   return { machine: machine.name, image: image.name }

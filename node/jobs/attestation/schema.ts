@@ -11,6 +11,7 @@ export const ListedMachineSchema = IdentitySchema.omit({ hardwareReport: true })
   hasSnpReport: z.boolean().describe('whether an AMD SEV-SNP report was verified at its enrolment')
 })
 
+/** A verdict: the record that a node has proved to run an accepted image on an accepted machine. */
 export const AttestedSchema = z.object({
   ...all(z.string(), 'peer', 'machine', 'image'),
   at: Count.describe('when its last quote was verified')

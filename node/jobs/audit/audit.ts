@@ -1,4 +1,7 @@
-/** Reports which providers have held a dataset, and accepts requests to delete it from them. */
+/**
+ * Reports which providers have held a dataset (its holders), and accepts requests to delete it from them. The data
+ * comes from the audit trail, this node's permanent record of the providers of each job.
+ */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import type { DataLibrary } from '../../files/data/library.ts'
@@ -39,18 +42,21 @@ export class Audit {
     return [...new Set([...library.names().map(({ name }) => name), ...(await trail.names())])].sort()
   }
 
-  /** @throws DataError unknown */
+  /**
+   * Returns every provider that has held the dataset, with the state of its deletion.
+   * @throws DataError with the code `unknown` if there is no such dataset
+   */
   async where(name: string): Promise<DatasetTrail> {
     const holders: HolderView[] = []
-    for (const entry of await this.#entriesOf(name)) holders.push(...(await this.#views(entry, name)))
+    for (const entry of await this.#entriesOf(name)) holders.push(...(await this.#holderViews(entry, name)))
     holders.sort((a, b) => a.fromAt - b.fromAt)
     const gaps = await this.#options.trail.gaps()
     return { name, sinceAt: this.#options.trail.sinceAt, ...(gaps.length === 0 ? {} : { gaps }), holders }
   }
 
   /**
-   * Requests deletion from all holders. Resolves once the request is on disk; confirmations arrive later. @throws
-   * DataError unknown
+   * Requests deletion from all holders. Resolves once the request is on disk; confirmations arrive later.
+   * @throws DataError with the code `unknown` if there is no such dataset
    */
   async forget(name: string): Promise<void> {
     for (const { job } of await this.#entriesOf(name))
@@ -67,11 +73,12 @@ export class Audit {
     this.#requests.retryNow()
   }
 
+  /** Returns the holders of one job's content. */
   async ofJob(job: JobId): Promise<HolderView[]> {
     const { trail, history } = this.#options
     await trail.settled()
     const entry = (await trail.get(job)) ?? (await history.get(job).then((past) => past && fromHistory(past)))
-    return entry === undefined ? [] : await this.#views(entry)
+    return entry === undefined ? [] : await this.#holderViews(entry)
   }
 
   /** Allows deleting a result that the job's provider stores. Until it is released, such a result defers deletion. */
@@ -106,7 +113,7 @@ export class Audit {
     this.#importedNamesJson = JSON.stringify(namedDatasets)
   }
 
-  async #views(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {
+  async #holderViews(entry: TrailEntry, dataset?: string): Promise<HolderView[]> {
     const { job, name: jobName, endedAt: jobEndedAt, isFromHistory } = entry
     const digest = entry.datasets.find(({ name }) => name === dataset)?.digest
     return await Promise.all(
@@ -137,8 +144,8 @@ export class Audit {
 }
 
 /**
- * Reopens the deletion request for a holder that kept shared content: the other requester may have had it deleted
- * since. The last statement stays until the next arrives.
+ * Reopens the deletion request for a holder that kept some content because another requester also uses it. That
+ * requester may have had it deleted since. The holder's last signed deletion statement is kept until a new one arrives.
  */
 function reopenShared(holder: Holder): Holder {
   return (holder.remaining ?? []).length === 0 ? holder : { ...holder, confirmedAt: undefined }

@@ -1,4 +1,7 @@
-/** Retries deletion requests until the holders confirm them, but never while a job or its result is still needed. */
+/**
+ * Sends deletion requests to holders, the providers that may have a job's data, and retries until they confirm. A
+ * request is deferred while the job or its result is still needed.
+ */
 import { MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -18,7 +21,10 @@ import type { Trail } from './trail.ts'
 const TICK_MS = 1000
 const MAX_BACKOFF_MS = 300_000
 const REQUEST_TIMEOUT_MS = 30_000
-/** A lost lead that reconnects sends its receipt first, and its Result message a little later. */
+/**
+ * How long to wait for a late result. A lost lead that reconnects sends its receipt first, and its Result message a
+ * little later.
+ */
 const LATE_RESULT_MS = 60_000
 /** A study submits its next trial within this time. */
 const NEXT_TRIAL_MS = 5000
@@ -66,18 +72,22 @@ export class DeletionRequests {
     this.#tick()
   }
 
+  /** Returns why a deletion request is still unconfirmed. */
   whyOpen(job: JobId, peer: PeerId): string {
     return this.#retries.get(`${job}/${peer}`)?.reason ?? 'no answer yet'
   }
 
-  /** Returns why deletion at this holder must be deferred, or undefined. */
+  /**
+   * Returns why deletion at this holder must be deferred, or undefined. An output's `kept` field describes a result
+   * that its provider still stores.
+   */
   async whyDeferred(entry: TrailEntry, peer: PeerId): Promise<string | undefined> {
     const { stateOf, clock } = this.#options
     const job = stateOf().requester.jobs[entry.job]
     if (job !== undefined && job.state !== JobState.ended) return 'the job is still running'
     const { awaitedStudy: study } = entry
     if (study !== undefined && this.#hasTrials(study)) return `the study ${study} is still running`
-    // Any member can hold a copy of the missing files.
+    // Result files that are not downloaded yet may have a copy on any member.
     if (
       job !== undefined &&
       mayStillGetFiles(job, clock.wallMs()) &&
@@ -160,9 +170,13 @@ export class DeletionRequests {
   /** Sends one deletion request. @returns the reason if it must be retried */
   async #request({ job, digests }: TrailEntry, peer: PeerId): Promise<string | undefined> {
     const { client, clock } = this.#options
-    const kept = (await this.#outputOf(job, peer))?.kept?.manifest.sha256
+    const storedResultDigest = (await this.#outputOf(job, peer))?.kept?.manifest.sha256
     const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
-    const response = await client.forget(peer, { job, digests: [...new Set(digests.concat(kept ?? []))] }, signal)
+    const response = await client.forget(
+      peer,
+      { job, digests: [...new Set(digests.concat(storedResultDigest ?? []))] },
+      signal
+    )
     if (response.status !== 'deleted') {
       await this.#save(job, peer, { isUnable: response.status === 'unsupported' })
       return response.status === 'not-yet' ? response.reason : 'it has not been upgraded'
@@ -180,6 +194,7 @@ export class DeletionRequests {
   }
 }
 
+/** Whether result files may still arrive for an ended job. `driverLost` means that its lead was lost. */
 function mayStillGetFiles(job: Job, nowAt: number): boolean {
   if (job.awaitsFiles === true) return true
   const isLeadLost = job.outcome?.cause === EndCause.driverLost && job.result === undefined

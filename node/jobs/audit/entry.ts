@@ -10,12 +10,14 @@ export interface TrailEntry {
   name: string
   endedAt: number | undefined
   datasets: Array<{ name: string; digest?: Digest }>
-  /** Manifests of its datasets and image. */
+  /** The manifest digests of the job's datasets and image. */
   digests: Digest[]
+  /** The providers that were awarded the job, and so could have received its content. */
   holders: Holder[]
+  /** The job is older than the audit trail, so it may have had more holders. */
   isFromHistory: boolean
   isDeletionRequested: boolean
-  /** The result that its provider stores has been downloaded, or no step needs it. */
+  /** Whether the result stored on the provider may be deleted: it has been downloaded, or no pipeline step needs it. */
   isResultReleased?: boolean
   /** The directory of that result's latest download. */
   downloadedTo?: string
@@ -71,7 +73,8 @@ export function withJob(
 }
 
 /**
- * Adds datasets to an entry. A job can gain datasets after its Award, for example through `swarm job copy` or a batch.
+ * Adds datasets to an entry. A job can gain datasets after it was awarded to providers, for example through `swarm job
+ * copy` or a batch.
  */
 export function withDatasets(entry: TrailEntry, datasets: TrailEntry['datasets']): TrailEntry {
   const added = datasets.filter(({ name }) => !entry.datasets.some((existing) => existing.name === name))
@@ -80,7 +83,7 @@ export function withDatasets(entry: TrailEntry, datasets: TrailEntry['datasets']
 
 /** Builds an entry from the job history, which records only the members of a job's last attempt. */
 export function fromHistory({ view, record }: HistoryEntry): TrailEntry {
-  // Members without an epoch were only planned, as in a dry run.
+  // Skip members that have no lease number (`epoch`). They were only planned, as in a dry run.
   const members = view.members.filter(({ epoch }) => epoch > 0 || view.startedAt !== undefined)
   return {
     job: view.job,

@@ -1,4 +1,4 @@
-/** A holder is a provider that got an Award for a job, and so could have received its content. */
+/** A holder is a provider that was awarded a job, and so could have received its content. */
 import type * as z from 'zod'
 import type { HolderSchema, HolderViewSchema } from './schema.ts'
 

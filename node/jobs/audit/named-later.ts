@@ -11,6 +11,7 @@ import type { History } from '../history/history.ts'
 export interface PastJobs {
   files: Pick<JobFiles, 'jobs' | 'get'>
   history: Pick<History, 'newestFirst'>
+  /** The local paths to which job results were written. */
   resultPlaces: Pick<ResultPlaces, 'byWriter'>
 }
 
@@ -38,19 +39,19 @@ export async function dataFlows({ files, history, resultPlaces }: PastJobs): Pro
 
 /**
  * Returns the jobs that read a dataset, directly or through the results of earlier jobs.
- * @param holders input paths that are known to contain files of the dataset
+ * @param knownInputPaths input paths that are known to contain files of the dataset
  */
 export async function derivedFrom(
   { name, path, addedAt }: NamedData,
   flows: readonly DataFlow[],
-  holders: readonly string[] = []
+  knownInputPaths: readonly string[] = []
 ): Promise<DataFlow[]> {
   const derived = new Map<JobId, DataFlow>()
   const derivedPaths = new Set([await realPathOf(path)])
-  const containingDirs = new Set([...withParents(derivedPaths).keys(), ...holders])
+  const containingDirs = new Set([...withParents(derivedPaths).keys(), ...knownInputPaths])
   for (const flow of flows) {
-    // The submission was checked against the files themselves. That is more reliable than paths, whose content may have
-    // changed since.
+    // Skip jobs whose input files were already checked against this dataset at submission. That check is more reliable
+    // than comparing paths, whose content may have changed since.
     if (flow.checkedFor[name] === addedAt) continue
     const isDerived =
       flow.inputJobs.some((job) => derived.has(job)) ||

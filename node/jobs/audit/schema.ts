@@ -10,12 +10,14 @@ import { KnownAsSchema } from '../people/schema.ts'
  */
 export const DELETION_STATES = ['not-requested', 'deferred', 'open', 'unable', 'shared', 'confirmed'] as const
 
+/** Content that a provider did not delete, with the reason. */
 const RemainingSchema = z.object({
   kind: z.enum(['data', 'environment']),
   digest: z.string(),
   reason: z.enum(['other-requester', 'in-use'])
 })
 
+/** A holder is a provider that was awarded a job, and so could have received its content. */
 export const HolderSchema = z.object({
   peer: z.string(),
   name: z.string().describe('as the provider claims'),

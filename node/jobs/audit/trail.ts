@@ -56,7 +56,8 @@ export class Trail {
   }
 
   /**
-   * Wraps the journal so that an append completes only once the trail is updated too. No Award is thus sent unrecorded.
+   * Wraps the journal so that an append completes only once the trail is updated too. The node sends an Award message
+   * only after its append completes, so every awarded provider is recorded first.
    */
   guard(journal: JournalPort, stateOf: () => PeerState): JournalPort {
     let previous: Promise<void> = Promise.resolve()
@@ -65,7 +66,7 @@ export class Trail {
         return journal.seq
       },
       append: (records) => {
-        // The driver relies on entries completing in order.
+        // The code that drives the protocol's state machine relies on appends completing in order.
         const writes = [previous, journal.append(records)]
         for (const record of records as readonly PeerRecord[]) {
           const { type } = record

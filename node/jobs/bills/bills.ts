@@ -11,7 +11,7 @@ import type { Party } from '../people/parties.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import { contentProblems, differences, type Records } from './check.ts'
 import { type Earnings, type EarningsSources, earningsOf } from './earnings.ts'
-import type { CheckedSchema, MarkedSchema, StatementsSchema } from './schema.ts'
+import type { StatementCheckResultSchema, StatementMarkResultSchema, StatementsSchema } from './schema.ts'
 import {
   isForStatement,
   monthOfReceipt,
@@ -22,8 +22,8 @@ import {
   totalsOf
 } from './statement.ts'
 
-export type StatementCheckResult = z.infer<typeof CheckedSchema>
-export type StatementMarkResult = z.infer<typeof MarkedSchema>
+export type StatementCheckResult = z.infer<typeof StatementCheckResultSchema>
+export type StatementMarkResult = z.infer<typeof StatementMarkResultSchema>
 export type Statements = z.infer<typeof StatementsSchema>
 
 class StatementError extends errorsWith('StatementError', 'ERR_STATEMENT') {}
@@ -45,8 +45,9 @@ export class Bills {
   }
 
   /**
+   * Creates the billing statement for one counterparty and month.
    * @param who a user's name, for all of their machines, or a peer ID or its suffix, for one machine
-   * @throws PeopleError unknown, own
+   * @throws PeopleError with the code `unknown`, or `own` if `who` is this node
    */
   async statement(who: string, month: string = monthOf(this.#options.now())): Promise<Statement> {
     const { self, people } = this.#options
@@ -109,7 +110,7 @@ export class Bills {
   #summary({ issuer, peers, receipts }: Statement): Pick<StatementCheckResult, 'name' | 'totals'> {
     const { self, people } = this.#options
     const { parties } = people
-    // The name in the file is not signed.
+    // The name in the statement file is not signed, so use this node's own names for the peers.
     const names = new Set((issuer === self ? peers : [issuer]).map((peer) => parties.of(peer).name))
     return {
       name: [...names].join(', '),
@@ -119,8 +120,13 @@ export class Bills {
 
   async #recordsFor({ issuer, peers, month }: Statement): Promise<Records> {
     const { self, people, verify } = this.#options
-    const own = await this.#receiptsWith(issuer === self ? peers : [issuer], month)
-    return { self, verify, mine: people.contacts.mine, own: new Map(own.map((receipt) => [receipt.id, receipt])) }
+    const localReceipts = await this.#receiptsWith(issuer === self ? peers : [issuer], month)
+    return {
+      self,
+      verify,
+      mine: people.contacts.mine,
+      own: new Map(localReceipts.map((receipt) => [receipt.id, receipt]))
+    }
   }
 
   async #receiptsWith(peers: readonly PeerId[], month: string): Promise<OwnReceipt[]> {

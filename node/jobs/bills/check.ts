@@ -7,7 +7,7 @@ import type { ReceiptVerdict } from '../job.ts'
 import {
   isForStatement,
   lineOf,
-  listOf,
+  statementSectionOf,
   monthOfReceipt,
   type OwnReceipt,
   otherSide,
@@ -87,7 +87,7 @@ export function differences(
   }
   const billed = new Set(receipts.map(({ id }) => id))
   for (const receipt of own.values()) {
-    if (billed.has(receipt.id) || listOf(receipt) !== 'receipts') continue
+    if (billed.has(receipt.id) || statementSectionOf(receipt) !== 'receipts') continue
     const missing = `${describeLine(lineOf(receipt))} is unpaid by this node's records, but is not billed`
     if (receipt.provider === self) problems.push(`${missing}: it is owed to you`)
     else warnings.push(`${missing}: you still owe it`)

@@ -1,4 +1,4 @@
-/** Sums a node's money and hours by month. */
+/** Totals a node's earnings, spending and usage hours by month. */
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { costMicro, type Money, TEST_CURRENCY } from '../../../protocol/payment/money.ts'
@@ -7,7 +7,7 @@ import type { EarningsSchema } from './schema.ts'
 import {
   type Charge,
   isForStatement,
-  listOf,
+  statementSectionOf,
   monthOfReceipt,
   type OwnReceipt,
   otherSide,
@@ -22,6 +22,7 @@ export interface EarningsSources {
   self: PeerId
   /** The spending that counts against the monthly limit. Receipts would miss the leases of providers that vanished. */
   spending: () => Array<Money & { month: string }>
+  /** The amounts claimed from payment channels. */
   claims: () => Array<{ month: string; currency: string; claimedMicro: number }>
 }
 
@@ -46,7 +47,7 @@ export async function earningsOf(
     if (payment === undefined) continue
     const { currency } = payment
     if (isProvider) months.add(month, currency, 'earnedMicro', earnedMicro(receipt))
-    if (!isForStatement(receipt) || listOf(receipt) !== 'receipts') continue
+    if (!isForStatement(receipt) || statementSectionOf(receipt) !== 'receipts') continue
     months.add(month, currency, isProvider ? 'receivableMicro' : 'payableMicro', amountMicro)
     charges.push({ month, party: parties.of(peer), provider, currency, amountMicro })
   }
@@ -64,8 +65,8 @@ export async function earningsOf(
 }
 
 /**
- * The amount earned with a receipt. Without a countersignature, payment vouchers still cover the renewed time, but a
- * statement bills nothing.
+ * The amount earned with a receipt. If the requester did not countersign it, a lease that was paid through a payment
+ * channel still earns for the renewed time, which vouchers cover. A lease that is billed by statement earns nothing.
  */
 function earnedMicro(receipt: OwnReceipt): number {
   if (receipt.signed === 'both' || receipt.paidWith !== undefined) return receipt.amountMicro

@@ -46,13 +46,15 @@ const Summary = z.object({
   totals: z.array(TotalSchema).describe("from this node's side")
 })
 
-export const CheckedSchema = Summary.extend({
+export const StatementCheckResultSchema = Summary.extend({
   valid: z.boolean(),
   problems: z.array(z.string()),
   warnings: z.array(z.string())
 })
 
-export const MarkedSchema = Summary.extend({ changed: Count.describe('number of receipts whose mark has changed') })
+export const StatementMarkResultSchema = Summary.extend({
+  changed: Count.describe('number of receipts whose mark has changed')
+})
 
 export const EarningsSchema = z.object({
   months: z

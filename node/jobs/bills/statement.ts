@@ -53,7 +53,11 @@ export function lineOf(receipt: ReceiptView): StatementLine {
 }
 
 /** The section of a statement in which a receipt is listed. */
-export function listOf({ paidWith, signed, dispute }: OwnReceipt): 'receipts' | 'paid' | 'disputed' | 'unsigned' {
+export function statementSectionOf({
+  paidWith,
+  signed,
+  dispute
+}: OwnReceipt): 'receipts' | 'paid' | 'disputed' | 'unsigned' {
   if (paidWith !== undefined) return 'paid'
   if (signed === 'both') return 'receipts'
   return dispute === '' ? 'unsigned' : 'disputed'
@@ -88,8 +92,13 @@ export function statementOf(
   head: Pick<Statement, 'month' | 'issuer' | 'name' | 'peers'>,
   receipts: readonly OwnReceipt[]
 ): Statement {
-  const lists: Pick<Statement, ReturnType<typeof listOf>> = { receipts: [], paid: [], disputed: [], unsigned: [] }
-  for (const receipt of receipts) lists[listOf(receipt)].push(lineOf(receipt))
+  const lists: Pick<Statement, ReturnType<typeof statementSectionOf>> = {
+    receipts: [],
+    paid: [],
+    disputed: [],
+    unsigned: []
+  }
+  for (const receipt of receipts) lists[statementSectionOf(receipt)].push(lineOf(receipt))
   const totals = totalsOf(lists.receipts, (provider) => provider === head.issuer)
   return { version: 1, id: statementId(lists.receipts), ...head, totals, ...lists }
 }

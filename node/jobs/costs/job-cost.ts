@@ -62,10 +62,12 @@ function estimatedUnitMs(job: Job, gang: Gang, member: GangMember, wallMs: numbe
   const renewedUnitMs = gang.unitMs[member.peer] ?? 0
   if (gang.startedAt === undefined || gang.attempt !== job.attempt) return renewedUnitMs
   const goneAt = gang.lost?.[member.peer]?.at ?? job.endedAt
-  // A lost provider can bill more than the renewed time only if the lease had an advance.
+  // A lost provider can bill more than the renewed time only if the lease had an advance (`advanceMs`): a period that
+  // is covered without further renewals.
   if (goneAt !== undefined && member.advanceMs === undefined) return renewedUnitMs
   const ranUnitMs = member.units.length * memberTimeMs(member, (goneAt ?? wallMs) - gang.startedAt)
-  // While this node was offline, the lease expired unless it had an advance.
+  // Cap the estimate, because this node may have been offline. Without renewals, a lease expires after one TTL or at
+  // the end of its advance.
   const maxUnitMs = Math.max(
     renewedUnitMs + member.units.length * gang.terms.leaseTtlMs,
     member.units.length * (member.advanceMs ?? 0)

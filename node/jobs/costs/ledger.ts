@@ -1,8 +1,9 @@
 /**
- * The total cost of each workload over all its jobs. A job's cost is computed from the protocol's state while the job
- * is in it. After that it is part of a stored sum, which outlives the job history.
+ * The total cost of each workload over all its jobs. While a job is in the protocol's state, its cost is computed from
+ * there. When the job is dropped from the state, its cost is added to a stored sum, which outlives the job history.
  *
- * Keys in the history's section: `cost/WORKLOAD` → its `Account`, `parent/JOB` → the workload of a job in the state.
+ * Keys in the job history's part of the database: `cost/WORKLOAD` → its `Account`, `parent/JOB` → the workload of a job
+ * in the state.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
@@ -10,7 +11,7 @@ import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
 import { parentNoteKey, parentOfAccounts } from '../parent.ts'
-import { lastingMs } from './lasting.ts'
+import { budgetDurationMs } from './lasting.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { remainingLimitMicro } from '../../../protocol/requester/payment/allowance.ts'
@@ -20,6 +21,7 @@ const PREFIX = 'cost/'
 interface Account {
   /** The jobs that are not in `settled` yet. */
   jobs: JobId[]
+  /** The summed cost of the jobs that have left the protocol's state. */
   settled: Cost[]
 }
 
@@ -165,5 +167,5 @@ function limitLastsMs(state: RequesterState, { currency, microPerHour }: Cost, w
   if (limit === undefined || limit.currency !== currency || microPerHour === 0) return undefined
   const all = sumCosts(Object.values(state.jobs).flatMap((job) => jobCost(job, wallMs)))
   const rate = all.find((cost) => cost.currency === currency)?.microPerHour ?? microPerHour
-  return lastingMs(remainingLimitMicro({ state, at: { wallMs } }, limit.currency), rate)
+  return budgetDurationMs(remainingLimitMicro({ state, at: { wallMs } }, limit.currency), rate)
 }

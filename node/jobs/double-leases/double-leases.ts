@@ -1,7 +1,8 @@
 /**
  * Detects, together with other nodes, providers that lease a unit twice. After each job, this node sends the lease
  * interval that the provider signed (a UnitTime) to a few connected nodes, called witnesses. Other requesters choose
- * the same witnesses. Witnesses see neither the job nor its cost.
+ * the same witnesses. Witnesses see neither the job nor its cost. Message and event names call a double lease a broken
+ * `promise`.
  */
 import { createHash, randomInt } from 'node:crypto'
 import { ANY_TIME, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
@@ -44,7 +45,7 @@ export interface DoubleLeasesOptions {
 /** A witness's response. Both fields are base64, and empty if it has none. */
 interface WitnessResponse {
   proof: string
-  /** If a provider queries itself: the latest interval that it signed, as reported by others. */
+  /** Set only if the caller is the provider in question: the latest interval that it signed, as reported by others. */
   latest: string
 }
 
@@ -53,6 +54,7 @@ export class DoubleLeases {
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
   readonly #selfCheckTimer: NodeJS.Timeout
+  /** The end of the latest interval that this node signed but that its journal lacks. */
   #missingUntilAt: number | undefined
 
   constructor(options: DoubleLeasesOptions) {
@@ -127,10 +129,10 @@ export class DoubleLeases {
   #onEvent({ event, job = '', attempt = 0, peer }: LogEvent): void {
     if (event !== 'receipt:countersigned' || typeof peer !== 'string') return
     const { stateOf, witness, self } = this.#options
-    const time = stateOf().requester.jobs[job]?.ends[endKey(attempt, peer)]?.end.receipt?.body.unitTime
-    if (time?.bytes === undefined) return
-    this.#onNewProof(witness.observe(time.bytes, self))
-    const request = { provider: peer, time: Buffer.from(time.bytes).toString('base64'), proof: '' }
+    const unitTime = stateOf().requester.jobs[job]?.ends[endKey(attempt, peer)]?.end.receipt?.body.unitTime
+    if (unitTime?.bytes === undefined) return
+    this.#onNewProof(witness.observe(unitTime.bytes, self))
+    const request = { provider: peer, time: Buffer.from(unitTime.bytes).toString('base64'), proof: '' }
     for (const each of this.#witnesses(peer)) void this.#queryWitness(each, request)
   }
 

@@ -1,4 +1,7 @@
-/** The double-lease proofs that this node has verified. They are stored in a small file until they expire. */
+/**
+ * The double-lease proofs that this node has verified. Each shows that a provider leased one unit to two jobs at once.
+ * They are stored in a small file until they expire.
+ */
 import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -18,7 +21,7 @@ export interface Proof extends DoubleLease {
   bytes: Uint8Array
 }
 
-/** One proof per provider is enough. */
+/** The maximum number of stored proofs. Only one is kept per provider. */
 const MAX_PROOFS = 1_000
 
 export class Proofs {
@@ -66,7 +69,7 @@ export class Proofs {
 }
 
 /** A proof in the form given to users and network maintainers. */
-export function shownProof({ bytes, ...doubleLease }: Proof): DoubleLease & { proof: string } {
+export function toProofView({ bytes, ...doubleLease }: Proof): DoubleLease & { proof: string } {
   return { ...doubleLease, proof: Buffer.from(bytes).toString('base64') }
 }
 

@@ -8,9 +8,9 @@ import type { PeerId, Signed, UnitTime } from '../../../protocol/messages/messag
 import { contradictionOf, makeProof, PROOF_COUNTS_MS } from '../../../protocol/reputation/proof.ts'
 import type { Proof, Proofs } from './proofs.ts'
 
-/** A witness keeps the latest `MAX_TIMES` intervals of the latest `MAX_PROVIDERS` providers, at most 10 MB. */
+/** A witness keeps the latest `MAX_INTERVALS` intervals of the latest `MAX_PROVIDERS` providers, at most 10 MB. */
 const MAX_PROVIDERS = 1_024
-const MAX_TIMES = 16
+const MAX_INTERVALS = 16
 
 export interface WitnessOptions {
   network: string
@@ -34,7 +34,7 @@ export interface NewProof {
 
 export class Witness {
   readonly #options: WitnessOptions
-  readonly #times = new Map<PeerId, ReportedUnitTime[]>()
+  readonly #intervalsByProvider = new Map<PeerId, ReportedUnitTime[]>()
 
   constructor(options: WitnessOptions) {
     this.#options = options
@@ -47,31 +47,31 @@ export class Witness {
     if (!opened.ok || opened.message.body.type !== 'unitTime') return undefined
     const { from, body } = opened.message
     if (body.untilAt < now() - PROOF_COUNTS_MS) return undefined
-    const time: ReportedUnitTime = { ...opened.message, body, bytes, by }
-    const earlierTimes = this.#times.get(from) ?? []
-    const partners = [...new Set(earlierTimes.map((each) => each.by))].filter((peer) => peer !== by)
-    const conflicting = contradictionOf(time, earlierTimes)?.bytes
-    this.#remember(time, earlierTimes)
+    const interval: ReportedUnitTime = { ...opened.message, body, bytes, by }
+    const earlierIntervals = this.#intervalsByProvider.get(from) ?? []
+    const partners = [...new Set(earlierIntervals.map((each) => each.by))].filter((peer) => peer !== by)
+    const conflicting = contradictionOf(interval, earlierIntervals)?.bytes
+    this.#remember(interval, earlierIntervals)
     const proof = conflicting && proofs.add(makeProof(conflicting, bytes))
     return proof && { proof, partners }
   }
 
   /** This provider's latest interval among those submitted here. */
   latestOf(provider: PeerId): ReportedUnitTime | undefined {
-    return this.#times
+    return this.#intervalsByProvider
       .get(provider)
       ?.toSorted((a, b) => a.body.untilAt - b.body.untilAt)
       .at(-1)
   }
 
-  /** Evicts the least recently reported providers. */
-  #remember(time: ReportedUnitTime, earlierTimes: readonly ReportedUnitTime[]): void {
-    this.#times.delete(time.from)
-    const others = earlierTimes.filter(({ body }) => body.commit !== time.body.commit)
-    this.#times.set(time.from, [...others, time].slice(-MAX_TIMES))
-    for (const oldest of this.#times.keys()) {
-      if (this.#times.size <= MAX_PROVIDERS) break
-      this.#times.delete(oldest)
+  /** Stores an interval, and evicts the least recently reported providers beyond the limit. */
+  #remember(interval: ReportedUnitTime, earlierIntervals: readonly ReportedUnitTime[]): void {
+    this.#intervalsByProvider.delete(interval.from)
+    const others = earlierIntervals.filter(({ body }) => body.commit !== interval.body.commit)
+    this.#intervalsByProvider.set(interval.from, [...others, interval].slice(-MAX_INTERVALS))
+    for (const oldest of this.#intervalsByProvider.keys()) {
+      if (this.#intervalsByProvider.size <= MAX_PROVIDERS) break
+      this.#intervalsByProvider.delete(oldest)
     }
   }
 }

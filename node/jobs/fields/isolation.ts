@@ -8,14 +8,15 @@ interface Job {
   setup?: string | undefined
 }
 
-/** `swarm serve` passes this argument to its engine, and providers rewrite it. */
+/** `swarm serve` passes this argument to its engine. Providers rewrite it, so it does not count as a fixed path. */
 const MODEL_FOLDER = '/data/model'
 const FIXED_PATH =
   /(?:(?<![\w.~})/*-]|(?:\$\w+|[})])")|\{\w+:?-|file:\/\/|sqlite:\/\/\/)\/(work|data|ray|env|swarm)(?![\w.-])/
 
 /**
- * A job that mentions a fixed path like /data requires the `paths` guarantee, unless the user specifies `any`.
- * PYTHONPATH and Swarm's variables are exempt, because providers rewrite them.
+ * Returns the job's isolation requirement. A job that mentions a fixed path like /data needs a sandbox that mounts its
+ * directories at those paths (the `paths` guarantee), unless the user specifies `any`. PYTHONPATH and Swarm's variables
+ * are exempt, because providers rewrite them.
  */
 export function isolationOf({ needs, command, env, setup = '' }: Job): string {
   const values = Object.entries(env).flatMap(([name, value]) => (/^(PYTHONPATH$|SWARM_)/.test(name) ? [] : value))

@@ -15,7 +15,10 @@ import { isUrl } from '../../files/buckets/address.ts'
 import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
 import { parseAmount } from '../../core/text/money.ts'
 
-/** The shape of a value. `least` and `most` bound a number, or the length of a string or list. */
+/**
+ * The shape of a value. `least` and `most` bound a number, or the length of a string or list. `words` is an enum,
+ * `switch` a boolean, and `orCount` means that a number is accepted too.
+ */
 export type Form =
   | { type: 'number'; isWhole: boolean; least: number; most?: number }
   | { type: 'text'; pattern?: RegExp; most?: number; orCount?: true }
@@ -27,7 +30,7 @@ export type Form =
   | { type: 'list'; of: Form; least: number }
   /** A map with user-defined keys, whose values may be null. `accepted` describes the valid values. */
   | { type: 'map'; names: RegExp; of: Form; accepted: string }
-  | { type: 'fields'; fields: Readonly<Record<string, Described>> }
+  | { type: 'fields'; fields: Readonly<Record<string, DescribedField>> }
 
 /**
  * What happens if a flag is repeated. `refused` is for restrictions: the user may mean to combine them, and keeping
@@ -66,7 +69,7 @@ function oneOrSeveral(value: string, previous: StringOrList | undefined): String
   return previous === undefined ? value : [previous, value].flat()
 }
 
-export interface Described {
+export interface DescribedField {
   kind: Kind<never, unknown>
   /** The field's description and default, as shown in `--help`, editors and the reference table. */
   meaning: string
@@ -122,13 +125,13 @@ export function amount(most: number): Kind<string | number, number> {
  * A limit in credits, such as `0.5`, or in a currency. The value is in millionths; `limit-unit.ts` determines its
  * currency.
  */
-export function cost(what: string, leastMicro: number): Kind<string | number, number> {
+export function cost(creditsLabel: string, leastMicro: number): Kind<string | number, number> {
   const read = (written: string | number): number | undefined => {
     const parsed = COST.test(String(written)) ? parseAmount(String(written)) : undefined
     // The node reads 0 as no limit, which nobody means by 0USD.
     return parsed && inRange(parsed.micro, parsed.currency === undefined ? leastMicro : 1, 1e15 - 1)
   }
-  const accepted = `${what}, like 2 or 0.25, or an amount of money above 0, like 0.50USD`
+  const accepted = `${creditsLabel}, like 2 or 0.25, or an amount of money above 0, like 0.50USD`
   return kind(accepted, 'AMOUNT', { type: 'text', pattern: COST, orCount: true }, read, {
     ...INTEGER,
     least: leastMicro
@@ -216,6 +219,7 @@ export const jobName: Kind<string, string> = {
 /** The name of a study, service or dataset. These names appear in URLs, or as folders in a sandbox. */
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
 
+/** The value of `--only`: which providers may see a job. */
 export const only: Kind<string, string> = { ...text(ONLY_PATTERN, ONLY, 'WHO'), repeat: 'refused' }
 
 const GUARANTEE = `(${GUARANTEES.join('|')})`
@@ -404,6 +408,7 @@ export const files = customKind(
   { type: 'list', of: TEXT, least: 0 },
   (written: StringOrList, baseDir) => [written].flat().map((one) => inFolder(one, baseDir))
 )
+/** Notification targets, for `--notify`. */
 export const targets = customKind(
   `${TARGETS}; or a list of them`,
   'HOW',
@@ -437,7 +442,7 @@ export const dataSets = customKind(
     pairs(written, (location) => (isLocalDataPath(location) ? inFolder(location, baseDir) : location))
 )
 /** Durations, keyed by phase name. */
-export function times(phases: Readonly<Record<string, Described>>): Kind<ValuesByName, never> {
+export function times(phases: Readonly<Record<string, DescribedField>>): Kind<ValuesByName, never> {
   const accepted = `a map of ${formatList(Object.keys(phases), 'and')} to times`
   return customKind(accepted, 'PHASE=TIME', { type: 'fields', fields: phases }, (written: ValuesByName) =>
     pairs(written)

@@ -9,7 +9,7 @@ import { parseAmount } from '../../core/text/money.ts'
 
 export { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 
-export type Limited = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
+export type CostLimits = Pick<Requirements, 'limitUnit' | 'maxPriceMicroPerGpuHour'>
 
 /** The denomination of a limit as the user wrote it. */
 export function writtenUnit(written: string | number): string {
@@ -17,6 +17,6 @@ export function writtenUnit(written: string | number): string {
 }
 
 /** The currency of the limits. Undefined for credits, or if there are no limits. */
-export function limitCurrency({ limitUnit }: Limited): Currency | undefined {
+export function limitCurrency({ limitUnit }: CostLimits): Currency | undefined {
   return limitUnit === CREDITS ? undefined : limitUnit
 }

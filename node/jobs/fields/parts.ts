@@ -37,7 +37,9 @@ export type Part = 'needs' | 'gpus' | 'times' | 'job' | 'service'
 type NameIn<P extends Part, K extends keyof AllFields> = AllFields[K] extends { to: `${P}.${infer Name}` }
   ? Name
   : never
+/** The names of the fields that have a default (`unset`), and so are always in the API request. */
 type AlwaysSet = { [K in keyof AllFields]: AllFields[K] extends { unset: unknown } ? K : never }[keyof AllFields]
+/** The fields of one section of the API request. A field's `to` is its path there, as `SECTION.NAME`. */
 export type PartOf<P extends Part> = { [K in AlwaysSet as NameIn<P, K>]: Value<AllFields[K]> } & {
   [K in Exclude<keyof AllFields, AlwaysSet> as NameIn<P, K>]?: Value<AllFields[K]> | undefined
 }

@@ -1,6 +1,9 @@
-/** Builds zod schemas from the fields' forms, for user-written files and for API requests. */
+/**
+ * Builds zod schemas for user-written files and for API requests, from each field's `Form`: the description of its
+ * value's shape in `kinds.ts`.
+ */
 import * as z from 'zod'
-import type { Described, Form, Kind } from './kinds.ts'
+import type { DescribedField, Form, Kind } from './kinds.ts'
 import { fieldsOf, type InFile, type Part, type PartOf } from './parts.ts'
 import { type Field, JOB_FIELDS, MAX_REPLICAS } from './table.ts'
 
@@ -59,7 +62,7 @@ export function fileSchema<W>({ written, accepted }: Kind<W, unknown>): z.ZodTyp
 }
 
 /** The schemas of fields in a file. All of them are optional. */
-export function fileShape<Fields extends Readonly<Record<string, Described & { inFiles?: string }>>>(
+export function fileShape<Fields extends Readonly<Record<string, DescribedField & { inFiles?: string }>>>(
   fields: Fields
 ): { [K in keyof InFile<Fields>]-?: z.ZodOptional<z.ZodType<NonNullable<InFile<Fields>[K]>>> } {
   const shape = Object.entries(fields).map(([name, { kind, meaning, inFiles = name }]) => [
@@ -70,7 +73,7 @@ export function fileShape<Fields extends Readonly<Record<string, Described & { i
 }
 
 /**
- * The schema of a job in a file.
+ * The schema of a job in a file. For a study or service, it omits the fields whose `not` list names that kind.
  * @param fileKind the kind of file; omit it for a job file
  */
 export function jobSchema(
@@ -103,7 +106,10 @@ export function apiSchema<V>({ value, written, accepted }: Kind<never, V>, unset
   return schemaOf(form, error) as z.ZodType<V, V>
 }
 
-/** The schemas for one section of the API request. Fields with an `unset` value are required. */
+/**
+ * The schemas for one section of the API request. Fields with a default (`unset`) are required, because the client
+ * always sends them.
+ */
 export function apiShape<P extends Part>(
   part: P
 ): {

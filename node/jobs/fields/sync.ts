@@ -1,4 +1,7 @@
-/** What `--sync` implies, and what it cannot be combined with. */
+/**
+ * What `--sync` implies, and what it cannot be combined with. The flag selects a low-bandwidth way to synchronize
+ * PyTorch DDP training.
+ */
 import { Feature } from '../../../protocol/fit/features.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'

@@ -8,7 +8,7 @@ import { FAMILY_PATTERN } from '../../../protocol/messages/shape.ts'
 import { TARGETS } from '../../core/notify/target.ts'
 import { formatDuration, HOUR_MS } from '../../core/text/duration.ts'
 import * as kinds from './kinds.ts'
-import { cost, type Described, text, time, integer, booleanFlag } from './kinds.ts'
+import { cost, type DescribedField, text, time, integer, booleanFlag } from './kinds.ts'
 import { SYNC_MODES } from '../../../protocol/messages/common.ts'
 
 /** The headings under which `--help` lists the flags, in order. */
@@ -28,6 +28,7 @@ export const FIELD_HEADINGS = {
 interface FieldOptions {
   /** Its heading in `--help`. */
   topic?: keyof typeof FIELD_HEADINGS
+  /** Its short flag, like `-e`. */
   short?: string
   /** Its name in files, if it differs from that of its flag. */
   inFiles?: string
@@ -41,15 +42,15 @@ interface FieldOptions {
   /** The workloads that lack this field, because they set it themselves or have no use for it. */
   not?: ReadonlyArray<'study' | 'service' | 'notebook'>
   /**
-   * Set if study and service files accept the field but ignore it, for compatibility with an earlier release. The text
-   * explains this, and what to do instead.
+   * Set if study and service files accept the field but ignore it, for compatibility with an earlier release. The value
+   * is the field's description there: it says so, and what to do instead.
    */
   ignored?: string
   /** The manual page with details. */
   page?: string
 }
 
-export interface Field extends Described, FieldOptions {}
+export interface Field extends DescribedField, FieldOptions {}
 
 function field<K, const M extends FieldOptions>(
   kind: K,
@@ -61,8 +62,8 @@ function field<K, const M extends FieldOptions>(
 
 /**
  * The phases of a job, with the minimum and maximum timeout of each. `bids` must end within the 60 s for which an offer
- * is valid, the others within what providers accept (`protocol/limits.ts`). The timeouts for awards and commits depend
- * on how long a hold lasts, and cannot be set.
+ * is valid, the others within what providers accept (`protocol/limits.ts`). The timeouts for the protocol's Award and
+ * Commit steps cannot be set: they depend on how long a provider keeps units reserved before a lease starts.
  */
 export const PHASES = {
   bids: field(time('100ms', '50s'), 'timeout for collecting bids (default: 3s)'),
@@ -241,7 +242,7 @@ export const PROGRAM_FIELDS = {
 }
 
 /** The default time limit of a job, as the user would write it. */
-export const DEFAULT_TERM = `${DEFAULT_TERM_MS / HOUR_MS}h`
+export const DEFAULT_MAX_TIME = `${DEFAULT_TERM_MS / HOUR_MS}h`
 
 /** Every field, keyed by flag name (`maxPrice`: `--max-price`). */
 export const JOB_FIELDS = {
@@ -272,7 +273,7 @@ export const JOB_FIELDS = {
   ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,
-  maxTime: field(time(), `stop the job after this time (default: ${DEFAULT_TERM})`, {
+  maxTime: field(time(), `stop the job after this time (default: ${DEFAULT_MAX_TIME})`, {
     topic: 'common',
     to: 'needs.termMs',
     unset: DEFAULT_TERM_MS
@@ -381,7 +382,10 @@ export const JOB_FIELDS = {
   )
 }
 
-/** More than anybody can lease, yet low enough that a typo with an extra digit stays affordable. */
+/**
+ * The maximum number of replicas. It is more than anybody can lease, yet low enough that a typo with an extra digit
+ * stays affordable.
+ */
 export const MAX_REPLICAS = 1000
 
 /** A service's fields in addition to those of its job. `replicas` is parsed by dedicated code. */

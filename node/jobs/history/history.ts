@@ -2,7 +2,7 @@
  * Long-term storage for this node's ended jobs. The protocol's state drops them after minutes, so that transitions and
  * snapshots do not get slower as jobs accumulate.
  *
- * Keys of the section: `at/TIME/JOB` → the job, `id/JOB` → the time in its key, `log/TIME/JOB` → its log's disk usage.
+ * Database keys: `at/TIME/JOB` → the job, `id/JOB` → the time in its key, `log/TIME/JOB` → its log's disk usage.
  */
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
@@ -52,7 +52,10 @@ export class History {
     })
   }
 
-  /** The first call reads the whole history. After that, the index is updated with each change. */
+  /**
+   * Returns the index of jobs by parent workload. The first call reads the whole history. After that, the index is
+   * updated with each change.
+   */
   async index(): Promise<ParentIndex> {
     this.#index ??= this.#readIndex()
     try {

@@ -10,22 +10,22 @@ const MAX_LINKS = 4096
 const TTL_MS = 7 * 24 * 3_600_000
 const SAVE_AFTER_MS = 5_000
 
-const ENTRY = z.object({
+const LinkSchema = z.object({
   at: z.number(),
   kind: z.string(),
   rttMs: z.number().min(0),
   mbps: z.number().min(0).optional()
 })
-const SAVED = z.array(z.tuple([z.string(), ENTRY])).catch([])
+const SavedLinksSchema = z.array(z.tuple([z.string(), LinkSchema])).catch([])
 
 export class KnownLinks {
   readonly #file: string
-  readonly #links = new RecentMap<string, z.infer<typeof ENTRY>>(MAX_LINKS)
+  readonly #links = new RecentMap<string, z.infer<typeof LinkSchema>>(MAX_LINKS)
   #timer: NodeJS.Timeout | undefined
 
   constructor(file: string) {
     this.#file = file
-    for (const [key, entry] of SAVED.parse(readJsonSync(file))) this.#links.set(key, entry)
+    for (const [key, entry] of SavedLinksSchema.parse(readJsonSync(file))) this.#links.set(key, entry)
   }
 
   all(nowAt: number): PastLinks {
@@ -34,7 +34,7 @@ export class KnownLinks {
 
   onEvent({ event, t: at, peer = '', other, kind, rttMs, receiveMbps }: LogEvent): void {
     if (event !== 'network:path') return
-    const entry = ENTRY.safeParse({ at, kind, rttMs, mbps: receiveMbps }).data
+    const entry = LinkSchema.safeParse({ at, kind, rttMs, mbps: receiveMbps }).data
     if (entry === undefined) return
     const key = linkKey(String(other), peer)
     const previous = this.#links.get(key)
@@ -52,7 +52,7 @@ export class KnownLinks {
     try {
       replaceFileSync(this.#file, JSON.stringify([...this.#links]), { isDurable: false })
     } catch {
-      // Later jobs measure again.
+      // Losing this cache is harmless: later jobs measure the links again.
     }
   }
 }

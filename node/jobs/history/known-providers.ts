@@ -10,7 +10,7 @@ import type { KnownProviderSchema } from './schema.ts'
 export type KnownProvider = z.infer<typeof KnownProviderSchema>
 
 /** The number of recent receipts to read. This many are representative, and quick to read. */
-export const RECEIPTS_READ = 2_000
+export const MAX_RECENT_RECEIPTS = 2_000
 
 export async function knownProviders(
   receipts: AsyncIterable<Pick<ReceiptView, 'role' | 'provider' | 'job' | 'cause' | 'unitMs'>>,

@@ -11,11 +11,11 @@ const DEFAULT_LIMIT = 1000
 /** Release 0.1.0 kept jobs for this long, and always listed all of them. */
 const ALWAYS_LISTED_MS = 7 * 86_400_000
 
-/** Extra filters for the grouped list, beyond those of the API. */
+/** Extra filters for the job list that is grouped by workload, beyond those of the API. */
 export interface HistoryQuery extends JobQuery {
-  /** Only the jobs with these `groupKey`s. */
+  /** Only the jobs of these workloads, identified by `groupKey`. */
   within?: readonly string[] | undefined
-  /** Like `before`, but a position that need not belong to a job. */
+  /** Only the jobs older than this position in the list. Unlike `before`, it need not identify an existing job. */
   olderThan?: Position | undefined
   /** Return `totals` instead of jobs. */
   totals?: true

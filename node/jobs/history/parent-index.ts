@@ -29,14 +29,14 @@ interface Group {
   command: string[]
   /** Every state that one of its jobs has had. */
   states: Set<string>
-  spent: Spent
+  spent: SpendingByCurrency
 }
 
 /**
- * Amounts in millionths, keyed by currency. `estimates` is a count rather than a flag, so that a job can be subtracted
- * again.
+ * Amounts in millionths, keyed by currency. `estimates` counts the jobs whose cost is only an estimate. It is a count
+ * rather than a flag, so that a job can be subtracted again.
  */
-type Spent = Map<string | undefined, { micro: number; estimates: number }>
+type SpendingByCurrency = Map<string | undefined, { micro: number; estimates: number }>
 
 export function groupKey({ parent }: Pick<ListedJob, 'parent'>): string {
   return parent === undefined ? NO_PARENT : parentKey(parent)
@@ -144,14 +144,14 @@ function countOlder(jobs: readonly Position[], position: Position): number {
   return low
 }
 
-function addSpent(spent: Spent, costs: readonly Cost[] | undefined, sign: 1 | -1): void {
+function addSpent(spent: SpendingByCurrency, costs: readonly Cost[] | undefined, sign: 1 | -1): void {
   for (const { currency, spentMicro, isEstimate } of costs ?? []) {
     const { micro = 0, estimates = 0 } = spent.get(currency) ?? {}
     spent.set(currency, { micro: micro + sign * spentMicro, estimates: estimates + (isEstimate === true ? sign : 0) })
   }
 }
 
-function costOf(spent: Spent): Cost[] {
+function costOf(spent: SpendingByCurrency): Cost[] {
   return sumCosts(
     [...spent].map(([currency, { micro, estimates }]) => ({
       ...(currency !== undefined && { currency }),

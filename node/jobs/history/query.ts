@@ -4,11 +4,11 @@ import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts
 import { matchesParent, type Parent } from '../parent.ts'
 
 /** Aliases for several phases or causes. `failed` covers every unsuccessful end except a stop by the user. */
-const GROUPS = ['active', 'failed'] as const
+const STATE_ALIASES = ['active', 'failed'] as const
 
 /** What `JobQuery.states` accepts: the phase of a job or, after its end, the cause of the end. */
 export const JOB_STATES: readonly string[] = [
-  ...new Set([...GROUPS, ...Object.values(JobPhase), ...Object.values(EndCause)])
+  ...new Set([...STATE_ALIASES, ...Object.values(JobPhase), ...Object.values(EndCause)])
 ]
 
 /** A job's position in the sort order. */
@@ -48,7 +48,10 @@ export function matchesFacts(facts: JobFacts, query: JobQuery): boolean {
   )
 }
 
-/** Whether the job was only planned. Also checks the outcome, the only evidence in the history of older versions. */
+/**
+ * Whether the job was only planned, and never ran. Older versions stored no flag for this, so the outcome's text is
+ * checked too.
+ */
 function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobView): boolean {
   if (startedAt !== undefined || logParts.length > 0) return false
   return dryRun === true || phase === JobPhase.planned || /^(dry run:|the plan was )/.test(outcome?.detail ?? '')

@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { LogEvent } from '../../core/events/events.ts'
-import { latestIn, scalarsIn } from './scalars.ts'
+import { latestScalarsIn, scalarsIn } from './scalars.ts'
 
 function batch(number: number, steps: number[], values: number[], summary = false): LogEvent {
   const curves = [{ run: '', tag: 'loss', steps, values }]
@@ -10,7 +10,7 @@ function batch(number: number, steps: number[], values: number[], summary = fals
 test('a resumed run replaces the later steps, so its curve ends with the latest value', (t) => {
   const events = [batch(1, [0, 1, 2, 3, 4], [0, 1, 2, 3, 4]), batch(2, [1, 3], [101, 103])]
   t.deepEqual(scalarsIn(events), [{ run: '', tag: 'loss', steps: [0, 1, 3], values: [0, 101, 103] }])
-  t.like(latestIn(events), [{ step: 3, value: 103 }])
+  t.like(latestScalarsIn(events), [{ step: 3, value: 103 }])
 })
 
 test('a summary fills a gap and keeps the detail around it', (t) => {

@@ -1,6 +1,6 @@
 /**
- * Extracts the scalars that a program logged from its events. The node and the CLI both use this module, so it does no
- * IO.
+ * Extracts the scalar metrics that a program logged, such as its loss, from the job's events. The node and the CLI both
+ * use this module, so it does no IO.
  */
 import {
   curveKey,
@@ -29,7 +29,7 @@ export function scalarsIn(events: readonly LogEvent[]): LoggedCurve[] {
   return lossesFirst([...all.values()].map((parts) => downsampleCurve(joinParts(parts), maxPointsPerCurve)))
 }
 
-export function latestIn(events: readonly LogEvent[]): LatestScalar[] {
+export function latestScalarsIn(events: readonly LogEvent[]): LatestScalar[] {
   return batchesIn(events).reduce<LatestScalar[]>((latest, curves) => latestScalars(latest, curves), [])
 }
 
@@ -49,8 +49,8 @@ function joinParts(parts: readonly CurvePart[]): LoggedCurve {
 }
 
 /**
- * Returns the batches in logging order, since a summary can arrive after newer points. Empty if the program uses
- * `swarm.report`.
+ * Returns the batches of points in logging order, since a summary (a downsampled copy of the curve) can arrive after
+ * newer points. Empty if the program uses `swarm.report`.
  */
 function batchesIn(events: readonly LogEvent[]): CurvePart[][] {
   if (events.some(({ event }) => event === 'job:progress')) return []

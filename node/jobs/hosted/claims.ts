@@ -13,8 +13,9 @@ import { Queue } from '../../core/queues.ts'
 const LIST_FIELDS = ['leases', 'data', 'kept', 'requirements', 'locks', 'environmentDirs', 'overlaps'] as const
 
 /**
- * `data` lists the manifests of datasets and images, and `kept` those of stored results. `overlaps` lists pairs `OWN
- * OTHER` of manifests that share a file or layer.
+ * The content and leases of one job on this provider. `data` lists the manifest digests of datasets and images, and
+ * `kept` those of stored results. `overlaps` lists pairs of manifests that share a file or layer, as strings `OWN
+ * OTHER`, with this job's manifest first.
  */
 export interface JobClaim extends Record<(typeof LIST_FIELDS)[number], string[]> {
   /** The job's text has been erased from the store and the logs. */

@@ -16,7 +16,7 @@ const ROWS_PER_SLICE = 500
 const MAX_HOSTS = 64
 const OTHER_HOSTS = 'other hosts'
 
-/** `firstAt` is the end of the day's first request. */
+/** `firstAt` is the time at which the day's first request to this host ended. */
 export type ContactedHost = HostUser & HostTraffic & { firstAt: number }
 
 export class ContactedHosts {

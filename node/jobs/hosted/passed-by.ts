@@ -16,9 +16,13 @@ import { isExempt } from '../../../protocol/provider/price.ts'
 const MAX_SEEN_JOBS = 10_000
 
 /** Jobs that this machine could have run at a lower price. */
-export type Missed = z.infer<typeof MissedSchema>
+export type MissedJobs = z.infer<typeof MissedSchema>
 
-type Counts = Record<keyof Missed, number>
+/**
+ * `withoutLimit` counts the jobs that could spend nothing in this provider's currency. `bestMicro` is the highest price
+ * per GPU hour that one of the jobs would have paid.
+ */
+type Counts = Record<keyof MissedJobs, number>
 
 const ZERO_COUNTS: Counts = { jobs: 0, withoutLimit: 0, bestMicro: 0 }
 
@@ -58,7 +62,7 @@ export class MissedJobCounter {
   }
 
   /** The jobs missed in the last `days` days at a price in `currency`, or in credits if it is omitted. */
-  async list(days: number, currency?: string): Promise<Missed> {
+  async list(days: number, currency?: string): Promise<MissedJobs> {
     await this.#writeQueue.idle()
     const range = { gt: dayKey(this.#now() - days * DAY_MS, currency), lt: `price${currency ?? ''}/~` }
     const found = await this.#section.values(range).all()
@@ -80,7 +84,10 @@ function missedOffer({ needs, isInquiry }: JobOffer, settings: ProviderSettings)
   return { jobs: 1, withoutLimit: Number(cannotPay), bestMicro: cannotPay ? 0 : needs.maxPriceMicroPerGpuHour }
 }
 
-/** A job refuses a bid above its price ceiling. */
+/**
+ * Counts a Refusal message with which a job rejected this provider's bid as too expensive. `of` is the refused message
+ * type, and `asked` the job's price ceiling.
+ */
 function missedBid({ of, asked }: Refusal, { priceMicroPerGpuHour }: ProviderSettings): Counts | undefined {
   if (of !== 'bid') return undefined
   const ceilingMicro = parseAmount(asked.replace(CREDITS, ''))?.micro ?? Infinity

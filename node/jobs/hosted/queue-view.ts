@@ -8,7 +8,7 @@ import { omitUndefined } from '../../core/given.ts'
 import type { QueuedView } from '../node-schema.ts'
 
 /** A length limit, because the GPU model names come from the requester. */
-const MAX_REQUEST_CHARS = 60
+const MAX_GPU_KIND_CHARS = 60
 
 /** The queued jobs, in the order in which they will run, as far as that is known. */
 export function queueViews(live: ProviderLive, self: PeerId, clock: Clock): QueuedView[] {
@@ -20,12 +20,12 @@ export function queueViews(live: ProviderLive, self: PeerId, clock: Clock): Queu
     sinceAt: Math.round(wallMs - (monoMs - sinceMono)),
     nodes: needs.nodes,
     gpus: needs.gpus?.count ?? 0,
-    ...omitUndefined({ place, gpuKind: needs.gpus && kindOf(needs.gpus) })
+    ...omitUndefined({ place, gpuKind: needs.gpus && gpuKindOf(needs.gpus) })
   }))
 }
 
 /** Undefined if any GPU will do. */
-function kindOf(request: GpuRequest): string | undefined {
+function gpuKindOf(request: GpuRequest): string | undefined {
   const text = formatGpuRequest({ ...request, count: 1 })
-  return text === '1' ? undefined : text.slice(0, MAX_REQUEST_CHARS)
+  return text === '1' ? undefined : text.slice(0, MAX_GPU_KIND_CHARS)
 }

@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
 import { KnownAsSchema } from '../people/schema.ts'
 
+/** The jobs that this provider missed because of its price. */
 export const MissedSchema = z.object({
   jobs: Count,
   withoutLimit: Count.optional().describe("those of them that could spend nothing in the price's unit"),
@@ -11,6 +12,7 @@ export const MissedSchema = z.object({
   )
 })
 
+/** The stored record of one lease that ran on this provider. */
 export const HostedJobSchema = z.object({
   ...all(z.string(), 'job', 'name', 'requester'),
   cause: z.string().describe('such as `succeeded`'),
@@ -26,11 +28,13 @@ export const HostedJobSchema = z.object({
   sentBytes: Count.optional()
 })
 
+/** A hosted job as the API returns it, with the requester's name. */
 export const HostedSchema = HostedJobSchema.extend({
   friend: z.string().optional().describe("the requester's name, if a friend"),
   knownAs: KnownAsSchema
 })
 
+/** A web host that this provider contacted on behalf of a job. */
 export const ContactedSchema = z.object({
   ...all(z.string(), 'job', 'requester', 'host'),
   ...all(Count, 'attempt', 'firstAt', 'receivedBytes', 'sentBytes'),

@@ -1,4 +1,7 @@
-/** Outgoing and incoming connections between invited nodes and services. */
+/**
+ * Connections to services that are shared by invitation: from this node to another node's service, and from invited
+ * nodes to this node's services.
+ */
 import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -8,13 +11,13 @@ import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts
 import { type Invitation, InvitationError, openInvitation, sealInvitation } from './invitation.ts'
 
 /** Authorizes a node by its key. Returns the handler for its connection, or undefined if access is denied. */
-export type Admit = (key: string, from: PeerId) => Promise<((connection: Duplex) => void) | undefined>
+export type AuthorizeConnection = (key: string, from: PeerId) => Promise<((connection: Duplex) => void) | undefined>
 
 /** The maximum number of addresses in an invitation. More would make it longer for little benefit. */
 const MAX_ADDRS = 6
 const CONNECT_TIMEOUT_MS = 20_000
 
-export interface InvitedOptions {
+export interface ServiceInvitationsOptions {
   network: string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
@@ -24,12 +27,14 @@ export interface InvitedOptions {
   verify: Verify
 }
 
-/** See `SwarmNode.invited`. */
-export class Invited {
-  readonly #options: InvitedOptions
-  #admit: Admit = async () => undefined
+/**
+ * Creates and reads service invitations, and opens and authorizes their connections. Exposed as `SwarmNode.invited`.
+ */
+export class ServiceInvitations {
+  readonly #options: ServiceInvitationsOptions
+  #authorize: AuthorizeConnection = async () => undefined
 
-  constructor(options: InvitedOptions) {
+  constructor(options: ServiceInvitationsOptions) {
     this.#options = options
   }
 
@@ -63,13 +68,16 @@ export class Invited {
   }
 
   /** Sets the authorization callback. Until then, all connections are refused. */
-  onConnection(admit: Admit): void {
-    this.#admit = admit
+  onConnection(admit: AuthorizeConnection): void {
+    this.#authorize = admit
   }
 
-  /** Authorizes an incoming connection, and returns its handler. @throws TransferError refused */
+  /**
+   * Authorizes an incoming connection, and returns its handler.
+   * @throws TransferError with the code `refused`
+   */
   async admit(key: string, from: PeerId): Promise<(connection: Duplex) => void> {
-    const handler = this.#options.isBanned(from) ? undefined : await this.#admit(key, from)
+    const handler = this.#options.isBanned(from) ? undefined : await this.#authorize(key, from)
     if (handler === undefined) throw new TransferError(TransferErrorCode.refused, 'this invitation is not valid')
     return handler
   }

@@ -15,7 +15,8 @@ export type LimitView = z.infer<typeof LimitSchema>
 export interface MonthlyLimit {
   view: () => LimitView
   /**
-   * Saves the limit, which also applies to running jobs. Undefined means that no money may be spent. @throws NodeError
+   * Saves the limit, which also applies to running jobs. Undefined means that no money may be spent.
+   * @throws NodeError
    */
   set: (limit: Money | undefined) => LimitView
 }
@@ -33,7 +34,7 @@ export interface LimitOptions {
 export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: LimitOptions): MonthlyLimit {
   const { micro = 0, currency } = parseAmount(config.monthlyLimit ?? '') ?? {}
   let limit = currency === undefined ? undefined : { micro, currency }
-  refuseForProject(config, limit)
+  rejectLimitWithProjectKey(config, limit)
   report({ type: 'paymentPolicy', monthlyLimit: limit, isPrivate })
 
   const view = (): LimitView => {
@@ -44,7 +45,7 @@ export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: Li
     return { month, ...omitUndefined({ limit }), spent }
   }
   const set = (next: Money | undefined): LimitView => {
-    refuseForProject(config, next)
+    rejectLimitWithProjectKey(config, next)
     patchConfigFile(configFileOf(config.dataDir), { monthlyLimit: next && formatAmount(next.micro, next.currency) })
     limit = next
     report({ type: 'paymentPolicy', monthlyLimit: limit, isPrivate })
@@ -53,7 +54,7 @@ export function openMonthlyLimit({ config, isPrivate, stateOf, report, now }: Li
   return { view, set }
 }
 
-function refuseForProject({ projectKey }: LimitOptions['config'], limit: Money | undefined): void {
+function rejectLimitWithProjectKey({ projectKey }: LimitOptions['config'], limit: Money | undefined): void {
   if (projectKey === undefined || limit === undefined) return
   throw new NodeError(
     NodeErrorCode.limitRefused,

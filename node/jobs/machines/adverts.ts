@@ -1,4 +1,7 @@
-/** Looks up all resource adverts in the network. Callers within a few seconds share one lookup. */
+/**
+ * Looks up all adverts in the network: the announcements in which providers list their resources. Callers within a few
+ * seconds share one lookup.
+ */
 import { NO_REQUIREMENTS, type PeerId, type ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 

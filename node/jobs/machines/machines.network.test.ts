@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { saveMembership } from '../../core/config/membership.ts'
-import { keepNetwork, newSecret } from '../../core/networks/networks.ts'
+import { saveNetworkSecret, newSecret } from '../../core/networks/networks.ts'
 import { HOUR_MS } from '../../core/text/duration.ts'
 import type { MachineView } from '../machine-schema.ts'
 import type { SwarmNode } from '../node.ts'
@@ -37,7 +37,7 @@ async function privateNetwork(t: ExecutionContext, names: readonly string[]): Pr
   const secret = newSecret()
   for (const name of names) {
     mkdirSync(join(network.dir, name), { mode: 0o700 })
-    keepNetwork(join(network.dir, name), network.name, { secret, addresses: [] })
+    saveNetworkSecret(join(network.dir, name), network.name, { secret, addresses: [] })
   }
   return network
 }

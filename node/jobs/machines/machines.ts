@@ -22,10 +22,10 @@ const SAVE_INTERVAL_MS = 10 * MINUTE_MS
 /** How long `list` waits for reports. Late ones appear in the next list. */
 const LIST_TIMEOUT_MS = 3_000
 /**
- * How long a response is cached: for online and offline machines while the list is being viewed, and while nobody views
- * it.
+ * How long a response is cached. `online` and `offline` apply to such machines while the list is being viewed, and
+ * `unwatched` applies while nobody views it.
  */
-const FRESH_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
+const CACHE_TTL_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
 /** A network member or join-token machine is dropped from the list after being offline for this long. */
 const RETENTION_MS = 90 * DAY_MS
 
@@ -115,13 +115,14 @@ export class Machines {
   }
 
   /**
-   * Queries every machine whose cached response is stale. Adverts reveal members that this node is not connected to.
+   * Queries every machine whose cached response is stale. In a private network, providers' adverts reveal network
+   * members that this node is not connected to.
    */
   async #refresh(): Promise<void> {
     const { known, isPrivate, people, p2p } = this.#options
     const connected = this.#connected()
     const listed = [...this.#relations(connected).keys()]
-    const stale = listed.filter((peer) => connected.has(peer) && this.#isStale(peer, FRESH_MS.online))
+    const stale = listed.filter((peer) => connected.has(peer) && this.#isStale(peer, CACHE_TTL_MS.online))
     const disconnected = listed.filter((peer) => !connected.has(peer) && this.#responses.get(peer)?.isOnline === true)
     // Without a connection, a machine counts as offline until it responds again.
     for (const peer of disconnected) this.#responses.delete(peer)
@@ -132,16 +133,16 @@ export class Machines {
 
     const adverts = isPrivate ? await this.#adverts.find() : undefined
     const skipped = new Set([p2p.self, ...connected.keys(), ...disconnected, ...people.contacts.banned])
-    const contactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
+    const lastContactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
     const dialed = [...new Set([...listed, ...(adverts?.keys() ?? [])])]
       .filter((peer) => !skipped.has(peer))
-      .sort((a, b) => contactOf(b) - contactOf(a))
+      .sort((a, b) => lastContactOf(b) - lastContactOf(a))
       .map(async (peer) => await this.#dial(peer, adverts?.has(peer) === true))
     await Promise.all([...requests, ...dialed])
   }
 
   async #dial(peer: PeerId, isLikelyOnline: boolean): Promise<void> {
-    const isDue = (): boolean => this.#isStale(peer, FRESH_MS.offline)
+    const isDue = (): boolean => this.#isStale(peer, CACHE_TTL_MS.offline)
     if (!isDue()) return
     const queue = isLikelyOnline ? this.#dials.likely : this.#dials.unlikely
     await queue.run(peer, async () => (isDue() ? await this.#requestOnce(peer) : undefined))
@@ -159,7 +160,7 @@ export class Machines {
     for (const peer of present) this.#recordContact(peer)
     for (const peer of known.all.keys()) if (!relations.has(peer)) known.forget(peer)
     for (const peer of this.#responses.keys()) if (!relations.has(peer)) this.#responses.delete(peer)
-    const due = present.filter((peer) => this.#isStale(peer, FRESH_MS.unwatched))
+    const due = present.filter((peer) => this.#isStale(peer, CACHE_TTL_MS.unwatched))
     if (due.length === 0) return
     const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
     await Promise.all(due.map(async (peer) => await this.#requestOnce(peer)))
@@ -178,8 +179,8 @@ export class Machines {
 
   async #request(peer: PeerId): Promise<void> {
     const response = await requestMachineReport(this.#options.client, peer, this.#closing.signal)
-    const sent = typeof response === 'string' ? undefined : response
-    const report = response === 'none' ? await this.#reportFromAdvert(peer) : sent
+    const receivedReport = typeof response === 'string' ? undefined : response
+    const report = response === 'none' ? await this.#reportFromAdvert(peer) : receivedReport
     if (response !== 'offline') this.#recordContact(peer, report)
     this.#responses.set(peer, { isOnline: response !== 'offline', atMono: performance.now() })
   }
@@ -225,9 +226,10 @@ export class Machines {
     if (isPrivate) for (const peer of connected.keys()) relations.set(peer, 'member')
     for (const [peer, { lastContactAt, report, token = '' }] of known.all) {
       if (report?.isTemporary === true || now() - lastContactAt > RETENTION_MS) continue
-      // A token stops listing its machines soon after they go offline, so look it up by the stored name.
+      // A join token's own machine list drops machines soon after they go offline. So find the token by the name that
+      // was stored with the machine.
       const joinedWith = ownTokens.find(token)
-      // An attested machine has a new peer ID after each boot, so this one never returns.
+      // An attested machine gets a new peer ID at each boot, so this peer ID will never be seen again.
       if (joinedWith?.attested === true) continue
       if (joinedWith !== undefined) relations.set(peer, joinedWith.mine ? 'mine' : 'friend')
       else if (isPrivate) relations.set(peer, 'member')

@@ -38,11 +38,11 @@ export interface OwnState {
   status: NodeStatus
   /** `live` has the effective settings, which may admit fewer peers than the owner configured. */
   live: ProviderLive
-  /** Whether this node is a guest of a CI project. */
+  /** Whether this node is a CI runner that uses a project key. */
   isGuest: boolean
 }
 
-/** The minimal report: only what an advert or a bid would also reveal to this peer. */
+/** The minimal report: only what this provider's public advert or a bid would also reveal to this peer. */
 export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): Report {
   const { settings } = status.provider
   const isTemporary = isGuest || settings.exitsAt !== undefined || POOL_OF_NOTE in settings.notes
@@ -59,7 +59,8 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
 }
 
 /**
- * Adds Swarm's own usage of the units, and status codes. The hardware of a machine that is never offered stays private.
+ * The public report, plus status codes and the units' utilization by Swarm jobs. The hardware of a machine that is
+ * never offered stays private.
  */
 export function sharedReport(state: OwnState, to: PeerId): Report {
   const { status, live } = state
@@ -72,7 +73,7 @@ export function sharedReport(state: OwnState, to: PeerId): Report {
   return {
     ...report,
     units: allUnits(status.provider),
-    use: useOf(status.provider),
+    use: utilizationOf(status.provider),
     warnings,
     ...omitUndefined({ notOffered, price: isAllowed ? priceFor(live, status.peer, to) : undefined })
   }
@@ -83,7 +84,10 @@ export function ownerReport(state: OwnState, to: PeerId, earnings: Earnings, now
   return { ...sharedReport(state, to), units: allUnits(status.provider), details: detailsOf(status, earnings, nowAt) }
 }
 
-/** For releases up to 0.5.0, which send no report. An advert is too stale to show current usage. */
+/**
+ * Builds a report from an advert, for releases up to 0.5.0, which send no report. It has no utilization, because an
+ * advert is too stale for that.
+ */
 export function advertReport(advert: ResourceAdvert): Report {
   const { name, versions, units, priceMicroPerGpuHour, payment, notes } = advert
   const money = payment && { currency: payment.currency }
@@ -109,7 +113,7 @@ function unitsOf(units: readonly UnitOffer[]): Report['units'] {
   return units.map(({ model, memoryGb, claimed }) => ({ model, memoryGb, claimed }))
 }
 
-/** Withheld GPUs count too: the advert names them in a note. */
+/** All units, including withheld GPUs, which are currently not offered. The advert already reveals those in a note. */
 function allUnits({ settings: { units, withheld = [] } }: ProviderView): Report['units'] {
   return gpusOrCpu([...unitsOf(units), ...withheld.map(({ model }) => ({ model, memoryGb: 0, claimed: false }))])
 }
@@ -119,12 +123,15 @@ function gpusOrCpu(units: Report['units']): Report['units'] {
   return gpus.length === 0 ? units : gpus
 }
 
-/** Uses only the meters of leases, so that the owner's own programs are not revealed. */
-function useOf(provider: ProviderView): NonNullable<Report['use']> {
+/**
+ * The utilization of the leased units. It uses only the leases' meters, so that the owner's own programs are not
+ * revealed.
+ */
+function utilizationOf(provider: ProviderView): NonNullable<Report['use']> {
   const { leases } = provider
   const models = new Set(allUnits(provider).map(({ model }) => model))
   const leased = leases.flatMap(({ units }) => units).filter(({ model }) => models.has(model))
-  // Small jobs share the CPU.
+  // Several small jobs can share the CPU, so count each whole unit only once.
   const busy = new Set(leased.map(({ unit }) => wholeUnitOf(unit)))
   const meters = leases
     .flatMap(({ usage = [] }) => usage)

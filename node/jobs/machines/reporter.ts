@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Earnings } from '../bills/earnings.ts'
-import { oneLine } from '../people/one-line.ts'
+import { encodeJsonLine } from '../people/one-line.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import { type OwnState, ownerReport, publicReport, sharedReport } from './report.ts'
 import type { Report } from '../machine-schema.ts'
@@ -31,13 +31,16 @@ export class Reporter {
     this.#options = options
   }
 
-  /** Returns the handler for a report request. Returns undefined for other keys, and for strangers. */
+  /**
+   * Returns the connection handler if `key` is `REPORT_KEY` and the peer may have a report. Returns undefined for other
+   * keys, and for strangers.
+   */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
     if (key !== REPORT_KEY || !this.#isAuthorized(from)) return undefined
     return (connection) => {
       connection.on('error', () => {})
       this.reportFor(from).then(
-        (report) => connection.resume().end(oneLine(report)),
+        (report) => connection.resume().end(encodeJsonLine(report)),
         (error: Error) => connection.destroy(error)
       )
     }
@@ -46,7 +49,8 @@ export class Reporter {
   async reportFor(peer: PeerId): Promise<Report> {
     const { self, people, sharesStatus, state, now } = this.#options
     const ownState = await state()
-    // Machines that merely joined with this node's token do not get the owner's report: they may be rented.
+    // The full report goes to this node, its owners and the machines that the user `marked` as their own. Machines that
+    // merely joined with this node's token do not get it: they may be rented.
     if ([self, ...people.owners, ...people.marked].includes(peer))
       return ownerReport(ownState, peer, await this.#recentEarnings(), now())
     return sharesStatus ? sharedReport(ownState, peer) : publicReport(ownState, peer)

@@ -11,7 +11,7 @@ import { setImmediate as pause } from 'node:timers/promises'
 const PRIME = 61
 const HASH_BYTES = 8
 /** Sized so that a CPU or a GPU needs a few tenths of a second. */
-const WORK = { cpu: { size: 512, rounds: 4 }, cuda: { size: 4096, rounds: 4 } } as const
+const BENCHMARK_SIZES = { cpu: { size: 512, rounds: 4 }, cuda: { size: 4096, rounds: 4 } } as const
 const REPETITIONS = 3
 
 export interface Measurement {
@@ -36,7 +36,7 @@ export async function measure(connection: Duplex, now: () => number = () => perf
   }
   try {
     const units = await readResponse()
-    const { size, rounds } = units.every(({ device }) => device === 'cuda') ? WORK.cuda : WORK.cpu
+    const { size, rounds } = units.every(({ device }) => device === 'cuda') ? BENCHMARK_SIZES.cuda : BENCHMARK_SIZES.cpu
     const teraflops: number[] = []
     let task = { seed: 0, size, rounds }
     let digests: Array<Record<string, unknown>> = []
@@ -81,7 +81,7 @@ function isValidRow(
 }
 
 /** Generates the same matrix entries as `units.py`. */
-function entry(seed: number, index: number): number {
+function matrixEntry(seed: number, index: number): number {
   let x = (Math.imul(index, 2_654_435_761) + seed) >>> 0
   x = Math.imul(x ^ (x >>> 15), 2_246_822_519) >>> 0
   return ((x ^ (x >>> 13)) >>> 0) % PRIME
@@ -89,14 +89,14 @@ function entry(seed: number, index: number): number {
 
 function matrixOf(seed: number, size: number): Uint8Array {
   const matrix = new Uint8Array(size * size)
-  for (let index = 0; index < matrix.length; index++) matrix[index] = entry(seed, index)
+  for (let index = 0; index < matrix.length; index++) matrix[index] = matrixEntry(seed, index)
   return matrix
 }
 
 function productRow(leftSeed: number, rightMatrix: Uint8Array, size: number, row: number): Buffer {
   const sums = new Float64Array(size)
   for (let k = 0; k < size; k++) {
-    const factor = entry(leftSeed, row * size + k)
+    const factor = matrixEntry(leftSeed, row * size + k)
     for (let column = 0; column < size; column++)
       sums[column] = (sums[column] as number) + factor * (rightMatrix[k * size + column] as number)
   }

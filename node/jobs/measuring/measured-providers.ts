@@ -17,9 +17,9 @@ export interface MeasuredProvider {
   at: number
   /** The IDs of the benchmarked units. If they change, the provider is benchmarked again. */
   units: string
-  /** `wrong`: it returned incorrect results. */
+  /** `fits`: as fast as expected for the GPU model. `wrong`: it returned incorrect results. */
   verdict: SpeedVerdict | 'wrong'
-  /** The speed per unit while all were working. 0 if the product was wrong. */
+  /** The speed per unit while all were working. 0 if the benchmark's matrix product was wrong. */
   teraflops: number
   /** The number of units benchmarked. Absent in files written by 0.4.0. */
   count?: number
@@ -30,7 +30,7 @@ export interface MeasuredProvidersOptions {
   connect: (provider: PeerId, signal: AbortSignal) => Promise<Duplex>
   /** Finds providers for a job. */
   find: (needs: Requirements, limit: number, signal: AbortSignal) => Promise<Candidate[]>
-  /** Whether providers are strangers, and must be benchmarked before the first job there. */
+  /** Whether providers in this network are strangers, and so must be benchmarked before the first job there. */
   areStrangers: boolean
   /** Wall clock, ms. */
   now: () => number
@@ -39,7 +39,10 @@ export interface MeasuredProvidersOptions {
   limitMs?: number
 }
 
-/** How long each verdict is valid. A busy GPU may be idle an hour later, and a bad one may have been replaced. */
+/**
+ * How long each verdict is valid. A busy GPU may be idle an hour later, and a bad one may have been replaced. `fits`
+ * means that the speed matches the GPU model.
+ */
 const VERDICT_TTL_MS = {
   fits: 30 * DAY_MS,
   unknown: 30 * DAY_MS,
@@ -54,13 +57,13 @@ const LOOKUP_TIMEOUT_MS = 5_000
 const RETRY_MS = 60_000
 const MAX_RESULTS = 2_000
 
-const PROBLEMS: Partial<Record<MeasuredProvider['verdict'], string>> = {
+const PROBLEM_BY_VERDICT: Partial<Record<MeasuredProvider['verdict'], string>> = {
   busy: 'something else was using them during the benchmark',
   slow: 'they were too slow for their model',
   wrong: 'they returned wrong results'
 }
 
-/** A provider with its advert. */
+/** A provider with its advert, which lists the resources that it offers. */
 type Candidate = { peer: PeerId; advert: Pick<ResourceAdvert, 'units'> }
 
 export class MeasuredProviders {
@@ -79,7 +82,7 @@ export class MeasuredProviders {
   of(peer: PeerId, units?: readonly UnitOffer[]): MeasuredProvider | undefined {
     const result = this.#results.get(peer)
     if (result === undefined || this.#options.now() - result.at > VERDICT_TTL_MS[result.verdict]) return undefined
-    return units === undefined || namesOf(units) === result.units ? result : undefined
+    return units === undefined || unitIdsKey(units) === result.units ? result : undefined
   }
 
   /** Providers that were too slow for their advertised GPUs, or returned wrong results. */
@@ -91,7 +94,7 @@ export class MeasuredProviders {
   get benchmarks(): Record<PeerId, GpuBenchmark> {
     const all: Record<PeerId, GpuBenchmark> = {}
     for (const [peer, { verdict, teraflops, count = 0 }] of this.#results)
-      if (this.of(peer) !== undefined) all[peer] = verdict in PROBLEMS ? 'failed' : { count, teraflops }
+      if (this.of(peer) !== undefined) all[peer] = verdict in PROBLEM_BY_VERDICT ? 'failed' : { count, teraflops }
     for (const [peer, { at }] of this.#failedToRun)
       if (Math.abs(this.#options.now() - at) < RETRY_MS) all[peer] = 'failed'
     return all
@@ -103,7 +106,7 @@ export class MeasuredProviders {
       [...this.#failedToRun].map(([peer, { reason }]) => [peer, `the benchmark did not run: ${reason}`])
     )
     for (const peer of this.#results.keys()) {
-      const problem = PROBLEMS[this.of(peer)?.verdict ?? 'unknown']
+      const problem = PROBLEM_BY_VERDICT[this.of(peer)?.verdict ?? 'unknown']
       if (problem !== undefined) all.set(peer, problem)
     }
     return all
@@ -170,14 +173,17 @@ export class MeasuredProviders {
     return await running
   }
 
-  /** Resolves with the reason if there is no result. */
+  /**
+   * Benchmarks one provider and records the result. Resolves with undefined, or with the reason if the benchmark could
+   * not run.
+   */
   async #measure({ peer, advert: { units } }: Candidate, callerSignal: AbortSignal): Promise<string | undefined> {
     const { connect, now, emit, limitMs = BENCHMARK_TIMEOUT_MS } = this.#options
     const signal = AbortSignal.any([callerSignal, AbortSignal.timeout(limitMs)])
     const record = (verdict: MeasuredProvider['verdict'], teraflops: number, count = 0): undefined => {
       this.#failedToRun.delete(peer)
       this.#results.delete(peer)
-      this.#results.set(peer, { at: now(), units: namesOf(units), verdict, teraflops, count })
+      this.#results.set(peer, { at: now(), units: unitIdsKey(units), verdict, teraflops, count })
       emit({ event: 'provider:measured', peer, verdict, teraflops })
     }
     try {
@@ -198,7 +204,7 @@ export class MeasuredProviders {
   }
 }
 
-function namesOf(units: readonly UnitOffer[]): string {
+function unitIdsKey(units: readonly UnitOffer[]): string {
   return units
     .map(({ unit }) => unit)
     .sort()

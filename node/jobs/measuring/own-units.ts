@@ -11,7 +11,7 @@ const COOLDOWN_MS = 60_000
 /** The maximum number of requesters tracked for this limit. */
 const MAX_TRACKED_REQUESTERS = 1_000
 
-export interface OwnUnitsOptions {
+export interface BenchmarkServerOptions {
   settings: () => ProviderSettings | undefined
   /** Units on which jobs are running or about to run. */
   leased: () => ReadonlySet<UnitId>
@@ -24,12 +24,12 @@ export interface OwnUnitsOptions {
   onChange: () => void
 }
 
-export class OwnUnits {
-  readonly #options: OwnUnitsOptions
+export class BenchmarkServer {
+  readonly #options: BenchmarkServerOptions
   readonly #lastBenchmarkAt = new Map<PeerId, number>()
   #measured: readonly UnitId[] = []
 
-  constructor(options: OwnUnitsOptions) {
+  constructor(options: BenchmarkServerOptions) {
     this.#options = options
   }
 
@@ -38,7 +38,10 @@ export class OwnUnits {
     return this.#measured
   }
 
-  /** @throws TransferError refused, busy */
+  /**
+   * Authorizes a benchmark request, and returns the handler for its connection.
+   * @throws TransferError with the code `refused` or `busy`
+   */
   admit(from: PeerId): (connection: Duplex) => Promise<void> {
     const { settings, run, now, onChange } = this.#options
     const offered = settings()

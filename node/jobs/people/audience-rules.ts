@@ -1,4 +1,7 @@
-/** Converts `--only`, the `only` setting and dataset rules into the audience rules that the protocol enforces. */
+/**
+ * Converts `--only`, the `only` setting and dataset rules into audience rules, which the protocol enforces. A job's
+ * audience is the set of providers that may see it.
+ */
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -10,7 +13,7 @@ import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 
-/** Undefined for `anyone`. */
+/** Parses an `--only` value. Returns undefined for `anyone`, which is no restriction. */
 export function parseRule(text: string, label: string = `--only ${text}`): AudienceRule | undefined {
   if (nameKey(text) === ANYONE) return undefined
   const words = commaList(text)
@@ -23,7 +26,10 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
   }
 }
 
-/** Checks that each entry of a rule is a known keyword, friend or peer ID. @throws PeopleError badRule */
+/**
+ * Checks that each entry of a rule is a known keyword, friend or peer ID.
+ * @throws PeopleError with the code `badRule`
+ */
 export function checkRule(text: string, contacts: Contacts, label: string = `--only ${text}`): void {
   const rule = parseRule(text)
   if (rule === undefined) return
@@ -75,15 +81,15 @@ export interface RuleContext {
 /**
  * All rules of a job. In stored rules, a name that is no longer a friend matches nobody, and the other names still
  * apply.
- * @throws PeopleError badRule if no machine meets them all
+ * @throws PeopleError with the code `badRule` if no machine meets them all
  */
 export function rulesOfJob(
   { only, datasets = [], origin }: JobWithRules,
   { contacts, setting, self, isProvider }: RuleContext
 ): AudienceRule[] {
-  const pinned = origin?.setting
-  if (only !== undefined && pinned === undefined) checkRule(only, contacts)
-  const settingAtStart = only === undefined && pinned !== setting ? pinned : undefined
+  const workloadSetting = origin?.setting
+  if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts)
+  const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const rules = [
     only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
     parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
@@ -93,7 +99,7 @@ export function rulesOfJob(
   const isAttested = needsAttested(contacts, rules)
   // A workload waits instead of failing: its machines may be rebooting, or renewing their attestation after this node
   // slept.
-  if (isAttested && pinned !== undefined) return rules
+  if (isAttested && workloadSetting !== undefined) return rules
   const help = isAttested
     ? '`swarm attest` lists the attested machines, and why others were refused'
     : '`swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'

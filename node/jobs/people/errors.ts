@@ -12,7 +12,11 @@ export const PeopleErrorCode = {
 } as const
 export type PeopleErrorCode = (typeof PeopleErrorCode)[keyof typeof PeopleErrorCode]
 
-/** A failed request about friends or bans. The message says what to do next. */
+/**
+ * A failed request about friends or bans. The message says what to do next. The code `own` means that the request is
+ * not allowed for this node or the owner's other machines, and `badRule` that an `--only` rule or a name is not
+ * acceptable.
+ */
 export class PeopleError extends SwarmError<PeopleErrorCode> {
   constructor(code: PeopleErrorCode, message: string, options?: ErrorOptions) {
     super('PeopleError', code, message, options)

@@ -37,7 +37,7 @@ const CHECKSUM_BYTES = 4
 const MAX_CHARS = 5000
 const EMPTY = Buffer.alloc(0)
 
-export function writeFriendText(
+export function encodeFriendInvitation(
   { network, secret, peer, addrs, key }: FriendInvitation,
   prefix: string = FRIEND_INVITATION_PREFIX
 ): string {
@@ -55,7 +55,7 @@ export function writeFriendText(
 }
 
 /** @throws InvitationError */
-export function readFriendText(text: string, prefix: string = FRIEND_INVITATION_PREFIX): FriendInvitation {
+export function decodeFriendInvitation(text: string, prefix: string = FRIEND_INVITATION_PREFIX): FriendInvitation {
   const encoded = pastedToken(text).replace(new RegExp(prefix, 'i'), '')
   try {
     if (encoded.length > MAX_CHARS) throw new Error('too long')
@@ -64,16 +64,16 @@ export function readFriendText(text: string, prefix: string = FRIEND_INVITATION_
     const isPrivate = bytes[0] === PRIVATE_NETWORK_VERSION
     if (!checksumOf(bytes).equals(all.subarray(-CHECKSUM_BYTES)) || !(isPrivate || bytes[0] === VERSION))
       throw new Error('mistyped')
-    const keyAt = 1 + PEER_BYTES
-    const secretAt = keyAt + KEY_BYTES
-    const partsAt = isPrivate ? secretAt + SECRET_BYTES : secretAt
-    const [network = EMPTY, ...addrs] = splitLengthPrefixed(bytes.subarray(partsAt))
+    const keyOffset = 1 + PEER_BYTES
+    const secretOffset = keyOffset + KEY_BYTES
+    const fieldsOffset = isPrivate ? secretOffset + SECRET_BYTES : secretOffset
+    const [network = EMPTY, ...addrs] = splitLengthPrefixed(bytes.subarray(fieldsOffset))
     return {
-      peer: toString(Buffer.concat([PEER_ID_PREFIX, bytes.subarray(1, keyAt)]), 'base58btc'),
-      key: toString(bytes.subarray(keyAt, secretAt), 'base64url'),
+      peer: toString(Buffer.concat([PEER_ID_PREFIX, bytes.subarray(1, keyOffset)]), 'base58btc'),
+      key: toString(bytes.subarray(keyOffset, secretOffset), 'base64url'),
       network: network.length === 0 ? DEFAULT_NETWORK : toString(network),
       addrs: addrs.map((address) => multiaddr(address).toString()),
-      ...(isPrivate ? { secret: bytes.subarray(secretAt, partsAt) } : {})
+      ...(isPrivate ? { secret: bytes.subarray(secretOffset, fieldsOffset) } : {})
     }
   } catch (cause) {
     const message = 'the invitation is incomplete: copy all of the text that `swarm invite` printed'

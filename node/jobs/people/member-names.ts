@@ -5,11 +5,11 @@ import type { LogEvent } from '../../core/events/events.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { oneLine, readOneLine } from './one-line.ts'
+import { encodeJsonLine, readOneLine } from './one-line.ts'
 import { MAX_NAME_CHARS } from './people.ts'
 
 const SERVICE_KEY = 'member-name'
-/** The section's other keys are those of hosted jobs. */
+/** The key prefix. The names share a database section with the records of hosted jobs. */
 const PREFIX = 'name/'
 const MAX_MEMBERS = 10_000
 const REQUEST_TIMEOUT_MS = 10_000
@@ -66,7 +66,7 @@ export class MemberNames {
     if (key !== SERVICE_KEY || !isPrivate) return undefined
     return (connection) => {
       connection.on('error', () => {})
-      connection.resume().end(oneLine({ name: ownName() }))
+      connection.resume().end(encodeJsonLine({ name: ownName() }))
     }
   }
 

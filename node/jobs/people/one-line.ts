@@ -23,6 +23,6 @@ export async function readOneLine(
   }
 }
 
-export function oneLine(value: object): string {
+export function encodeJsonLine(value: object): string {
   return `${JSON.stringify(value)}\n`
 }

@@ -16,6 +16,7 @@ export interface Party {
 export interface KnownNames {
   /** Friend names by peer ID, as in `Contacts`. */
   friends: Readonly<Record<PeerId, string>>
+  /** Former friends. */
   removed: readonly Party[]
   /** The self-reported names of a private network's members. */
   claimed: ReadonlyMap<PeerId, string>
@@ -36,9 +37,9 @@ export class Parties {
     const former = removed
       .map(({ name, peers }) => ({ name: nameKey(name), peers: peers.filter((peer) => !this.#byPeer.has(peer)) }))
       .filter(({ peers }) => peers.length > 0)
-    for (const [name, namesakes] of Map.groupBy(former, (party) => party.name))
-      for (const { peers } of namesakes) {
-        const isUnique = namesakes.length === 1 && !friendNames.has(name)
+    for (const [name, sameNameParties] of Map.groupBy(former, (party) => party.name))
+      for (const { peers } of sameNameParties) {
+        const isUnique = sameNameParties.length === 1 && !friendNames.has(name)
         const party = { name: isUnique ? name : withSuffix(name, 'removed', peers[0] ?? ''), peers }
         this.#add(friendNames.has(name) ? party.name : name, party)
       }
@@ -55,17 +56,18 @@ export class Parties {
     return this.#byPeer.get(peer) ?? { name: peer, peers: [peer] }
   }
 
-  /** The name as a field that is absent if there is none. */
+  /** Returns `{ knownAs: name }` for a machine, or `{}` if it has no name. */
   knownAs(peer: PeerId): { knownAs?: string } {
     const party = this.#byPeer.get(peer)
     return party === undefined ? {} : { knownAs: party.name }
   }
 
   /**
+   * Finds a party by name or peer ID.
    * @param who a name, with or without its suffix; or a peer ID or its displayed last characters, for that machine
    * alone
    * @param others additional machines, which may have no name
-   * @throws PeopleError unknown
+   * @throws PeopleError with the code `unknown`
    */
   find(who: string, others: readonly PeerId[] = []): Party {
     if (PEER_ID.test(who)) {
@@ -93,9 +95,9 @@ export class Parties {
 
   #add(key: string, party: Party): void {
     for (const peer of party.peers) this.#byPeer.set(peer, party)
-    const namesakes = this.#byName.get(key) ?? []
-    namesakes.push(party)
-    this.#byName.set(key, namesakes)
+    const sameNameParties = this.#byName.get(key) ?? []
+    sameNameParties.push(party)
+    this.#byName.set(key, sameNameParties)
   }
 }
 

@@ -17,8 +17,8 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { checkRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { type FriendInvitation, readFriendText, writeFriendText } from './friend-text.ts'
-import { oneLine, readOneLine } from './one-line.ts'
+import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation } from './friend-text.ts'
+import { encodeJsonLine, readOneLine } from './one-line.ts'
 import type { MemberNames } from './member-names.ts'
 import { Parties } from './parties.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
@@ -38,9 +38,9 @@ export interface PeopleNodeOptions {
   name: () => string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn' | 'peers'>
   client: Pick<TransferClient, 'service'>
-  /** Ephemeral nodes that work for friends' projects. */
+  /** Ephemeral nodes, such as CI runners, that use a friend's project key. */
   guests: Guests
-  /** The link to the owner whose join token this node used. */
+  /** The link to the owner whose join token this node used. `roster` lists that owner's machines, friends and bans. */
   ownerLink: { readonly roster: Roster; checkMayInvite: () => void }
   /** Machines that have joined with this node's tokens. They run its jobs, and may not submit any. */
   ownTokens: {
@@ -50,7 +50,7 @@ export interface PeopleNodeOptions {
   }
   /** The joined machines whose TPM quotes are currently valid. */
   attested: () => ReadonlyArray<{ peer: PeerId; image: string }>
-  /** Machines that run this node's jobs because this node works for a project. */
+  /** Machines that run this node's jobs because this node uses a project key. */
   hosts: () => Array<{ peer: PeerId; name: string }>
 }
 
@@ -70,7 +70,9 @@ interface Greeting {
 
 export class PeopleNode {
   readonly #options: PeopleNodeOptions
-  /** The rule for jobs without `--only`. Empty until the owner has chosen one. */
+  /**
+   * The default `--only` value, which limits the providers that may see a job. Empty until the owner has chosen one.
+   */
   only: string
 
   constructor(options: PeopleNodeOptions) {
@@ -103,14 +105,14 @@ export class PeopleNode {
     const { people, network, secret, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
     const key = people.invite(name, expiresAt)
-    return writeFriendText({ network, secret, peer: p2p.self, addrs: this.#addrs(), key })
+    return encodeFriendInvitation({ network, secret, peer: p2p.self, addrs: this.#addrs(), key })
   }
 
   /** Accepts an invitation, after which each side can run jobs on the other. @throws InvitationError, PeopleError */
   async join(text: string, name?: string): Promise<Friend> {
     const { people, network, secret, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
-    const invitation = readFriendText(text)
+    const invitation = decodeFriendInvitation(text)
     if (invitation.peer === p2p.self)
       throw new InvitationError('this invitation was created by this node: use it on another node')
     if (invitation.network !== network)
@@ -166,7 +168,10 @@ export class PeopleNode {
     }
   }
 
-  /** Returns the handler for a machine that presents an invitation's key. Returns undefined for other keys. */
+  /**
+   * Handles a machine that presents a friend invitation's key: adds it as a friend, and returns the handler for its
+   * connection. Returns undefined for other keys.
+   */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
     const { people, p2p, ownTokens } = this.#options
     const isUnused = people.isUnused(key)
@@ -190,7 +195,7 @@ export class PeopleNode {
     return this.#options.people.remove(name)
   }
 
-  /** Bans a user. The result also lists the nodes that work for that user's projects. */
+  /** Bans a user. The result also lists the nodes that use that user's project keys. */
   ban(who: string): Ban {
     const { people, guests, p2p } = this.#options
     const ban = people.ban(who, p2p.self)
@@ -226,8 +231,8 @@ export class PeopleNode {
   }
 
   /**
-   * The lists that determine where this node's jobs may run. Machines that host its project or hold its tokens count as
-   * friends.
+   * The lists that determine where this node's jobs may run. Machines that accept its project key or joined with its
+   * tokens count as friends.
    */
   get contacts(): Contacts {
     const { p2p, hosts, config, ownTokens } = this.#options
@@ -263,7 +268,7 @@ export class PeopleNode {
     return this.view.friends.flatMap(({ name, machines }) => machines.map(({ peer }) => ({ peer, name })))
   }
 
-  /** The name of the friend who owns this machine, as a field that is absent for strangers. */
+  /** Returns `{ friend: name }` with the name of the friend who owns this machine, or `{}` for a stranger. */
   friendWith(peer: PeerId): { friend?: string } {
     const { people, guests, p2p } = this.#options
     const project = guests.projectOf(peer)
@@ -318,7 +323,7 @@ export class PeopleNode {
   }
 
   #greeting(): string {
-    return oneLine({ name: this.#options.name(), addrs: this.#addrs() } satisfies Greeting)
+    return encodeJsonLine({ name: this.#options.name(), addrs: this.#addrs() } satisfies Greeting)
   }
 
   #addrs(): string[] {

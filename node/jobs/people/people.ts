@@ -165,8 +165,9 @@ export class People {
   }
 
   /**
-   * Rejects the name `attested`: a new friend with that name would get the jobs and datasets meant for attested
-   * machines. @throws PeopleError badRule
+   * Rejects the name `attested`: a new friend with that name would get the jobs and datasets that `--only attested`
+   * reserves for attested machines.
+   * @throws PeopleError with the code `badRule`
    */
   checkNotReserved(name: string): void {
     if (this.#isReserved(name))
@@ -223,12 +224,12 @@ export class People {
 
   /** Removes a friend, or revokes an unused invitation. @throws PeopleError unknown */
   remove(name: string): Friend {
-    const friend = this.#find(name) ?? this.#invited(name)
+    const friend = this.#find(name) ?? this.#invitedFriend(name)
     if (friend === undefined) throw this.#unknownFriendError(name)
     const friends = this.#stored.friends.filter((each) => each !== friend)
     const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, friend.name))
     const own = this.own.filter((peer) => !friend.machines.some((machine) => machine.peer === peer))
-    this.#save({ ...this.#stored, friends, invitations, own, removed: this.#removedWith(friend) })
+    this.#save({ ...this.#stored, friends, invitations, own, removed: this.#removedListWith(friend) })
     return friend
   }
 
@@ -236,7 +237,7 @@ export class People {
    * Adds a friend to the removed list. An earlier entry with the same name is merged only if it shares a machine;
    * otherwise it is a different user.
    */
-  #removedWith({ name, machines }: Friend): Party[] {
+  #removedListWith({ name, machines }: Friend): Party[] {
     const peers = machines.map(({ peer }) => peer)
     const earlier = this.removed.filter(
       (each) => isSameName(each.name, name) && each.peers.some((peer) => peers.includes(peer))
@@ -250,7 +251,7 @@ export class People {
 
   /** Bans a friend with all their machines, or one machine by its peer ID. @throws PeopleError unknown, own */
   ban(who: string, self: PeerId): Ban {
-    const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invited(who)
+    const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
     if (friend === undefined && !PEER_ID.test(who)) throw this.#unknownFriendError(who)
     if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     const name = friend?.name ?? who
@@ -289,7 +290,7 @@ export class People {
   }
 
   /** An invited user who has not joined yet. */
-  #invited(name: string): Friend | undefined {
+  #invitedFriend(name: string): Friend | undefined {
     const invitation = this.#invitations().find((each) => isSameName(each.name, name))
     return invitation && { name: invitation.name, machines: [], sinceAt: invitation.createdAt }
   }

@@ -23,12 +23,14 @@ export const PeopleSchema = z.object({
   invitations: z.array(OpenInvitationSchema)
 })
 
+/** The result of banning a user. */
 export const BannedSchema = z.object({
   ban: BanViewSchema,
   running: z.array(z.string()).describe('their jobs that run here'),
   withdrawn: z.array(z.string()).describe('their revoked API keys and invitations to services')
 })
 
+/** A counterparty's display name. A self-reported name is marked as unverified. */
 export const KnownAsSchema = z
   .string()
   .optional()

@@ -1,4 +1,4 @@
-/** What a pool needs from Kubernetes or Slurm. */
+/** What a pool needs from Kubernetes or Slurm. A pool has numbered slots, each of which runs at most one provider. */
 import type { ClusterSlot } from '../../../protocol/pool/types.ts'
 
 /**

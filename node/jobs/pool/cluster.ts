@@ -1,4 +1,7 @@
-/** Serializes the calls to a pool's backend: first the state machine's pending actions, then a listing of the slots. */
+/**
+ * Serializes the calls to a pool's backend (Kubernetes or Slurm): first the pending actions of the pool's state
+ * machine, then a listing of the slots. A slot is a numbered place for one provider.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import type { ClusterSlot, PoolInput } from '../../../protocol/pool/types.ts'
 import { Changes } from '../../core/changes.ts'

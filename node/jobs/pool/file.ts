@@ -23,7 +23,7 @@ function field<T>({ schema, accepted }: kinds.Kind<T>): z.ZodType<T> {
 }
 
 const FileSchema = z.strictObject({
-  // The pool node itself counts as one of its token's machines.
+  // One less than the limit of machines per join token, because the pool node itself counts as one of them.
   max: field(kinds.integer(1, MAX_MACHINES - 1)),
   idle: field(duration(1000)).default(2 * MINUTE_MS),
   startTimeout: field(duration(1000)).default(10 * MINUTE_MS),

@@ -5,9 +5,12 @@
 import * as z from 'zod'
 import { LEVEL_NAMES } from '../../machine/privileged/isolation.ts'
 
-/** The keys that select these handlers in a `service` request, as for check-ins. */
-export const REPORT = 'pool-report'
-export const REPORT_PROMPT = 'pool-prompt'
+/**
+ * The keys that select a handler in a `service` request between nodes. A provider sends its status with
+ * `POOL_REPORT_KEY`, and the pool asks for a report now with `POOL_PROMPT_KEY`.
+ */
+export const POOL_REPORT_KEY = 'pool-report'
+export const POOL_PROMPT_KEY = 'pool-prompt'
 
 export const MAX_REASON_CHARS = 500
 export const MAX_LEASES = 64
@@ -19,8 +22,11 @@ const ShortTextList = z.array(ShortText).max(64)
 const Count = z.uint32()
 const Flag = z.boolean().exactOptional()
 
-/** A provider's actual capabilities. */
-const OfferSchema = z.object({
+/**
+ * A provider's actual capabilities. `together` lists GPUs that can only be leased all at once, and `withoutNccl` those
+ * on which NCCL cannot start. `versions` is described in `protocol/messages`.
+ */
+const CapabilitiesSchema = z.object({
   units: z.array(
     z.object({
       unit: ShortText,
@@ -67,7 +73,7 @@ const OfferSchema = z.object({
   egress: z.enum(['', 'internet']),
   builds: z.boolean()
 })
-export type Offer = z.infer<typeof OfferSchema>
+export type PoolProviderCapabilities = z.infer<typeof CapabilitiesSchema>
 
 export const ReportSchema = z.object({
   pass: ShortText,
@@ -75,8 +81,8 @@ export const ReportSchema = z.object({
   phase: z.enum(['starting', 'idle', 'busy', 'draining', 'drained']),
   reason: z.string().max(MAX_REASON_CHARS).exactOptional(),
   leases: z.array(z.object({ job: ShortText, attempt: Count, requester: ShortText })).max(MAX_LEASES),
-  // A report is accepted even if its offer, from a newer version, cannot be parsed.
-  offer: OfferSchema.optional().catch(undefined)
+  // The provider's capabilities. A report is accepted even if they come from a newer version and cannot be parsed.
+  offer: CapabilitiesSchema.optional().catch(undefined)
 })
 export type Report = z.infer<typeof ReportSchema>
 

@@ -25,7 +25,10 @@ export async function askIfNeeded(
   ).isNeeded
 }
 
-/** The requester's handler. Returns undefined for other keys. */
+/**
+ * The requester's side: returns the connection handler for this request, or undefined if `key` selects another kind of
+ * request.
+ */
 export function admitNeededCheck(
   { interpreter, clock }: Pick<NodeParts, 'interpreter' | 'clock'>,
   key: string,

@@ -18,7 +18,7 @@ const MAX_POLL_MS = 30_000
 /** A checkpoint download counts as finished after this long without traffic. */
 const DOWNLOAD_IDLE_MS = 10_000
 
-export type ObligationParts = Pick<NodeParts, 'interpreter' | 'clock' | 'client' | 'storages' | 'saved'>
+export type ObligationDependencies = Pick<NodeParts, 'interpreter' | 'clock' | 'client' | 'storages' | 'saved'>
 
 /** An ended lease. This record outlives the lease's row, which the protocol drops within minutes. */
 interface EndedLease {
@@ -26,18 +26,21 @@ interface EndedLease {
   endedAt: number
   /** Whether this provider holds an output that the lead may lack, or checkpoints for a later attempt. */
   hasFiles: boolean
-  /** Whether a deletion statement is still due, because the job has `--forget`. */
+  /**
+   * Whether this provider still owes a signed confirmation that it deleted the job's data, because the job has
+   * `--forget`.
+   */
   owesStatement: boolean
   nextPollAt: number
 }
 
 export class Obligations {
-  readonly #parts: ObligationParts
+  readonly #parts: ObligationDependencies
   readonly #signal: AbortSignal
   readonly #ended = new Map<LeaseKey, EndedLease>()
   #sent = { bytes: 0, at: 0 }
 
-  constructor(parts: ObligationParts, signal: AbortSignal) {
+  constructor(parts: ObligationDependencies, signal: AbortSignal) {
     this.#parts = parts
     this.#signal = signal
   }
@@ -62,7 +65,8 @@ export class Obligations {
     return (
       Object.values(leases).some((row) => takesUnits(row.phase) || lacksSignature(row)) ||
       Object.values(gangs).some(({ started, phase }) => started !== undefined && phase !== GangPhase.closed) ||
-      // An evicted lead relies on the copy of its result.
+      // A lead that is evicted leaves a copy of its result with another member, so this provider must stay while it
+      // holds one.
       Object.keys(copies).length > 0 ||
       [...this.#ended.values()].some(({ hasFiles, owesStatement }) => hasFiles || owesStatement) ||
       nowAt - this.#sent.at < DOWNLOAD_IDLE_MS
@@ -93,7 +97,8 @@ export class Obligations {
     const { client, clock } = this.#parts
     ended.nextPollAt = Infinity
     ended.hasFiles = await askIfNeeded(client, ended.row, this.#signal).catch((error: unknown) => {
-      // Requesters on 0.3.0 do not support this request.
+      // Requesters on 0.3.0 do not support this request. For them, keep the files as long as the protocol has the
+      // lease's row.
       const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
       return !isUnsupported || this.#table.leases[ended.row.lease] !== undefined
     })

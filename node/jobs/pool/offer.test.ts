@@ -10,7 +10,7 @@ import { hoursProblem } from '../../../protocol/provider/hours.ts'
 import { resolveConfig } from '../../core/config/index.ts'
 import { providerSettings } from '../running/host/settings.ts'
 import { type PoolFile, readPoolFile } from './file.ts'
-import { expectedOffer } from './offer.ts'
+import { expectedCapabilities } from './offer.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -36,7 +36,7 @@ test('a pool at zero refuses what no provider could run, but nothing for a drive
   const host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
   const settings: ProviderSettings = {
     ...providerSettings(config, host, 'self', '0.4.0'),
-    ...expectedOffer(config, read(t), '0.4.0'),
+    ...expectedCapabilities(config, read(t), '0.4.0'),
     pool: { max: 4, idleMs: 1, startTimeoutMs: 1, maxTimeMs: HOUR_MS }
   }
   const gpus = { ...parseGpuRequest('A100:2'), minCuda: '13.0' }

@@ -1,6 +1,6 @@
 /**
- * What a pool advertises until one of its providers has reported: the best that a provider with these settings could
- * offer.
+ * The capabilities that a pool advertises until one of its providers has reported its own: the best that a provider
+ * with these settings could offer.
  */
 import { DEFAULT_PYTHON, RAY_VERSION } from '../../lease/environment/versions.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -12,11 +12,11 @@ import type { Host } from '../running/host/host.ts'
 import { installsPythons } from '../running/host/pythons.ts'
 import { hostSettings } from '../running/host/settings.ts'
 import type { PoolFile } from './file.ts'
-import type { Offer } from './messages.ts'
+import type { PoolProviderCapabilities } from './messages.ts'
 
 const IS_ROOT = process.getuid?.() === 0
 
-export function expectedOffer(config: Config, file: PoolFile, version: string): Offer {
+export function expectedCapabilities(config: Config, file: PoolFile, version: string): PoolProviderCapabilities {
   const best = IS_ROOT ? 'full' : 'userns'
   const sandbox = config.sandbox === 'auto' ? best : config.sandbox
   const isolation: Isolation = { sandbox, ...LEVELS[sandbox].atBest }

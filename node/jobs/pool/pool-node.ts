@@ -1,4 +1,7 @@
-/** A pool: connects its state machine to the cluster, its providers and its owner. */
+/**
+ * A pool: connects its state machine to the cluster, its providers and its owner. Each provider runs in a numbered
+ * slot, and periodically reports its phase and its capabilities (`offer`), which the pool advertises.
+ */
 import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
@@ -17,21 +20,21 @@ import { Cluster } from './cluster.ts'
 import type { PoolFile } from './file.ts'
 import {
   MAX_REPORT_CHARS,
-  type Offer,
-  REPORT,
-  REPORT_PROMPT,
+  type PoolProviderCapabilities,
+  POOL_REPORT_KEY,
+  POOL_PROMPT_KEY,
   type Reply,
   type Report,
   ReportSchema
 } from './messages.ts'
-import { expectedOffer } from './offer.ts'
+import { expectedCapabilities } from './offer.ts'
 import type { PoolRole, RoleNode } from '../running/pool-role.ts'
 
 /**
- * How long a provider's reported offer is used. It must expire: the cluster may change, and a pool that refuses jobs
- * starts no provider that would reveal this.
+ * How long a provider's reported capabilities are used. They must expire: the cluster may change, and a pool that
+ * refuses jobs starts no provider that would reveal this.
  */
-const OFFER_TTL_MS = 30 * MINUTE_MS
+const CAPABILITIES_TTL_MS = 30 * MINUTE_MS
 const REQUESTER_TTL_MS = 2 * MINUTE_MS
 const MAX_REQUESTERS = 32
 const REPORT_TIMEOUT_MS = 2 * REPORT_EVERY_MS
@@ -46,7 +49,7 @@ export type PoolNodeParts = Pick<
 export class PoolNode implements PoolRole {
   readonly #parts: PoolNodeParts
   readonly #file: PoolFile
-  readonly #expectedOffer: Offer
+  readonly #expectedCapabilities: PoolProviderCapabilities
   readonly #cluster: Cluster
   readonly #stopped = new AbortController()
   /** The last report from each slot, unless it has timed out. */
@@ -57,7 +60,7 @@ export class PoolNode implements PoolRole {
   readonly #awaitingFirstReport = new Set<number>()
   /** When each requester last contacted the pool, oldest first. */
   readonly #requesters = new Map<PeerId, number>()
-  #reportedOffer: { offer: Offer; peer: PeerId; mono: number } | undefined
+  #reportedCapabilities: { offer: PoolProviderCapabilities; peer: PeerId; mono: number } | undefined
   #lastView: PoolView | undefined
   #isReleasing = false
   #node: RoleNode | undefined
@@ -65,7 +68,7 @@ export class PoolNode implements PoolRole {
   constructor(parts: PoolNodeParts, file: PoolFile) {
     this.#parts = parts
     this.#file = file
-    this.#expectedOffer = expectedOffer(parts.config, file, parts.version)
+    this.#expectedCapabilities = expectedCapabilities(parts.config, file, parts.version)
     this.#cluster = new Cluster({
       backend: file.backend,
       addrs: () => parts.p2p.addrs().filter((address) => isAddress(address, true)),
@@ -77,7 +80,7 @@ export class PoolNode implements PoolRole {
   settings({ poolProblem: _, ...baseSettings }: ProviderSettings): ProviderSettings {
     const { config, ownerLink } = this.#parts
     const { max, idle: idleMs, startTimeout: startTimeoutMs, maxTime: maxTimeMs } = this.#file
-    const { isolation: __, ...offer } = this.#reportedOffer?.offer ?? this.#expectedOffer
+    const { isolation: __, ...offer } = this.#reportedCapabilities?.offer ?? this.#expectedCapabilities
     return {
       ...baseSettings,
       together: [],
@@ -92,7 +95,7 @@ export class PoolNode implements PoolRole {
   }
 
   get isolation(): Isolation {
-    return (this.#reportedOffer?.offer ?? this.#expectedOffer).isolation
+    return (this.#reportedCapabilities?.offer ?? this.#expectedCapabilities).isolation
   }
 
   get about(): PoolRole['about'] {
@@ -121,8 +124,9 @@ export class PoolNode implements PoolRole {
     this.#cluster.act(action)
   }
 
+  /** Returns the connection handler for a provider's report, or undefined if `key` selects another kind of request. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== REPORT) return undefined
+    if (key !== POOL_REPORT_KEY) return undefined
     return lineRequestHandler(async (body) => await this.#onReport(ReportSchema.parse(body), from), MAX_REPORT_CHARS)
   }
 
@@ -157,14 +161,15 @@ export class PoolNode implements PoolRole {
   #drain(slot: number, peer: PeerId): void {
     if (this.#draining.get(slot) === peer) return
     this.#draining.set(slot, peer)
-    this.#prompt(peer)
+    this.#requestReport(peer)
   }
 
   /** Asks the provider to report now. Otherwise it learns of the change with its next report. */
-  #prompt(peer: PeerId): void {
-    sendLineRequest(this.#parts.client, { peer, key: REPORT_PROMPT, body: {} }, this.#stopped.signal).catch(() => {})
+  #requestReport(peer: PeerId): void {
+    sendLineRequest(this.#parts.client, { peer, key: POOL_PROMPT_KEY, body: {} }, this.#stopped.signal).catch(() => {})
   }
 
+  /** Handles a provider's report. `pass` proves that it joined with the same token as the pool. */
   async #onReport({ pass, offer, ...report }: Report, peer: PeerId): Promise<Reply> {
     const { ownerLink, clock, p2p } = this.#parts
     if (!ownerLink.hasSameToken(peer, pass)) throw new Error('it has another join token')
@@ -172,26 +177,27 @@ export class PoolNode implements PoolRole {
     if (this.#providers.get(slot)?.peer !== peer) this.#cluster.expectChange()
     this.#providers.set(slot, { peer, phase, mono: clock.monoMs() })
     this.#awaitingFirstReport.delete(slot)
-    if (offer !== undefined) this.#adoptOffer(offer, peer)
+    if (offer !== undefined) this.#adoptCapabilities(offer, peer)
     this.#input({ type: 'reported', report: { ...report, peer } })
     const requesters = await Promise.all(
-      [...this.#requesters.keys()].map(async (one) => ({ peer: one, addrs: await p2p.addrsOf(one) }))
+      [...this.#requesters.keys()].map(async (requester) => ({ peer: requester, addrs: await p2p.addrsOf(requester) }))
     )
     const drain = this.#draining.get(slot) === peer || (this.#isReleasing && phase !== 'busy')
-    // A provider with a persistent data directory restarts with the same identity.
+    // Clear the drain request once it is done. Otherwise a provider with a persistent data directory, which restarts
+    // with the same peer ID, would be drained again.
     if (phase === 'drained') this.#draining.delete(slot)
     return { pass: ownerLink.pass, drain, requesters }
   }
 
   /**
-   * Adopts a provider's reported offer. Follows one provider at a time, so that differing providers do not change the
-   * advert with each report.
+   * Adopts a provider's reported capabilities. Follows one provider at a time, so that differing providers do not
+   * change the pool's advert with each report. `refreshPeople` reapplies the provider settings.
    */
-  #adoptOffer(offer: Offer, peer: PeerId): void {
-    const previous = this.#reportedOffer
+  #adoptCapabilities(offer: PoolProviderCapabilities, peer: PeerId): void {
+    const previous = this.#reportedCapabilities
     const mono = this.#parts.clock.monoMs()
     if (previous !== undefined && previous.peer !== peer && mono - previous.mono < REPORT_TIMEOUT_MS) return
-    this.#reportedOffer = { offer, peer, mono }
+    this.#reportedCapabilities = { offer, peer, mono }
     if (!isDeepStrictEqual(offer, previous?.offer)) this.#node?.provider.refreshPeople()
   }
 
@@ -200,7 +206,7 @@ export class PoolNode implements PoolRole {
     const { clock } = this.#parts
     const isKnown = this.#requesters.delete(to)
     if (this.#requesters.size < MAX_REQUESTERS) this.#requesters.set(to, clock.monoMs())
-    if (!isKnown && this.#requesters.has(to)) for (const { peer } of this.#providers.values()) this.#prompt(peer)
+    if (!isKnown && this.#requesters.has(to)) for (const { peer } of this.#providers.values()) this.#requestReport(peer)
   }
 
   #input(input: PoolInput): void {
@@ -223,8 +229,8 @@ export class PoolNode implements PoolRole {
       this.#providers.delete(slot)
       this.#cluster.expectChange()
     }
-    if (this.#reportedOffer === undefined || now - this.#reportedOffer.mono <= OFFER_TTL_MS) return
-    this.#reportedOffer = undefined
+    if (this.#reportedCapabilities === undefined || now - this.#reportedCapabilities.mono <= CAPABILITIES_TTL_MS) return
+    this.#reportedCapabilities = undefined
     this.#node?.provider.refreshPeople()
   }
 }

@@ -17,14 +17,14 @@ import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
 import {
   MAX_LEASES,
   MAX_REASON_CHARS,
-  type Offer,
-  REPORT,
-  REPORT_PROMPT,
+  type PoolProviderCapabilities,
+  POOL_REPORT_KEY,
+  POOL_PROMPT_KEY,
   type Reply,
   ReplySchema,
   type Report
 } from './messages.ts'
-import { type ObligationParts, Obligations } from './obligations.ts'
+import { type ObligationDependencies, Obligations } from './obligations.ts'
 import type { PoolRole, RoleNode } from '../running/pool-role.ts'
 
 /** How long an idle provider waits for an unreachable pool. Long enough for a pool to restart. */
@@ -36,14 +36,14 @@ const DIAL_MS = 5000
 const CONNECT_WAIT_MS = 1000
 const WAKE_EVENTS = /^(hold|lease|gang|provider|receipt|token):/
 
-export type PoolProviderParts = ObligationParts & Pick<NodeParts, 'config' | 'events' | 'p2p' | 'ownerLink'>
+export type PoolProviderParts = ObligationDependencies & Pick<NodeParts, 'config' | 'events' | 'p2p' | 'ownerLink'>
 
 type Status = Pick<Report, 'phase' | 'reason' | 'offer'>
 
 export class PoolProvider implements PoolRole {
   readonly #parts: PoolProviderParts
   readonly #slot: number
-  readonly #absenceMs: number
+  readonly #poolTimeoutMs: number
   readonly #stopped = new AbortController()
   readonly #wakeUp = new Changes()
   readonly #obligations: Obligations
@@ -58,10 +58,10 @@ export class PoolProvider implements PoolRole {
   #wasReady = false
   #running: Promise<void> | undefined
 
-  constructor(parts: PoolProviderParts, slot: number, absenceMs = POOL_TIMEOUT_MS) {
+  constructor(parts: PoolProviderParts, slot: number, poolTimeoutMs = POOL_TIMEOUT_MS) {
     this.#parts = parts
     this.#slot = slot
-    this.#absenceMs = absenceMs
+    this.#poolTimeoutMs = poolTimeoutMs
     this.#obligations = new Obligations(parts, this.#stopped.signal)
   }
 
@@ -88,8 +88,9 @@ export class PoolProvider implements PoolRole {
       : [`the pool cannot be reached (${this.#problem}); without it, this provider exits once idle`]
   }
 
+  /** Handles the pool's request for an immediate report. Returns undefined for other keys and peers. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== REPORT_PROMPT || from !== this.#pool) return undefined
+    if (key !== POOL_PROMPT_KEY || from !== this.#pool) return undefined
     this.#lastSentStatus = ''
     this.#wakeUp.tell()
     return lineRequestHandler(() => ({}))
@@ -123,7 +124,7 @@ export class PoolProvider implements PoolRole {
       const isBusy = this.#obligations.check()
       const sinceContactMs = clock.monoMs() - this.#reachedMono
       const hasJoined = ownerLink.pass !== ''
-      if (!isBusy && sinceContactMs > this.#absenceMs && (this.#failures > 0 || !hasJoined)) {
+      if (!isBusy && sinceContactMs > this.#poolTimeoutMs && (this.#failures > 0 || !hasJoined)) {
         events.emit({ event: 'pool:lost', reason: this.#problem })
         // Errors are reported through `node.closed`.
         return void node.close().catch(() => {})
@@ -141,7 +142,7 @@ export class PoolProvider implements PoolRole {
     const isTesting = !this.#wasReady && (view.settings.testing ?? []).length > 0
     const reason = view.notOffered ?? (isTesting ? 'it is testing its GPUs' : undefined)
     this.#wasReady ||= reason === undefined
-    if (reason === undefined) return { phase: isBusy ? 'busy' : 'idle', offer: offerOf(view) }
+    if (reason === undefined) return { phase: isBusy ? 'busy' : 'idle', offer: capabilitiesOf(view) }
     if (isBusy) return { phase: 'busy' }
     return {
       phase: 'starting',
@@ -193,15 +194,15 @@ export class PoolProvider implements PoolRole {
   }
 
   /**
-   * A pool that has no pass yet still gets the report, so that it does not stop a busy provider, but its reply is
-   * rejected.
+   * Sends a report. Both sides include a `pass`, which proves that they joined with the same token. A pool that has no
+   * pass yet still gets the report, so that it does not stop a busy provider, but its reply is rejected.
    */
   async #send(pool: PeerId, status: Status): Promise<Reply & { pool: PeerId }> {
     const { client, ownerLink } = this.#parts
     const leases = pool === this.#pool ? [...this.#leases] : []
     const body: Report = { ...status, pass: ownerLink.pass, slot: this.#slot, leases }
     const reply = ReplySchema.parse(
-      await sendLineRequest(client, { peer: pool, key: REPORT, body }, this.#stopped.signal)
+      await sendLineRequest(client, { peer: pool, key: POOL_REPORT_KEY, body }, this.#stopped.signal)
     )
     if (!ownerLink.hasSameToken(pool, reply.pass)) throw new Error('it has not joined with the same token')
     this.#leases.splice(0, leases.length)
@@ -221,8 +222,11 @@ export class PoolProvider implements PoolRole {
   }
 }
 
-/** Returns undefined while GPUs are withheld, since that is not representative of the pool's next provider. */
-function offerOf({ settings, isolation = FULL_ISOLATION }: ProviderView): Offer | undefined {
+/**
+ * The capabilities that this provider reports to its pool. Returns undefined while some GPUs are withheld from jobs,
+ * since that is not representative of the pool's next provider.
+ */
+function capabilitiesOf({ settings, isolation = FULL_ISOLATION }: ProviderView): PoolProviderCapabilities | undefined {
   const { units, versions, maxSlots = 1, egress = '', builds = false, withheld = [], together, withoutNccl } = settings
   return withheld.length > 0
     ? undefined

@@ -1,9 +1,9 @@
 /**
- * Requests price quotes from providers for work that starts later. Adverts are not enough: they can be stale, and only
- * a provider knows whether it charges this requester.
+ * Requests price quotes from providers for work that starts later. The prices in their adverts (resource announcements)
+ * are not enough: those can be stale, and only a provider knows whether it charges this requester.
  */
 import { randomBytes } from 'node:crypto'
-import { MAX_ASKED } from '../../../protocol/limits.ts'
+import { MAX_DIRECT_OFFERS } from '../../../protocol/limits.ts'
 import type { JobId, JobOffer, Message, PeerId, Requirements, Signed } from '../../../protocol/messages/messages.ts'
 import type { Answer } from '../../../protocol/requester/payment/prices.ts'
 
@@ -42,7 +42,7 @@ export class PriceInquiries {
   }
 
   /**
-   * Sends an offer that is never awarded, so it reserves nothing.
+   * Requests quotes by sending an offer that is never awarded, so it reserves nothing.
    * @param audience the only peers that may see the requirements
    */
   async ask(needs: Requirements, audience: readonly PeerId[] | undefined): Promise<Answer[]> {
@@ -87,7 +87,7 @@ export class PriceInquiries {
     })
     try {
       queryAll(audience ?? nearby())
-      if (audience === undefined) queryAll(await lookup(needs, MAX_ASKED).catch(() => []))
+      if (audience === undefined) queryAll(await lookup(needs, MAX_DIRECT_OFFERS).catch(() => []))
       const isComplete = (): boolean => responses.size === queried.size
       await waitUntil(() => isComplete() || [...responses.values()].some(hasPrice), FIRST_PRICE_MS)
       await waitUntil(isComplete, REMAINING_PRICES_MS)

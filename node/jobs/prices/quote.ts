@@ -14,19 +14,23 @@ import type { PriceInquiries } from './inquiries.ts'
 export interface QuotedJob {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes' | 'image'>
   command: string[]
+  /** Set if the job's model may be split across several providers. */
   split?: Split | undefined
 }
 
 export interface QuoteOptions {
   inquiries: Pick<PriceInquiries, 'ask'>
   state: RequesterState
-  /** The job's own audience rules. A provider that they name may bill by statement. */
+  /** The job's own `--only` rules. A provider that they name may bill by monthly statement. */
   only: AudienceRule[]
   /** The only peers that may see its requirements. Undefined: anyone. */
   audience: readonly PeerId[] | undefined
 }
 
-/** The inquiry omits packages and files, so the quote may include a provider that will not accept the job. */
+/**
+ * Returns the price ranges of the matching providers. The inquiry omits packages and files, so the quote may include a
+ * provider that will not accept the job.
+ */
 export async function quote(job: QuotedJob, { inquiries, state, only, audience }: QuoteOptions): Promise<PriceRange[]> {
   const { contacts } = state
   const isolation = isolationOf({ ...job, env: {} })

@@ -2,13 +2,13 @@
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 
-type Size = Pick<Requirements, 'nodes'> & Partial<Pick<Requirements, 'gpus'>>
+type JobSize = Pick<Requirements, 'nodes'> & Partial<Pick<Requirements, 'gpus'>>
 
-export function paidUnits(needs: Size): number {
+export function paidUnits(needs: JobSize): number {
   return needs.nodes * unitsPerNode(needs)
 }
 
-export function unitsField(needs: Size): { unitsPerJob?: number } {
+export function unitsField(needs: JobSize): { unitsPerJob?: number } {
   const unitsPerJob = paidUnits(needs)
   return unitsPerJob > 1 ? { unitsPerJob } : {}
 }

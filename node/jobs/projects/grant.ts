@@ -1,6 +1,7 @@
 /**
- * Project credentials. The project's owner signs a grant once, and each ephemeral node presents it together with a
- * pass. The pass is the project key's signature over that node's peer ID, so other nodes cannot replay it.
+ * Project key credentials. The project's owner signs a grant once, which states the project's limits. Each ephemeral
+ * node, such as a CI runner, presents it together with a pass. The pass is the project key's signature over that node's
+ * peer ID, so other nodes cannot replay it.
  */
 import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
@@ -44,7 +45,7 @@ export function signPass(id: PeerId, peer: PeerId, sign: Sign): string {
 }
 
 /** Returns the grant if both signatures are valid and the pass is for this peer. */
-export function openPass({ grant: text, signature, pass }: Pass, from: PeerId, verify: Verify): Grant | undefined {
+export function verifyPass({ grant: text, signature, pass }: Pass, from: PeerId, verify: Verify): Grant | undefined {
   const grant = readGrant(text)
   if (grant === undefined) return undefined
   const isGranted = verify(grant.owner, grantBytes(text), bytesOf(signature))

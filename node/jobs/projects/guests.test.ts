@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
-import { type Grant, openPass, signGrant, signPass } from './grant.ts'
+import { type Grant, verifyPass, signGrant, signPass } from './grant.ts'
 import { GUEST_TTL_MS, Guests } from './guests.ts'
 
 const [olga, project, self, runner, other] = [1, 2, 3, 4, 5].map((seed) => createIdentity(Buffer.alloc(32, seed)))
@@ -32,10 +32,10 @@ test('a pass is of no use to another node, and nobody can change what its owner 
   const signed = signGrant(grant, olga.sign)
   const pass = { ...signed, pass: signPass(project.peer, runner.peer, project.sign) }
   const verify = createVerify()
-  t.deepEqual(openPass(pass, runner.peer, verify), grant)
-  t.is(openPass(pass, other.peer, verify), undefined)
-  t.is(openPass({ ...pass, grant: pass.grant.replace('1000', '9000') }, runner.peer, verify), undefined)
-  t.is(openPass({ ...pass, ...signGrant(grant, other.sign) }, runner.peer, verify), undefined)
+  t.deepEqual(verifyPass(pass, runner.peer, verify), grant)
+  t.is(verifyPass(pass, other.peer, verify), undefined)
+  t.is(verifyPass({ ...pass, grant: pass.grant.replace('1000', '9000') }, runner.peer, verify), undefined)
+  t.is(verifyPass({ ...pass, ...signGrant(grant, other.sign) }, runner.peer, verify), undefined)
 })
 
 test('what a project has used counts over restarts, and while a job runs for days', (t) => {

@@ -1,14 +1,14 @@
 /**
- * Tracks the friends' projects whose jobs run on this machine: their ephemeral nodes (guests) and the GPU time that
- * they have used. It is persisted, so that a restart does not reset the limits.
+ * Tracks the friends' projects whose jobs run on this machine: their guests, which are the ephemeral nodes that use a
+ * project key, and the GPU time that they have used. It is persisted, so that a restart does not reset the limits.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Grant } from './grant.ts'
 
 /**
- * How long a guest is admitted. Nodes present their pass again every few minutes, so one that is absent for a day will
- * not return.
+ * How long a guest stays authorized. Nodes present their pass (a signature by the project key) again every few minutes,
+ * so one that is absent for a day will not return.
  */
 export const GUEST_TTL_MS = 24 * 3_600_000
 const MAX_PROJECTS = 1000
@@ -61,7 +61,11 @@ export class Guests {
     return this.#projects.filter(({ owner }) => owners.includes(owner)).flatMap(({ peers }) => Object.keys(peers))
   }
 
-  /** Admits a node that has presented a valid pass. @returns the reason for a refusal, or undefined */
+  /**
+   * Registers a node as a guest, after its pass has been verified.
+   * @param grant the project's limits, signed by its owner
+   * @returns the reason for a refusal, or undefined
+   */
   admit(grant: Grant, peer: PeerId): string | undefined {
     const { self, network, now, isFriend } = this.#options
     const { id, owner, name, unitMs, endsAt, machines } = grant
@@ -71,8 +75,8 @@ export class Guests {
     if (existing?.isWithdrawn === true) return 'the project owner has revoked the project key'
     if (endsAt <= now()) return 'the project key has expired'
     if (existing !== undefined && existing.usedMs >= unitMs) return 'the project has used all its hours on this machine'
-    // A long-lived machine may switch to another key. Remove it from its earlier project, so that this project's end
-    // does not affect it.
+    // A long-lived machine may switch to another key. Remove it from its earlier project, so that its jobs do not end
+    // when that project does.
     for (const { peers } of this.#projects) delete peers[peer]
     const previous = existing ?? { usedMs: 0, isWithdrawn: false, peers: {} }
     const others = Object.entries(previous.peers).filter(([, untilAt]) => untilAt > now())
@@ -105,7 +109,7 @@ export class Guests {
       const projectLeases = running.filter(({ peer }) => Object.hasOwn(peers, peer))
       // Renew a guest while its job runs, or its usage would not be counted.
       for (const { peer } of projectLeases) peers[peer] = this.#options.now() + GUEST_TTL_MS
-      const sum = projectLeases.reduce((total, one) => total + one.unitMs, usedMs)
+      const sum = projectLeases.reduce((total, lease) => total + lease.unitMs, usedMs)
       return sum < unitMs && endsAt > this.#options.now() ? [] : projectLeases.map(({ peer }) => peer)
     })
   }

@@ -1,5 +1,6 @@
 /**
- * The projects of this node's owner. For a revoked key, `untold` tracks the machines that have not been notified yet.
+ * The project keys that this node's owner has created. Once a key is revoked, its `untold` field lists the machines
+ * that have not been notified yet.
  */
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -25,6 +26,7 @@ export class OwnProjects {
     return this.#projects.filter(({ untold, endsAt }) => untold === undefined && endsAt > this.#now())
   }
 
+  /** The revoked, unexpired projects for which some machines still have to be notified. */
   get withdrawn(): OwnProject[] {
     return this.#projects.filter(({ untold = [], endsAt }) => untold.length > 0 && endsAt > this.#now())
   }
@@ -66,8 +68,8 @@ export class OwnProjects {
   }
 
   #save(projects: OwnProject[]): void {
-    const kept = projects.filter(({ endsAt }) => endsAt > this.#now())
-    saveLists(this.#file, { projects: kept })
-    this.#projects = kept
+    const unexpired = projects.filter(({ endsAt }) => endsAt > this.#now())
+    saveLists(this.#file, { projects: unexpired })
+    this.#projects = unexpired
   }
 }

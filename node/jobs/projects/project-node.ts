@@ -1,6 +1,7 @@
 /**
- * The project protocol between nodes. A project's ephemeral nodes present their pass to the owner's friends, who then
- * accept their jobs within the project's limits. The owner's node notifies those friends when a key is revoked.
+ * The protocol for project keys. A project's ephemeral nodes, such as CI runners, present a pass to the owner's
+ * friends: a signature that proves that they hold the key. The friends then accept these nodes as guests, and run their
+ * jobs within the project's limits. The owner's node notifies those friends when a key is revoked.
  */
 import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
@@ -16,13 +17,13 @@ import { createIdentity } from '../../network/p2p/identity.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
-import { oneLine, readOneLine } from '../people/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../people/one-line.ts'
 import type { Machine, People } from '../people/people.ts'
-import { openPass, type Pass, readGrant, signGrant, signPass } from './grant.ts'
+import { verifyPass, type Pass, readGrant, signGrant, signPass } from './grant.ts'
 import type { Guests } from './guests.ts'
 import type { OwnProject, OwnProjects } from './own-projects.ts'
 
-/** Sent in place of an invitation's key in a `service` request. Versions without projects refuse it. */
+/** Selects this protocol in a `service` request between nodes. Versions without projects refuse it. */
 const SERVICE_KEY = 'project'
 const REQUEST_TIMEOUT_MS = 10_000
 /** The interval of the periodic check, which enforces the projects' hours and retries pending messages. */
@@ -40,8 +41,9 @@ export interface ProjectNodeOptions {
   network: string
   /** The private network's secret. */
   secret?: Uint8Array | undefined
-  /** The key of the project for which this node works. */
+  /** The project key that this node uses, if any. */
   key?: ProjectKey | undefined
+  /** The project keys that this node's owner has created. */
   own: OwnProjects
   guests: Guests
   people: Pick<People, 'view'>
@@ -79,13 +81,13 @@ export class ProjectNode {
     return this.#options.own.view
   }
 
-  /** Machines that accept this node's jobs because it works for a project. */
+  /** Machines that accept this node's jobs because it uses a project key. */
   get machines(): Array<{ peer: PeerId; name: string }> {
     const accepted = [...this.#passResponses].filter(([, { why }]) => why === undefined)
     return accepted.map(([peer]) => ({ peer, name: `…${peer.slice(-8)}` }))
   }
 
-  /** Warnings for the user if no machine accepts the project for which this node works. */
+  /** Warnings for the user if no machine accepts this node's project key. */
   get warnings(): string[] {
     const { key } = this.#options
     if (key === undefined || this.machines.length > 0) return []
@@ -127,11 +129,11 @@ export class ProjectNode {
     const seed = crypto.getRandomValues(new Uint8Array(32))
     const id = createIdentity(seed).peer
     const peers = machines.map(({ peer }) => peer)
-    const granted = signGrant({ id, owner: p2p.self, name, network, machines: peers, unitMs, endsAt }, sign)
+    const signedGrant = signGrant({ id, owner: p2p.self, name, network, machines: peers, unitMs, endsAt }, sign)
     own.add({ id, name, unitMs, endsAt, machines, createdAt: clock.wallMs() })
     return writeProjectKey({
       seed: Buffer.from(seed).toString('base64url'),
-      ...granted,
+      ...signedGrant,
       network,
       machines: bootstrapNodes,
       ...(secret === undefined ? {} : { secret: Buffer.from(secret).toString('base64url') })
@@ -140,7 +142,7 @@ export class ProjectNode {
 
   /**
    * Revokes a project's key.
-   * @returns the project, and the machines that have not been notified yet
+   * @returns the project, and in `untold` the machines that have not been notified yet
    * @throws PeopleError
    */
   async remove(name: string): Promise<{ project: OwnProject; untold: PeerId[] }> {
@@ -156,7 +158,7 @@ export class ProjectNode {
       connection.on('error', () => {})
       readOneLine(connection, AbortSignal.timeout(REQUEST_TIMEOUT_MS))
         .then((request) =>
-          connection.end(oneLine(this.#handleRequest((request ?? {}) as Partial<Pass & Revocation>, from)))
+          connection.end(encodeJsonLine(this.#handleRequest((request ?? {}) as Partial<Pass & Revocation>, from)))
         )
         .catch((error: Error) => connection.destroy(error))
     }
@@ -168,7 +170,7 @@ export class ProjectNode {
   ): { why?: string } {
     const { guests, verify, onChange, people, p2p } = this.#options
     if (typeof withdraw === 'string' && Number.isSafeInteger(endsAt)) {
-      // Otherwise strangers could fill the disk with revocations.
+      // Accept revocations only from friends, or strangers could fill the disk with them.
       const isKnown =
         from === p2p.self || people.view.friends.some(({ machines }) => machines.some(({ peer }) => peer === from))
       if (!isKnown) return { why: 'you are not a friend of this machine' }
@@ -179,9 +181,9 @@ export class ProjectNode {
     }
     if (typeof grant !== 'string' || typeof signature !== 'string' || typeof pass !== 'string')
       return { why: 'this is not a valid project pass' }
-    const granted = openPass({ grant, signature, pass }, from, verify)
-    if (granted === undefined) return { why: 'the project key is damaged' }
-    const why = guests.admit(granted, from)
+    const verifiedGrant = verifyPass({ grant, signature, pass }, from, verify)
+    if (verifiedGrant === undefined) return { why: 'the project key is damaged' }
+    const why = guests.admit(verifiedGrant, from)
     if (why !== undefined) return { why }
     onChange()
     return {}
@@ -195,8 +197,8 @@ export class ProjectNode {
     const receipt = row?.end?.receipt?.body
     if (row === undefined || receipt === undefined || guests.projectOf(row.requester) === undefined) return
     const { startedAt, endedAt, unitMs, cause } = receipt
-    // Count elapsed time, because a thief who signs nothing is billed little but still had the GPUs. After a restart
-    // the elapsed time is unknown, so use the billed time.
+    // Count elapsed time, not billed time: someone with a stolen key could avoid most charges by not signing, while
+    // still occupying the GPUs. After a restart the elapsed time is unknown, so use the billed time.
     const usedMs = cause === EndCause.restarted ? unitMs : (endedAt - startedAt) * row.grant.units.length
     guests.recordUsage(row.requester, usedMs)
     onChange()
@@ -267,7 +269,7 @@ export class ProjectNode {
     try {
       const connection = await client.service(peer, SERVICE_KEY, signal)
       connection.on('error', () => {})
-      connection.write(oneLine(request))
+      connection.write(encodeJsonLine(request))
       const { why } = (await readOneLine(connection, signal)) as { why?: unknown }
       connection.end()
       return typeof why === 'string' ? why.slice(0, 200) : undefined
@@ -278,7 +280,10 @@ export class ProjectNode {
   }
 }
 
-/** The message with which a project's owner revokes its key. The connection authenticates the sender. */
+/**
+ * The message with which a project's owner revokes its key. `withdraw` is the project's ID. The connection
+ * authenticates the sender.
+ */
 interface Revocation {
   withdraw: PeerId
   endsAt: number

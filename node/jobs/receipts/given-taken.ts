@@ -4,7 +4,7 @@ import type { ReceiptView } from '../job.ts'
 import type { ExchangedSchema, GivenTakenSchema } from './schema.ts'
 
 /** Usage in one direction. A GPU and a CPU-only machine count the same. */
-export type Exchanged = z.infer<typeof ExchangedSchema>
+export type UsageTotals = z.infer<typeof ExchangedSchema>
 
 export type GivenTaken = z.infer<typeof GivenTakenSchema>
 

@@ -1,4 +1,7 @@
-/** Backfills the reputation ledger from receipts that predate it. */
+/**
+ * Backfills the reputation ledger (`standing` in the protocol's state) from receipts that predate it. A booking is one
+ * ledger entry. Its `tookMs` and `gaveMs` are the compute that the peer used and provided.
+ */
 import type { UnitOffer } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { book, type Booking, isComplete, type Ledger, unreadLedger } from '../../../protocol/reputation/ledger.ts'
@@ -9,7 +12,7 @@ import type { Receipts } from './receipts.ts'
 /** Receipts are booked in batches, because each booking call copies the ledger's accounts. */
 const BATCH_SIZE = 512
 
-export interface PastOptions {
+export interface PastReputationOptions {
   receipts: Pick<Receipts, 'collect' | 'list'>
   stateOf: () => PeerState
   /** This machine's units, to look up the GPU models that receipts omit. */
@@ -21,24 +24,24 @@ export interface PastOptions {
  * Computes each peer's account from the stored receipts. Returns undefined if the ledger already includes them. This
  * reads all receipts, one slice per event loop iteration.
  */
-export async function pastReputation(options: PastOptions): Promise<Ledger['accounts'] | undefined> {
+export async function pastReputation(options: PastReputationOptions): Promise<Ledger['accounts'] | undefined> {
   const { receipts, stateOf } = options
   if (isComplete(stateOf().standing)) return undefined
   await receipts.collect(stateOf())
-  let past = unreadLedger()
+  let pastLedger = unreadLedger()
   let batch: Booking[] = []
   for await (const receipt of receipts.list()) {
-    // Skip receipts signed in the meantime: the ledger already has them.
+    // Skip receipts that were signed while this backfill runs. The ledger already has them, and lists them in `unread`.
     if (stateOf().standing.unread?.includes(receipt.id) === true) continue
     batch.push(...bookingOf(receipt, options))
     if (batch.length < BATCH_SIZE) continue
-    past = book(past, batch)
+    pastLedger = book(pastLedger, batch)
     batch = []
   }
-  return book(past, batch).accounts
+  return book(pastLedger, batch).accounts
 }
 
-function bookingOf(receipt: ReceiptView, { units, wallMs }: PastOptions): Booking[] {
+function bookingOf(receipt: ReceiptView, { units, wallMs }: PastReputationOptions): Booking[] {
   const { role, signed, provider, requester, endedAt, unitMs } = receipt
   if (role === 'both' || signed !== 'both' || receipt.payment !== undefined) return []
   const worthMs = Math.round(unitMs * speedOf(receipt, units))
@@ -49,8 +52,8 @@ function bookingOf(receipt: ReceiptView, { units, wallMs }: PastOptions): Bookin
 }
 
 /**
- * The relative speed of a receipt's units. Receipts name units, not models, so an unknown unit counts as the reference
- * GPU, or as one core.
+ * The speed of a receipt's units, relative to the reference GPU in which reputation is measured. Receipts name units,
+ * not models, so an unknown unit counts as the reference GPU, or as one core.
  */
 function speedOf({ units: ids, speed }: ReceiptView, ownUnits: readonly UnitOffer[]): number {
   if (ids.every((id) => id.startsWith('cpu:'))) return speedOfCores(1)

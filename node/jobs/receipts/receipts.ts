@@ -12,7 +12,7 @@ import type { ReceiptQuery, ReceiptVerdict, ReceiptView } from '../job.ts'
 import type { Section } from '../../core/store/database.ts'
 import type { Journal } from '../../core/store/journal.ts'
 import { entrySlices } from '../../core/store/slices.ts'
-import { RECEIPTS_PER_SLICE, ReceiptTimes, timeKey } from './times.ts'
+import { RECEIPTS_PER_SLICE, ReceiptTimeIndex, timeKey } from './times.ts'
 import { verifyReceipt, type VerifyOptions } from './verify.ts'
 import { Queue } from '../../core/queues.ts'
 
@@ -32,6 +32,7 @@ interface StoredReceipt {
 
 export interface ReceiptsOptions extends VerifyOptions {
   section: Section
+  /** The database section for the index of receipts by end time. */
   times: Section
   journal: Pick<Journal, 'seq' | 'settled'>
   sign: Sign
@@ -40,22 +41,22 @@ export interface ReceiptsOptions extends VerifyOptions {
 /** The receipts of this node. Open it after the journal was replayed, and close it before the store. */
 export class Receipts {
   #options: ReceiptsOptions
-  #times: ReceiptTimes
+  #timeIndex: ReceiptTimeIndex
   #storeQueue = new Queue()
 
   constructor(options: ReceiptsOptions) {
     this.#options = options
     const { times, section: receipts, journal, network } = options
-    this.#times = new ReceiptTimes({ times, receipts, journal, network, read: (value) => this.#read(value) })
+    this.#timeIndex = new ReceiptTimeIndex({ times, receipts, journal, network, read: (value) => this.#read(value) })
   }
 
   async open(): Promise<void> {
-    await this.#times.open()
+    await this.#timeIndex.open()
   }
 
   async close(): Promise<void> {
     await this.#storeQueue.idle()
-    await this.#times.close()
+    await this.#timeIndex.close()
   }
 
   /** Stores the receipts of one job, or of all, that are in the state and not yet in the store. */
@@ -93,7 +94,7 @@ export class Receipts {
   }
 
   async *#byTime(query: ReceiptQuery): AsyncGenerator<ReceiptView[]> {
-    for await (const keys of this.#times.keys(query)) {
+    for await (const keys of this.#timeIndex.keys(query)) {
       const ids = new Set(keys.map((key) => key.slice(key.indexOf('/') + 1)))
       const values = await this.#options.section.getMany([...ids])
       const receipts = await this.#readVerified(values.flatMap((value) => value ?? []))
@@ -120,12 +121,12 @@ export class Receipts {
    */
   async #readVerified(values: readonly Uint8Array[]): Promise<ReceiptView[]> {
     const receipts = values.flatMap((value) => this.#read(value) ?? [])
-    const checked = await this.#times.checked(receipts)
+    const checked = await this.#timeIndex.checked(receipts)
     const unchecked = new Set(receipts.filter((_, index) => checked[index] !== true))
     const invalid = new Set([...unchecked].filter(({ bytes }) => this.verify(bytes).receipt === undefined))
     const verified = [...unchecked].filter((receipt) => !invalid.has(receipt))
     // A full disk must not prevent listing. The receipts are then checked again next time.
-    if (verified.length > 0) await this.#times.add(verified, { checked: true }).catch(() => {})
+    if (verified.length > 0) await this.#timeIndex.add(verified, { checked: true }).catch(() => {})
     return receipts.filter((receipt) => !invalid.has(receipt))
   }
 
@@ -149,14 +150,17 @@ export class Receipts {
     if (changed.size === 0) return
     // The protocol has checked their signatures. Write the time index first, so that a crash in between leaves no
     // receipt unindexed.
-    await this.#times.add(
+    await this.#timeIndex.add(
       [...changed].map(([id, { endedAt }]) => ({ id, endedAt })),
       { checked: true }
     )
     await section.batch([...changed].map(([key, { value }]) => ({ type: 'put', key, value })))
   }
 
-  /** Reads a stored receipt without checking its signatures; undefined if it is in another network's credits. */
+  /**
+   * Reads a stored receipt without checking its signatures. Returns undefined for a receipt in credits from another
+   * network, since credits are valid only in their own.
+   */
   #read(value: Uint8Array): ReceiptView | undefined {
     const stored = parse(value)
     if (stored === undefined) return undefined

@@ -20,12 +20,15 @@ const COMPLETE_TO_KEY = '!complete'
 /** Sorts after all digits. */
 const AFTER_ALL = ':'
 
-export interface ReceiptTimesOptions {
+export interface ReceiptTimeIndexOptions {
   times: Section
   receipts: Section
   journal: Pick<Journal, 'seq' | 'settled'>
   network: string
-  /** Reads a stored receipt without checking its signatures; undefined if it is in another network's credits. */
+  /**
+   * Reads a stored receipt without checking its signatures. Returns undefined for a receipt in credits from another
+   * network.
+   */
   read: (value: Uint8Array) => ReceiptView | undefined
 }
 
@@ -44,12 +47,12 @@ export function timeKey({ endedAt, id }: IndexFields): string {
   return `${String(endedAt).padStart(19, '0')}/${id}`
 }
 
-export class ReceiptTimes {
-  #options: ReceiptTimesOptions
+export class ReceiptTimeIndex {
+  #options: ReceiptTimeIndexOptions
   #isComplete = false
   #completing: Promise<void> | undefined
 
-  constructor(options: ReceiptTimesOptions) {
+  constructor(options: ReceiptTimeIndexOptions) {
     this.#options = options
   }
 

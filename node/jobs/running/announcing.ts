@@ -1,4 +1,7 @@
-/** Keeps a provider's advert current: its addresses, free resources and offered GPUs. */
+/**
+ * Keeps a provider's advert, the announcement that it publishes, current: its addresses, free resources and offered
+ * GPUs.
+ */
 import { countTraffic } from '../../core/usage/traffic.ts'
 import { probeAgain } from './host/host.ts'
 import type { NodeParts } from './parts.ts'
@@ -12,6 +15,7 @@ const ADDRESS_INTERVAL_MS = 5000
 const EGRESS_INTERVAL_MS = 5000
 
 /**
+ * Starts the periodic updates.
  * @param canProbe false for a fake host, which never changes
  * @returns a function that stops the updates
  */

@@ -23,7 +23,7 @@ type ClosingParts = HandoverParts &
  * Waits until the work of this node's leases has ended, lets peers fetch what only this node has, and closes all parts.
  * If its journal cannot be written, for example because the disk is full, it closes at once.
  * @param ended resolves when no lease is left
- * @param deadlineMono see `handover`
+ * @param deadlineMono returns the shutdown deadline on the monotonic clock, if there is one
  * @throws the first failure, after everything has closed
  */
 export async function closeInOrder(

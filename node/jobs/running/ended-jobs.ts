@@ -82,7 +82,7 @@ export class EndedJobs {
   }
 
   /**
-   * Removes settled jobs from the state.
+   * Moves the ended jobs that the protocol no longer needs from its state into the history.
    * @param forget sends `forgetJob` to the protocol, and waits for the journal write
    */
   async moveOut(stateOf: () => PeerState, forget: (jobs: readonly JobId[]) => Promise<void>): Promise<void> {

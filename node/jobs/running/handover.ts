@@ -18,13 +18,13 @@ const DEADLINE_IDLE_TIMEOUT_MS = 65_000
 const MAX_HANDOVER_MS = 60_000
 const POLL_MS = 50
 
-/** Phases in which this node has a result that nobody else has. */
+/** The phases in which this node, as a job's lead, has a result that nobody else has. */
 const UNSERVED_PHASES: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, GangPhase.serving]
 
 export type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'>
 
 /** A job whose files exist only on this node, and the peer that should fetch them. */
-interface Unfetched {
+interface UnfetchedJob {
   job: JobId
   by: PeerId
 }
@@ -44,7 +44,7 @@ export async function handover(
   const start = clock.monoMs()
   const uncopiedCheckpoints = await watchCheckpoints(parts)
   let bytes = 0
-  let lastMono = start
+  let lastTrafficMono = start
   for (;;) {
     const now = clock.monoMs()
     const deadline = deadlineMono()
@@ -54,13 +54,13 @@ export async function handover(
     ]
     if (unfetched.length === 0) return
     const sent = bulk.sentBytes + storages.sentBytes + saved.sentBytes
-    if (sent !== bytes) [bytes, lastMono] = [sent, now]
+    if (sent !== bytes) [bytes, lastTrafficMono] = [sent, now]
     if (deadline === undefined) {
       const hasConnectedFetcher = p2p
         .peers()
         .some(({ peer, connected }) => connected && unfetched.some(({ by }) => by === peer))
-      if (!hasConnectedFetcher || now - lastMono > IDLE_TIMEOUT_MS || now - start > MAX_HANDOVER_MS) return
-    } else if (now > deadline || now - lastMono > DEADLINE_IDLE_TIMEOUT_MS) {
+      if (!hasConnectedFetcher || now - lastTrafficMono > IDLE_TIMEOUT_MS || now - start > MAX_HANDOVER_MS) return
+    } else if (now > deadline || now - lastTrafficMono > DEADLINE_IDLE_TIMEOUT_MS) {
       for (const job of new Set(unfetched.map(({ job }) => job))) events.emit({ event: 'handover:incomplete', job })
       return
     }
@@ -68,11 +68,11 @@ export async function handover(
   }
 }
 
-function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs: number): Unfetched[] {
+function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs: number): UnfetchedJob[] {
   const { gangs, leases } = interpreter.state.provider.table
   const isUnserved = ({ phase, started, acked }: Gang): boolean =>
     UNSERVED_PHASES.includes(phase) && started !== undefined && acked.length === 0
-  // The lead fetches the outputs of the other members as soon as all of them have ended.
+  // The lead (`commit.driver`) fetches the outputs of the other members as soon as all of them have ended.
   const isUnfetched = ({ lease, phase, end, endedAt = 0 }: LeaseRow): boolean =>
     phase === LeasePhase.ended &&
     end?.output !== undefined &&
@@ -91,9 +91,10 @@ function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs:
 
 /**
  * Returns a function that lists the jobs whose checkpoints are not fully copied yet. A single-provider job has its
- * second copy at the requester, and that copy lags behind what the program saved at SIGTERM.
+ * second copy at the requester, and that copy lags behind what the program saved at SIGTERM. `storages` has the
+ * checkpoints in `$SWARM_STORAGE`, and `saved` those of the program's other files.
  */
-async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts): Promise<() => Unfetched[]> {
+async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts): Promise<() => UnfetchedJob[]> {
   const migratingLeases = Object.values(interpreter.state.provider.table.leases).filter(
     ({ commit, end, endedAt = 0, requester }) =>
       end?.cause === EndCause.withdrawn &&

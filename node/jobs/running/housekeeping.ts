@@ -1,12 +1,12 @@
 /**
- * Reconciles the files on disk with the state: stores receipts, deletes the environment variables and archives of ended
- * jobs, and removes orphaned files.
+ * Reconciles the files on disk with the protocol's state: stores receipts, deletes the environment variables and
+ * archives of ended jobs, and removes orphaned files.
  */
 import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
-import { releaseOwnFolder } from '../../core/disk/own-folder.ts'
+import { releaseUniqueFolder } from '../../core/disk/own-folder.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { archiveOwner } from '../../files/transfer/blobs.ts'
 import { isResultOwner, resultOwner } from '../../files/transfer/output-fetcher.ts'
@@ -105,8 +105,8 @@ export class Housekeeping {
   }
 
   /**
-   * Expires cached setup results. Checks every possible directory, since the node may have stopped offering or lost its
-   * Python.
+   * Expires the cached results of `--setup` scripts. Checks every possible directory, since the node may have stopped
+   * offering or lost its Python.
    */
   #expireSetups(): void {
     const { dataDir, environmentsDir } = this.#parts.config
@@ -135,8 +135,8 @@ export class Housekeeping {
     await convertedSets.remove(job)
     await blobs.disown(archiveOwner(job))
     const ended = this.#state.requester.jobs[job]
-    // A dry run reserves no result directory, so one with that name belongs to another job.
-    if (ended?.spec.dryRun !== true) await releaseOwnFolder(files.get(job)?.output ?? '')
+    // Release the job's result directory. A dry run reserves none, so one with that name belongs to another job.
+    if (ended?.spec.dryRun !== true) await releaseUniqueFolder(files.get(job)?.output ?? '')
     if (ended !== undefined) await endedJobs.store(this.#state, [ended])
   }
 

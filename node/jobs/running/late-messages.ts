@@ -1,6 +1,6 @@
 /**
- * Acknowledges retransmitted final messages for jobs that have left the state. Their senders missed the first
- * acknowledgement, and would otherwise retransmit for days.
+ * Acknowledges retransmitted final messages (lease ends and results) for jobs that have left the protocol's state.
+ * Their senders missed the first acknowledgement, and would otherwise retransmit for days.
  */
 import type { LeaseEnd, Message, PeerId, ReceiptSignature, Signed } from '../../../protocol/messages/messages.ts'
 import { openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'

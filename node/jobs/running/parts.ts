@@ -5,7 +5,7 @@ import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import type { TransferServer } from '../../files/transfer/server.ts'
 import type { Alerts } from '../alerts/watch.ts'
-import type { Invited } from '../invitations/invited.ts'
+import type { ServiceInvitations } from '../invitations/invited.ts'
 import type { Machines } from '../machines/machines.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
@@ -38,24 +38,29 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   data: DataNode
   attestation: Attestation
   audit: AuditNode
-  invited: Invited
+  /** Invitations to services, and their connections. */
+  invited: ServiceInvitations
   /** The monthly spending limit. */
   limit: MonthlyLimit
   /** The list of the user's, friends' and private network's machines. */
   machines: Machines
   /** Friends, bans and other contacts. */
   people: PeopleNode
+  /** Project keys. */
   projects: ProjectNode
   /** Join tokens. */
   tokens: TokenNode
+  /** The connection to the node whose join token this provider used. */
   ownerLink: OwnerLink
   wallet: Wallet
   poolRole: PoolRole | undefined
-  /** Detects double leases by comparing providers' signed grants with other nodes. */
+  /** Detects double leases by comparing providers' signed lease intervals with other nodes. */
   promises: DoubleLeases
+  /** The verified proofs of double leases. */
   proofs: Proofs
   /** Benchmarks of providers' GPUs. */
   measured: MeasuredProviders
+  /** Limits how much each provider may be paid. */
   trust: TrustNode
   settings: ProviderSettings
   hosting: Hosting

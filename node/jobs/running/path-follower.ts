@@ -27,7 +27,10 @@ export interface PathFollowerOptions {
   stateOf: () => PeerState
 }
 
-/** The paths that one member has reported. */
+/**
+ * The paths that one member has reported, keyed by the member at the other end. `isWritten` and `written` track what is
+ * in the event log.
+ */
 interface MemberPaths {
   pairs: Map<PeerId, { pair: PairView; isWritten: boolean }>
   written: number

@@ -7,6 +7,7 @@ import type { Isolation } from '../../machine/privileged/isolation.ts'
 import type { Provider } from '../node.ts'
 
 export interface RoleNode {
+  /** `refreshPeople` reapplies the provider's settings after the role has changed them. */
   provider: Pick<Provider, 'view' | 'drain'> & { refreshPeople: () => void }
   close: () => Promise<void>
 }
@@ -23,6 +24,7 @@ export interface PoolRole {
   readonly warnings?: string[]
   /** Returns the handler for a connection between a pool and its provider, or undefined for any other connection. */
   admit: (key: string, from: PeerId) => ((connection: Duplex) => void) | undefined
+  /** Performs an action of the pool's state machine. Only a pool has it. */
   act?: (action: PoolAction) => void
   start: (node: RoleNode) => void
   /** Called during a graceful shutdown, while the node is still connected. */

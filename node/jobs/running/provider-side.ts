@@ -1,4 +1,7 @@
-/** The provider role of a running node: manages its offer, including pausing, draining and shutdown. */
+/**
+ * The provider role of a running node: controls whether and how this machine is offered for jobs, including pausing,
+ * draining and shutdown.
+ */
 import { join, sep } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
@@ -9,7 +12,7 @@ import { Egress, EndCause } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import type { Missed } from '../hosted/passed-by.ts'
+import type { MissedJobs } from '../hosted/passed-by.ts'
 import type { ContactedView, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
@@ -50,6 +53,7 @@ export class ProviderSide implements Provider {
   #deadline: { at: number; timer: NodeJS.Timeout } | undefined
 
   #isTrafficUsedUp = false
+  /** Whether the node serves only its owner, who has yet to confirm its recovery from a damaged file. */
   #isOwnerOnly = false
   /** Whether the owner wants this machine to be offered. */
   #isOfferEnabled: boolean
@@ -127,7 +131,7 @@ export class ProviderSide implements Provider {
     checkChargeable(config, settings)
     if (offering !== undefined) this.#isOfferEnabled = offering
     if (hours !== undefined) this.#times.setHours(hours)
-    // Update the config too, so that parts that are opened later see the same values as after a restart.
+    // Update the config too, so that components that start later see the same values as after a restart.
     Object.assign(config, omitUndefined(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
     if (settings.name !== undefined) settings.name = config.name
     if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
@@ -224,10 +228,14 @@ export class ProviderSide implements Provider {
     return whyNotOffered(settings, owner, this.#parts)
   }
 
-  #apply(baseSettings: ProviderSettings, whyNot?: NotOfferedReason): void {
+  /**
+   * Derives the effective settings, including whether the machine is offered, and sends them to the state machine and
+   * the network.
+   */
+  #apply(baseSettings: ProviderSettings, reasonOverride?: NotOfferedReason): void {
     const { interpreter, p2p, bulk, people, maintainers, hosting, poolRole } = this.#parts
     const settings = poolRole?.settings(baseSettings) ?? baseSettings
-    const { reason, isPlanned } = whyNot ?? this.#whyNotOffered(settings)
+    const { reason, isPlanned } = reasonOverride ?? this.#whyNotOffered(settings)
     const dataMib = cacheSpaceMib(settings.diskMib, bulk.cache.forJobs)
     const { imageSpace } = hosting
     const friends = [...new Set([...people.owners, ...(servesFriends(settings.allow) ? people.friendly : [])])]
@@ -256,6 +264,7 @@ export class ProviderSide implements Provider {
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
     const { contacts } = people
+    // `tellsPlaces` makes the provider send queued requesters their queue position.
     const queueing = { friendNames: contacts.friends, tellsPlaces: true }
     interpreter.input({
       type: 'command',
@@ -328,7 +337,7 @@ export class ProviderSide implements Provider {
       this.#apply(this.#settings)
   }
 
-  /** Applies changes to friends, bans and the pool role. */
+  /** Applies changes to friends, bans and, if this node is or belongs to a pool, the pool's state. */
   refreshPeople(): void {
     this.#apply(this.#settings)
   }
@@ -337,7 +346,8 @@ export class ProviderSide implements Provider {
     return this.#parts.machineUsage.view()
   }
 
-  async missed(days: number): Promise<Missed> {
+  /** The jobs of the last `days` days that this machine could have run at a lower price. */
+  async missed(days: number): Promise<MissedJobs> {
     return await this.#parts.passedBy.list(days, this.#settings.currency)
   }
 

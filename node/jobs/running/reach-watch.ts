@@ -44,13 +44,13 @@ export class ReachWatch {
   #timer: NodeJS.Timeout | undefined
   #mapper: PortMapper | undefined
   #hasRequestedMeshPort = false
-  #loading: Promise<PortMapper> | undefined
+  #mapperLoading: Promise<PortMapper> | undefined
   /** The public address at the last mapping request. */
-  #mappedFor: string | undefined
+  #lastPublicAddress: string | undefined
   /** The mapped address that was announced to peers. */
-  #announced = ''
+  #announcedAddress = ''
   #reported: { kind: ReachKind | undefined; joinLine: string } = { kind: undefined, joinLine: '' }
-  #last: { kind: ReachKind; polls: number } = { kind: ReachKind.unknown, polls: 0 }
+  #statusStreak: { kind: ReachKind; polls: number } = { kind: ReachKind.unknown, polls: 0 }
 
   constructor(options: ReachWatchOptions) {
     this.#options = options
@@ -64,7 +64,7 @@ export class ReachWatch {
 
   async stop(): Promise<void> {
     clearTimeout(this.#timer)
-    await (await this.#loading)?.stop()
+    await (await this.#mapperLoading)?.stop()
   }
 
   view(): ReachView {
@@ -132,12 +132,19 @@ export class ReachWatch {
     this.#requestMeshPortMapping()
     this.#announce(view.seenAs)
     this.#announceOnDht(view.isPublic)
-    this.#last = { kind: view.kind, polls: this.#last.kind === view.kind ? this.#last.polls + 1 : 1 }
+    this.#statusStreak = {
+      kind: view.kind,
+      polls: this.#statusStreak.kind === view.kind ? this.#statusStreak.polls + 1 : 1
+    }
     const requiredPolls = TRANSIENT_KINDS.includes(view.kind) ? TRANSIENT_POLLS : SETTLED_POLLS
     const isUndetermined = view.kind === ReachKind.unknown || view.router?.state === 'asking'
-    const isSettled = this.#last.polls >= requiredPolls && !isUndetermined
+    const isSettled = this.#statusStreak.polls >= requiredPolls && !isUndetermined
     this.#pollIn((this.#options.pollMs ?? POLL_MS) * (isSettled ? SETTLED_SLOWDOWN : 1))
-    if (this.#last.polls !== requiredPolls || view.kind === this.#reported.kind || view.kind === ReachKind.unknown)
+    if (
+      this.#statusStreak.polls !== requiredPolls ||
+      view.kind === this.#reported.kind ||
+      view.kind === ReachKind.unknown
+    )
       return
     const joinLine = this.joinLine()
     const join = joinLine === this.#reported.joinLine ? {} : { joinLine }
@@ -153,12 +160,12 @@ export class ReachWatch {
     if (this.#mapper === undefined) return
     const endpoint = this.#forwardedEndpoint()
     const address = endpoint === undefined ? '' : `${endpoint.address}:${endpoint.port}`
-    const hasNewAddress = seenAs !== undefined && seenAs !== this.#mappedFor
-    const hasSlept = address === '' && this.#announced !== ''
-    this.#mappedFor = seenAs ?? this.#mappedFor
+    const hasNewAddress = seenAs !== undefined && seenAs !== this.#lastPublicAddress
+    const hasSlept = address === '' && this.#announcedAddress !== ''
+    this.#lastPublicAddress = seenAs ?? this.#lastPublicAddress
     if (hasNewAddress || hasSlept) void this.#mapper.renew()
-    if (address === this.#announced) return
-    this.#announced = address
+    if (address === this.#announcedAddress) return
+    this.#announcedAddress = address
     this.#options.p2p.forwarded(endpoint)
   }
 
@@ -176,9 +183,10 @@ export class ReachWatch {
   #startMapping(): void {
     const port = this.#tcpPort()
     const { config, file, p2p } = this.#options
-    if (this.#loading !== undefined || port === undefined || !config.mapPorts || config.profile !== 'public') return
-    this.#mappedFor = p2p.reach().seenAs
-    this.#loading = import('../../network/p2p/port-mapping/port-mapper.ts').then(({ PortMapper }) => {
+    if (this.#mapperLoading !== undefined || port === undefined || !config.mapPorts || config.profile !== 'public')
+      return
+    this.#lastPublicAddress = p2p.reach().seenAs
+    this.#mapperLoading = import('../../network/p2p/port-mapping/port-mapper.ts').then(({ PortMapper }) => {
       this.#mapper = new PortMapper({ file })
       void this.#mapper.open('tcp', port)
       // Peers use this UDP port to learn their mapped address (`node/network/paths/stun-client.ts`).
@@ -188,7 +196,10 @@ export class ReachWatch {
     })
   }
 
-  /** Runs once, when the machine is first offered, which can be long after startup. */
+  /**
+   * Maps the first of the UDP ports that job tunnels use (`meshPorts`). Runs once, when the machine is first offered,
+   * which can be long after startup.
+   */
   #requestMeshPortMapping(): void {
     const { config } = this.#options
     if (this.#hasRequestedMeshPort || this.#mapper === undefined || !config.offer) return

@@ -31,7 +31,7 @@ export interface ResultUploadsOptions {
   emit: EmitTo
 }
 
-/** An upload is recorded as failed until it has succeeded. */
+/** The initial record of an upload. It counts as failed (`problem` is set) until the upload has succeeded. */
 export function pendingUpload(location: Location): ResultUpload {
   return { ...location, problem: 'the job did not succeed, or its result did not arrive' }
 }

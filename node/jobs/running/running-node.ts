@@ -14,7 +14,7 @@ import { networkFingerprintOf } from '../../core/networks/networks.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { ROOT } from '../../core/installation.ts'
 import type { VolumesNode } from '../volumes/own-volumes.ts'
-import type { Invited } from '../invitations/invited.ts'
+import type { ServiceInvitations } from '../invitations/invited.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
@@ -52,9 +52,11 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly attestation: NodeParts['attestation']
   readonly audit: AuditNode
   readonly volumes: VolumesNode
-  readonly invited: Invited
+  /** Invitations to services, and the connections that they allow. */
+  readonly invited: ServiceInvitations
   readonly limit: MonthlyLimit
   readonly machines: NodeParts['machines']
+  /** Friends and bans. */
   readonly people: PeopleNode
   readonly projects: ProjectNode
   readonly trust: NodeParts['trust']

@@ -1,4 +1,7 @@
-/** Builds the `--sync` section of a job's summary. */
+/**
+ * Builds the section of a job's summary about `--sync`, which synchronizes DistributedDataParallel training across
+ * providers.
+ */
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import type { JobView } from '../job.ts'
 import { type JobRecord, onlyInBucket } from '../../files/transfer/job-files.ts'

@@ -5,7 +5,8 @@ import { MeshPorts } from '../../network/wireguard/ports.ts'
 import type { ReachWatch } from './reach-watch.ts'
 
 /**
- * Uses the mesh port range, which owners forward manually, and requests a port mapping where the router supports it.
+ * Uses the UDP port range for job tunnels (`meshPorts`), which owners forward manually, and requests a port mapping
+ * where the router supports it.
  */
 export function createTunnelRelays(
   config: Pick<Config, 'meshPorts' | 'name' | 'network' | 'relayMbps'>,

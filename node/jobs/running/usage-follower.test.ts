@@ -5,7 +5,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { TransferError } from '../../files/transfer/errors.ts'
 import type { JobRecord } from '../../files/transfer/job-files.ts'
-import type { UsagePiece } from '../../core/usage/view.ts'
+import type { UsageUpdate } from '../../core/usage/view.ts'
 import { stepTimesOf } from '../../core/usage/_step-times.ts'
 import { UsageFollower } from './usage-follower.ts'
 
@@ -13,7 +13,7 @@ const JOB = 'j-1'
 const members = ['alice', 'bob', 'eve'].map((peer) => ({ peer }))
 const MINUTE = 60_000
 
-const gpu = (utilisationPct: number): UsagePiece => {
+const gpu = (utilisationPct: number): UsageUpdate => {
   const levels = { utilisationPct, memoryMib: 9000 }
   const meter = { unit: 'GPU-a', model: 'rtx4090', now: levels, mean: levels, peak: levels }
   return { meters: [{ ...meter, points: [{ agoMs: 0, ...levels }] }] }
@@ -50,7 +50,7 @@ async function follow(t: ExecutionContext, minutes: number) {
     client: {
       async *followUsage(member) {
         if (member === 'eve') throw new TransferError('bad-request', 'offset is missing or not valid')
-        yield* pieces[member as 'alice' | 'bob'] as AsyncIterable<UsagePiece>
+        yield* pieces[member as 'alice' | 'bob'] as AsyncIterable<UsageUpdate>
       }
     }
   })

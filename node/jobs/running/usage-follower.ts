@@ -11,7 +11,7 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import { findIdle, type GpuMember, type Idle } from '../../core/usage/idle.ts'
-import { keptUsage, ReportedUsage } from '../../core/usage/told.ts'
+import { usageForHistory, ReportedUsage } from '../../core/usage/told.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
 import type { IdleReason } from '../../core/usage/idle-reason.ts'
 
@@ -148,7 +148,7 @@ export class UsageFollower {
     clearTimeout(graceTimer)
     const record = files.get(job)
     const usage = usageOf(followed)
-    if (record !== undefined && usage.length > 0) await files.save({ ...record, usage: keptUsage(usage) })
+    if (record !== undefined && usage.length > 0) await files.save({ ...record, usage: usageForHistory(usage) })
     if (this.#attempts.get(job) === followed) this.#attempts.delete(job)
   }
 }

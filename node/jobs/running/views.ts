@@ -1,4 +1,7 @@
-/** Converts the protocol's jobs and leases into user-facing views, without IO. */
+/**
+ * Converts the protocol's jobs and leases into user-facing views, without IO. In the protocol's data, `driver` is the
+ * lead, `job.again` marks a restart, and the funnel counts the providers that remain at each stage of the search.
+ */
 import { Feature } from '../../../protocol/fit/features.ts'
 import { LOST_CONDA } from '../../lease/environment/check/declarations.ts'
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
@@ -112,14 +115,15 @@ function awaitedJobs({ requester }: PeerState, job: Job): JobView['waitsFor'] {
 function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
   const gang = job.gangs[lastStarted(job)]
   if (job.state !== JobState.ended || gang === undefined) return {}
-  const end = job.ends[endKey(gang.attempt, gang.driver)]?.end
+  const leadEnd = job.ends[endKey(gang.attempt, gang.driver)]?.end
   // A restart discards the result of a lead that has left, even before the next attempt begins.
-  const isDiscarded = end !== undefined && job.again === false && job.finish === undefined && job.result === undefined
+  const isDiscarded =
+    leadEnd !== undefined && job.again === false && job.finish === undefined && job.result === undefined
   if (gang.attempt !== job.attempt || isDiscarded)
     return { lastRanOn: gang.members.map(({ peer, name }) => ({ peer, name })) }
   if (job.result?.holders.includes(gang.driver) === true) return job.awaitsFiles === true ? { mayGetFiles: true } : {}
   // A lead that was only disconnected packs its files. One that crashed ends its lease without them.
-  return end === undefined || end.output !== undefined ? { mayGetFiles: true } : {}
+  return leadEnd === undefined || leadEnd.output !== undefined ? { mayGetFiles: true } : {}
 }
 
 /** The log's parts, with the last one updated to include replacement members that joined after it began. */
@@ -135,6 +139,7 @@ function withSharingHint({ spec: { needs } }: Job, funnel: JobFunnel): JobFunnel
   return isBusy && needs.gpus === undefined && needs.packed !== true ? { ...funnel, couldShare: true } : funnel
 }
 
+/** The members of a running job that its provider restrictions (`only`) now exclude. */
 function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noLongerAllowed'> {
   const members = job.state === JobState.running ? (gangOf(job)?.members ?? []) : []
   const excluded = members.filter(({ peer }) => !isInAudience(requester.contacts, rulesOf(requester, job), peer))

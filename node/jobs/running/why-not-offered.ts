@@ -2,7 +2,7 @@ import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { Closed, OfferTimes } from '../../core/offering/times.ts'
 import { withheldText } from '../../lease/gpus/withheld.ts'
 import type { NodeParts } from './parts.ts'
-import { CONFIRM_RESTORE } from '../../core/disk/recoveries.ts'
+import { CONFIRM_RESTORE_HINT } from '../../core/disk/recoveries.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { MIN_OFFERED_DISK_MIB } from './host/disks.ts'
@@ -43,6 +43,10 @@ export interface OwnerSettings {
   times: OfferTimes
 }
 
+/**
+ * Returns the first reason why the machine is not offered. `withheld` lists the GPUs that it has but does not offer
+ * now.
+ */
 export function whyNotOffered(
   { runtimeMissing, diskMib, units, withheld = [], ...price }: ProviderSettings,
   { wanted, isDraining, times }: OwnerSettings,
@@ -56,7 +60,7 @@ export function whyNotOffered(
 ): NotOfferedReason {
   if (!wanted) return { code: 'disabled', reason: 'offering is disabled; enable it with: swarm provider set --offer' }
   if (isUnconfirmedRestore(config.dataDir))
-    return { code: 'restored', reason: `it was restored from a backup; ${CONFIRM_RESTORE}` }
+    return { code: 'restored', reason: `it was restored from a backup; ${CONFIRM_RESTORE_HINT}` }
   if (isDraining)
     return {
       code: 'draining',

@@ -11,7 +11,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Roster, RosterSchema } from '../../core/config/membership.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { EvidenceSchema } from '../attestation/evidence/schema.ts'
-import { oneLine, readOneLine } from '../people/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../people/one-line.ts'
 
 /** These two keys are sent in place of an invitation key. Versions without token support reject them. */
 export const CHECK_IN_KEY = 'token-check-in'
@@ -41,6 +41,7 @@ const PoolViewSchema = z.object({
   retryInMs: z.number().min(0).exactOptional()
 })
 
+/** A check-in request. `pool` is set if the machine is a pool, and `poolOf` names the pool that started it. */
 export const CheckInSchema = z.object({
   token: z.string(),
   key: z.string().optional(),
@@ -82,7 +83,7 @@ export async function sendLineRequest(
   const signal = AbortSignal.any([stop, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
   const connection = await client.service(peer, key, signal)
   connection.on('error', () => {})
-  connection.write(oneLine(body))
+  connection.write(encodeJsonLine(body))
   return await readOneLine(connection, signal, MAX_RESPONSE_CHARS).finally(() => connection.resume().end())
 }
 
@@ -95,7 +96,7 @@ export function lineRequestHandler(
     connection.on('error', () => {})
     readOneLine(connection, AbortSignal.timeout(RESPONSE_TIMEOUT_MS), maxChars)
       .then(respond)
-      .then((body) => connection.resume().end(oneLine(body)))
+      .then((body) => connection.resume().end(encodeJsonLine(body)))
       .catch((error: Error) => connection.destroy(error))
   }
 }

@@ -34,8 +34,8 @@ interface StoredToken extends TokenView {
 interface Stored {
   tokens: StoredToken[]
   /**
-   * Stored separately, because an older version would admit their machines without attestation. It treats these tokens
-   * as revoked instead.
+   * Tokens that require TPM attestation. They are stored separately, because an older version would admit their
+   * machines without attestation. It treats these tokens as revoked instead.
    */
   attestedTokens?: StoredToken[]
   revoked?: PeerId[]
@@ -65,6 +65,7 @@ export class OwnTokens {
     return this.#revoked
   }
 
+  /** The machines of all tokens. `mine` is whether a machine counts as the owner's own, as for `--only mine`. */
   get machines(): Array<TokenMachine & { token: string; mine: boolean }> {
     return this.#tokens.flatMap(({ id, mine, machines }) => machines.map((one) => ({ ...one, token: id, mine })))
   }
@@ -116,6 +117,7 @@ export class OwnTokens {
     this.#save(tokens, this.#revoked.filter(isOther))
   }
 
+  /** Marks these machines as absent. */
   drop(peers: readonly PeerId[]): void {
     const isDropped = ({ peer }: Machine): boolean => peers.includes(peer)
     if (!this.machines.some(isDropped)) return

@@ -1,6 +1,6 @@
 /**
- * The provider's side of join tokens: checks in with the owner's node, and caches the owner's friends and bans for when
- * that node is offline.
+ * The provider's side of join tokens: checks in with the owner's node, and caches the owner's roster of friends and
+ * bans for when that node is offline. After the first check-in, a pass signed by the owner replaces the token's key.
  */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
@@ -49,7 +49,7 @@ export interface OwnerLinkOptions {
   client: Pick<TransferClient, 'service'>
   checkInMs: number
   verify: Verify
-  /** Default: this machine's TPM. */
+  /** Produces the TPM quote for attestation. Default: this machine's TPM. */
   quote?: typeof takeQuote | undefined
   /** Returns the pool details to include in a check-in. */
   about: () => Pick<CheckIn, 'pool' | 'poolOf'> | undefined
@@ -92,7 +92,8 @@ export class OwnerLink {
   /** The owner's machines (`own`), friends and bans. `own` includes the node that created the token. */
   get roster(): Roster {
     const { config, membership } = this.#options
-    // A pool that is not admitted still recognizes its owner, so that it can report this to the owner's jobs.
+    // A pool that the owner has not admitted still recognizes its owner, so that it can report this problem to the
+    // owner's jobs.
     const roster = this.#membership?.roster ?? (config.pool === undefined ? undefined : EMPTY_ROSTER)
     return roster === undefined ? EMPTY_ROSTER : { ...roster, own: [membership?.owner ?? '', ...roster.own] }
   }
@@ -107,6 +108,7 @@ export class OwnerLink {
     return this.#whyNoAdmission
   }
 
+  /** Whether a peer's pass proves that it joined with the same token as this machine. */
   hasSameToken(peer: PeerId, pass: string): boolean {
     const { membership, verify } = this.#options
     if (membership === undefined || pass === '' || this.roster.banned.includes(peer)) return false
@@ -174,7 +176,7 @@ export class OwnerLink {
     const { signal } = this.#stopped
     for (let failures = 0; this.#membership !== undefined && !signal.aborted; ) {
       this.#wakeUp = new AbortController()
-      const response = await this.#checkInWithProof(this.#membership, signal)
+      const response = await this.#checkInWithAttestation(this.#membership, signal)
       if (signal.aborted) return
       this.#handleResponse(this.#membership, response)
       failures = response === UNREACHABLE ? failures + 1 : 0
@@ -186,7 +188,7 @@ export class OwnerLink {
     }
   }
 
-  async #checkInWithProof(membership: Membership, signal: AbortSignal): Promise<CheckInResponse> {
+  async #checkInWithAttestation(membership: Membership, signal: AbortSignal): Promise<CheckInResponse> {
     const response = await this.#checkIn(membership, signal)
     if (response.challenge === undefined) return response
     const { p2p, quote = takeQuote } = this.#options

@@ -1,4 +1,8 @@
-/** The owner's side of join tokens: creates and revokes them, admits machines, and forgets those that are gone. */
+/**
+ * The owner's side of join tokens: creates and revokes them, admits machines, and forgets those that are gone. A
+ * machine checks in periodically, first with the token's key, and then with a pass: this node's signature over the
+ * token ID and the machine's peer ID.
+ */
 import { hash } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -116,8 +120,8 @@ export class TokenNode {
       throw new JoinTokenError(
         `a token lets its holder into the private network ${config.network}, where this machine accepts jobs from everyone; first run: ${LET_FRIENDS_IN}`
       )
-    // Use the relay's own address: it is reachable where this node is not, and it will know this node's current
-    // address.
+    // For a relayed address, use the relay's own address: the relay is reachable where this node is not, and it will
+    // know this node's current address.
     const direct = p2p.addrs('invitation').map((address) => address.replace(/\/p2p-circuit.*/, ''))
     const addrs = [...new Set([...direct, ...config.bootstrap, ...p2p.joinAddresses()])]
       .filter((address) => multiaddr(address).bytes.length <= MAX_ADDR_BYTES)
@@ -140,7 +144,7 @@ export class TokenNode {
   }
 
   /**
-   * @returns the token, and its machines that could not be notified
+   * @returns the token, and in `untold` its machines that could not be notified
    * @throws PeopleError unknown
    */
   async revoke(id: string): Promise<{ token: TokenView; untold: PeerId[] }> {
@@ -171,7 +175,8 @@ export class TokenNode {
     const { own, p2p, sign } = this.#options
     const { token, name, addrs, pool, poolOf, isLeaving = false } = checkIn
     const isAttested = own.find(token)?.attested === true
-    const refusal = this.#refusal(checkIn, peer) ?? (isAttested ? this.#attestationRefusal(checkIn, peer) : undefined)
+    const refusal =
+      this.#tokenRefusal(checkIn, peer) ?? (isAttested ? this.#attestationRefusal(checkIn, peer) : undefined)
     if (refusal !== undefined) return refusal
     this.#missedCheckIns.set(peer, isLeaving ? GONE_AFTER_MISSES : 0)
     if (isLeaving) this.#dropGone()
@@ -182,6 +187,7 @@ export class TokenNode {
     // An attested machine serves one requester, so that nobody else can attack it with a job.
     const roster = isAttested ? { ...this.#roster(), own: [], friends: [], banned: [] } : this.#roster()
     const pass = Buffer.from(sign(passBytes(token, peer))).toString('base64url')
+    // Why the token admits no new machine, if it does not.
     const closed = this.#newcomerRefusal(token, false)?.refusal
     const challenge = isAttested && !isLeaving ? this.#options.attestation.challenge(peer) : undefined
     return { pass, closed, challenge, ...(rosterDigest(roster) !== checkIn.roster && { roster }) }
@@ -204,7 +210,7 @@ export class TokenNode {
     return { refusal: 'the join token admits only attested machines', isFinal: false, challenge }
   }
 
-  #refusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): CheckInResponse | undefined {
+  #tokenRefusal({ token: id, key = '', pass = '' }: CheckIn, peer: PeerId): CheckInResponse | undefined {
     const { config, own, people, p2p, verify } = this.#options
     const finalRefusal = (refusal: string): CheckInResponse => ({ refusal, isFinal: true })
     // After a restore from a backup, tokens may be missing, and revoked ones may be back.

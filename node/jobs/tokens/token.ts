@@ -6,7 +6,7 @@ import { hash } from 'node:crypto'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { Membership } from '../../core/config/membership.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
-import { type FriendInvitation, readFriendText, writeFriendText } from '../people/friend-text.ts'
+import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation } from '../people/friend-text.ts'
 
 export const JOIN_TOKEN_PREFIX = 'swarm-token-'
 
@@ -23,14 +23,14 @@ export function idOf(key: string): string {
 }
 
 export function writeToken(token: FriendInvitation): string {
-  return writeFriendText(token, JOIN_TOKEN_PREFIX)
+  return encodeFriendInvitation(token, JOIN_TOKEN_PREFIX)
 }
 
 /** Returns undefined if the text is not a complete token. */
 export function readToken(text: string): Membership | undefined {
   if (!pastedToken(text).startsWith(JOIN_TOKEN_PREFIX)) return undefined
   try {
-    const { network, secret, peer, addrs, key } = readFriendText(text, JOIN_TOKEN_PREFIX)
+    const { network, secret, peer, addrs, key } = decodeFriendInvitation(text, JOIN_TOKEN_PREFIX)
     const encoded = secret && Buffer.from(secret).toString('base64url')
     return { token: idOf(key), owner: peer, network, secret: encoded, bootstrap: addrs, key }
   } catch {

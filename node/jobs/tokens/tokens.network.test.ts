@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { type Membership, readMembership, saveMembership } from '../../core/config/membership.ts'
-import { keepNetwork, newSecret } from '../../core/networks/networks.ts'
+import { saveNetworkSecret, newSecret } from '../../core/networks/networks.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import type { SwarmNode } from '../node.ts'
 import { needs, TestNetwork } from '../running/_network.ts'
@@ -17,7 +17,7 @@ const FRIENDS = { allow: 'friends' }
 async function setUp(t: ExecutionContext, { checkInMs = HOUR_MS, isPrivate = false } = {}) {
   const network = await TestNetwork.create(t, { program: async () => 0 }, { checkInMs })
   const dir = (name: string): string => join(network.dir, name)
-  if (isPrivate) keepNetwork(dir('owner'), network.name, { secret: newSecret(), addresses: [] })
+  if (isPrivate) saveNetworkSecret(dir('owner'), network.name, { secret: newSecret(), addresses: [] })
   const time = { aheadMs: 0 }
   const clock = { ...systemClock, wallMs: () => Date.now() + time.aheadMs }
   const owner = await network.start('owner', 'requester', { clock }, FRIENDS)

@@ -1,4 +1,7 @@
-/** Loads and updates this node's history with the providers that it pays through payment channels. */
+/**
+ * Loads and updates this node's history with the providers that it pays through payment channels. Jobs that end well
+ * raise how much a provider may be paid, and violations, such as a wrong result, reset that.
+ */
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import {

@@ -1,4 +1,8 @@
-/** API schemas of trust. */
+/**
+ * API schemas of provider trust. A provider's allowance limits how much this node pays it for work that has not yet
+ * ended well. A good job is one that ended well, and a violation is a double lease, a wrong result or a false GPU
+ * claim.
+ */
 import * as z from 'zod'
 import { VIOLATIONS } from '../../../protocol/payment/trust.ts'
 import { Count } from '../../core/schema.ts'

@@ -1,4 +1,8 @@
-/** Applies the trust rule to this node's jobs, and reports to the state machine how much each provider may be paid. */
+/**
+ * Limits how much this node pays each provider, and reports the limits to the state machine. A provider's allowance is
+ * the most that it may be paid for work that has not yet ended well. It grows with good jobs, and a violation, such as
+ * a wrong result, suspends it. The imported `rule` module does the arithmetic.
+ */
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 import type { PeerId, UnitOffer } from '../../../protocol/messages/messages.ts'
@@ -103,7 +107,12 @@ export class Trust {
         })
       }
     })
-    return { currency, newcomerMicro: rule.NEWCOMER_MICRO, ...omitUndefined({ waryUntil: this.#waryUntil }), providers }
+    return {
+      currency,
+      newcomerMicro: rule.NEWCOMER_MICRO,
+      ...omitUndefined({ waryUntil: this.#preferProvenUntil }),
+      providers
+    }
   }
 
   /** Replaces the user's overrides for a provider. Nothing changes if they cannot be saved. */
@@ -133,10 +142,10 @@ export class Trust {
   }
 
   /**
-   * Until when unproven providers are ranked last because of a recent violation. Only providers that were paid count,
-   * or anybody could shut out newcomers by failing a benchmark.
+   * Until when providers without a good job are ranked last because of a recent violation. Only violations by providers
+   * that were paid count, or anybody could shut out newcomers by failing a benchmark.
    */
-  get #waryUntil(): number | undefined {
+  get #preferProvenUntil(): number | undefined {
     const paid = this.#records.filter(wasPaid)
     const until = Math.max(...paid.map(({ violation }) => (violation?.at ?? -Infinity) + rule.PREFER_PROVEN_MS))
     return until > this.#options.now() ? until : undefined
@@ -151,7 +160,7 @@ export class Trust {
       newcomerMicro: rule.NEWCOMER_MICRO,
       ceilingsMicro: Object.fromEntries(records.map((record) => [record.peer, rule.ceilingMicro(record, now())])),
       ...(measureGpus && { gpus }),
-      ...(this.#waryUntil !== undefined && { proven: records.filter(rule.isProven).map(({ peer }) => peer) })
+      ...(this.#preferProvenUntil !== undefined && { proven: records.filter(rule.isProven).map(({ peer }) => peer) })
     }
   }
 
@@ -198,6 +207,7 @@ function wasPaid({ clearedMicro, atRiskSince }: rule.TrustRecord): boolean {
   return clearedMicro > 0 || atRiskSince !== undefined
 }
 
+/** The violation that an event reports, if any. `promise:broken` means that a provider leased a unit twice at once. */
 function violationIn({ event, verdict }: SwarmEvent): rule.Violation | undefined {
   if (event === 'promise:broken') return 'double-lease'
   if (event === 'provider:wrong') return 'wrong-result'

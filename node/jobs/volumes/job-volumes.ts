@@ -7,7 +7,7 @@ import {
   DEFAULT_VOLUME,
   mountPath,
   NO_DEFAULT_VOLUME,
-  overlap,
+  pathsOverlap,
   parseVolumes,
   volumesProblem
 } from '../../lease/volumes/spec.ts'
@@ -28,16 +28,18 @@ export function jobVolumes(
   const problem = volumesProblem(volumes)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.volumeRefused, problem.join(': '))
   const overridesDefault = volumes.some(
-    ({ name, path }) => name === DEFAULT_VOLUME.name || overlap(mountPath(path), mountPath(DEFAULT_VOLUME.path))
+    ({ name, path }) => name === DEFAULT_VOLUME.name || pathsOverlap(mountPath(path), mountPath(DEFAULT_VOLUME.path))
   )
-  // An untrusted provider may join such a job while it runs, so it gets no default volume.
+  // With `--sync local`, a possibly untrusted provider may join a multi-node job while it runs, so such a job gets no
+  // default volume.
   const mayAddMembers = needs.nodes > 1 && needs.sync === 'local'
   if (!overridesDefault && !mayAddMembers && needs.forget !== true && ![volume].flat().includes(NO_DEFAULT_VOLUME)) {
     const inputs = data.map(({ name, manifest }) => [name, manifest.sha256])
     const dirs = 'dir' in source ? [source.dir] : (origin?.dirs ?? [source.archive])
     volumes.push({ ...DEFAULT_VOLUME, defaultFor: digestOf([dirs, inputs]) })
   }
-  // A volume must not carry restricted data into a job without that restriction.
+  // A dataset can be restricted to certain providers (`only`). The name gets a suffix for these datasets, so that a
+  // volume cannot carry their data into a job without that restriction.
   const restricted = datasets.flatMap(({ name, only }) => (only === undefined ? [] : [name])).toSorted()
   const suffix = restricted.length === 0 ? '' : `@${digestOf(restricted)}`
   return volumes.length === 0 ? {} : { volumes: volumes.map((one) => ({ ...one, name: one.name + suffix })) }

@@ -58,7 +58,7 @@ export class OwnVolumes {
     const volumes = planEntry && members ? volumesAt(job.spec, contacts, planEntry, members) : namedVolumes(job.spec)
     if (volumes.length === 0) return []
     if (planEntry?.pool !== undefined) await this.#poolProviders.add(peer)
-    await this.#runRemovals(peer)
+    await this.#runDeferredRemovals(peer)
     for (const { name } of volumes) await section.put(`${PREFIX}${peer}/${name}`, Buffer.from(planEntry?.name || peer))
     return volumes
   }
@@ -87,8 +87,8 @@ export class OwnVolumes {
    * @throws NodeError volumeUnknown
    */
   async remove(name: string, providerRef?: string): Promise<VolumeList> {
-    const all = await this.#providers(name)
-    const chosen = all.filter(
+    const knownHolders = await this.#providers(name)
+    const chosen = knownHolders.filter(
       ({ peer, provider }) => providerRef === undefined || providerRef === peer || providerRef === provider
     )
     const removed = await this.#queryAll(chosen, name)
@@ -124,7 +124,7 @@ export class OwnVolumes {
     return [...providers.values()]
   }
 
-  async #runRemovals(peer: PeerId, signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)): Promise<void> {
+  async #runDeferredRemovals(peer: PeerId, signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)): Promise<void> {
     await this.#poolProviders.runRemovals(peer, async (name) => await this.#options.ask(peer, name, signal))
   }
 
@@ -136,7 +136,7 @@ export class OwnVolumes {
     const { ask, section } = this.#options
     const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
     try {
-      await this.#runRemovals(peer, signal)
+      await this.#runDeferredRemovals(peer, signal)
       return await ask(peer, remove, signal)
     } catch {
       if (!(await this.#poolProviders.has(peer))) return undefined

@@ -1,4 +1,7 @@
-/** A wallet with its key on one chain. Importing this loads the Ethereum library. */
+/**
+ * A wallet with its key on one blockchain. A requester deposits money in a payment channel and pays with signed
+ * vouchers, which the provider later claims on the chain. Importing this loads the Ethereum library.
+ */
 import { join } from 'node:path'
 import type { ChannelEffect, VoucherSigner } from '../../../protocol/payment/channel.ts'
 import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
@@ -216,11 +219,11 @@ export class Account {
     // Check this before the balances, so that a transaction appears in at least one of the two.
     const isPending = await channels.client.isPending()
     const { tokenMicro, gasWei } = await this.#balances()
-    const all = [
+    const listedChannels = [
       ...channels.list('requester'),
       ...channels.list('provider').filter((one) => holdsMoney(channels.view(one)))
     ]
-    for (const channel of all) await channels.read(channel)
+    for (const channel of listedChannels) await channels.read(channel)
     if (this.#watch?.isReadable === false) await this.#watch.check()
     const warnings = Object.values(this.warnings).filter((text) => typeof text === 'string')
     if (isPending) warnings.push('a transaction is unconfirmed, so these amounts may still change')
@@ -241,13 +244,13 @@ export class Account {
       token: checksummed(CHAINS[chain].token.address),
       balanceMicro: tokenMicro,
       gasWei: String(gasWei),
-      channels: all.map((channel) => channels.view(channel)).filter(holdsMoney),
+      channels: listedChannels.map((channel) => channels.view(channel)).filter(holdsMoney),
       warnings
     }
   }
 
-  async claim(occasion: ClaimTrigger): Promise<Claimed> {
-    const claimed = await claim(this.channels, occasion)
+  async claim(trigger: ClaimTrigger): Promise<Claimed> {
+    const claimed = await claim(this.channels, trigger)
     this.#failure = claimed.failures[0]
     return claimed
   }

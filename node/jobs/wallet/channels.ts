@@ -1,4 +1,7 @@
-/** Tracks a wallet's payment channels, using data from the chain and from the state machines. */
+/**
+ * Tracks a wallet's payment channels, using data from the chain and from the state machines. A channel's `payer` is the
+ * requester's wallet address, and its `authorizer` is the provider's.
+ */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
 import {
@@ -24,7 +27,9 @@ export interface WalletOptions {
   /** Whether the data directory is lost when the node ends, as in CI. */
   isEphemeral: boolean
   now: () => number
+  /** The channels through which this node is paid. */
   incoming: () => IncomingChannel[]
+  /** The channels through which this node pays. */
   outgoing: () => OutgoingChannel[]
   isInUse: (channel: Channel) => boolean
   report: ReportTo
@@ -55,7 +60,8 @@ export class Channels {
     this.client = client
     this.saved = saved
     this.currency = CHAINS[saved.settings.chain].currency
-    // A channel is saved before its deposit, so this node's own transactions need no search.
+    // A channel is saved before its deposit, so this node's own transactions need no scan of the chain. Advance the
+    // scan's cursor past them.
     client.observe({
       sending: (hash) => {
         saved.lastTransaction = hash
@@ -104,6 +110,7 @@ export class Channels {
     return all.filter((one) => !isAnonymous(one) || !all.some((other) => other !== one && isSameChannel(one, other)))
   }
 
+  /** The channel's saved record, if any. */
   known(channel: Channel): KnownChannel | undefined {
     return recordOf(this.saved.channels, channel)
   }
@@ -184,12 +191,12 @@ export class Channels {
   /** Claims are counted from the chain's total, so that a crash neither loses nor repeats one. */
   #update(record: KnownChannel, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro }: ChannelFunds): void {
     const now = this.options.now()
-    const isSame =
+    const isUnchanged =
       claimedMicro === record.claimedMicro &&
       balanceMicro === record.balanceMicro &&
       withdrawableAt === record.withdrawableAt
     Object.assign(record, { balanceMicro, claimedMicro, withdrawableAt, withdrawalMicro, readAt: now })
-    if (isSame) return
+    if (isUnchanged) return
     record.usedAt = now
     // A lagging RPC endpoint, or a chain reorganization, can report a lower total than before.
     if (claimedMicro > record.countedMicro && this.roleIn(record.channel) === 'provider') {

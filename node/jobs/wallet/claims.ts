@@ -6,8 +6,8 @@ import { type Channels, holdsMoney, recordOf, tryEach } from './channels.ts'
 import type { Claimed } from './schema.ts'
 
 /**
- * The approximate cost of a claim and its payout at Base's lowest fee. It is a constant because the node does not know
- * the price of ETH.
+ * Dust: the approximate cost of a claim and its payout at the lowest fee of the Base chain, in millionths of the
+ * currency. It is a constant because the node does not know the price of ETH.
  */
 const DUST_MICRO = 2000
 /** The minimum for a daily claim. Smaller amounts accumulate, unless the requester starts a withdrawal. */
@@ -71,8 +71,8 @@ export async function refundChannel(channels: Channels, channel: Channel, onSign
 
 export async function claim(channels: Channels, trigger: ClaimTrigger): Promise<Claimed> {
   const { client, currency } = channels
-  const all = channels.list('provider')
-  const claimable = all
+  const providerChannels = channels.list('provider')
+  const claimable = providerChannels
     .filter((channel) => earnedMicro(channels, channel) > (channels.known(channel)?.claimedMicro ?? 0))
     .filter((channel) => trigger !== 'urgent' || holdsMoney(channels.view(channel)))
     .sort((a, b) => claimDeadline(channels, a) - claimDeadline(channels, b))
@@ -84,7 +84,7 @@ export async function claim(channels: Channels, trigger: ClaimTrigger): Promise<
     await channels.read(channel)
   })
   // A crash can happen between a claim and its payout, so non-urgent runs attempt payouts even if they claimed nothing.
-  const receivers = trigger === 'urgent' && claimedMicro === 0 ? [] : all.map(({ receiver }) => receiver)
+  const receivers = trigger === 'urgent' && claimedMicro === 0 ? [] : providerChannels.map(({ receiver }) => receiver)
   let paidOutMicro = 0
   const payoutFailures = await tryEach(new Set(receivers), async (receiver) => {
     paidOutMicro += (await client.settle(receiver))?.micro ?? 0
@@ -119,7 +119,8 @@ export async function refundIdle(channels: Channels): Promise<string[]> {
   const isIdle = (channel: Channel): boolean =>
     options.now() - (channels.known(channel)?.usedAt ?? Infinity) >= IDLE_MS &&
     !options.isInUse(channel) &&
-    // A copy of a data directory with a new identity does not know what the original has earned since.
+    // Skip channels of another identity: a copy of a data directory with a new identity does not know what the original
+    // has earned since.
     channel.provider === options.self &&
     // Require some earnings, or strangers could make this node pay fees for nothing.
     meetsMinimum(channels, Math.min(earnedMicro(channels, channel), channels.view(channel).unusedMicro), DUST_MICRO)

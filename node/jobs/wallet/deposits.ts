@@ -18,9 +18,9 @@ export async function deposit(channels: Channels, channel: Channel, balanceMicro
       // Save the channel before funding it: a deposit in a forgotten channel cannot be withdrawn.
       channels.touch(channel)
       channels.save()
-      const sent = await client.fund(channel, Math.min(balanceMicro, await target(funds)))
-      if (sent !== undefined)
-        options.emit({ event: 'wallet:deposited', peer: channel.provider, micro: sent.micro, currency })
+      const transaction = await client.fund(channel, Math.min(balanceMicro, await target(funds)))
+      if (transaction !== undefined)
+        options.emit({ event: 'wallet:deposited', peer: channel.provider, micro: transaction.micro, currency })
     })
   await raiseTo(() => balanceMicro).catch(async (error: Error & { code?: string }) => {
     if (error.code === ChainErrorCode.noTokens)
@@ -37,9 +37,9 @@ export async function deposit(channels: Channels, channel: Channel, balanceMicro
  */
 export async function withdraw(channels: Channels): Promise<Withdrawn> {
   const { client, currency, options } = channels
-  const all = channels.list('requester')
+  const requesterChannels = channels.list('requester')
   let returnedMicro = 0
-  const failures = await tryEach(all, async (channel) => {
+  const failures = await tryEach(requesterChannels, async (channel) => {
     returnedMicro += await finishWithdrawal(channels, channel)
     const { unusedMicro, withdrawableAt } = channels.view(channel)
     if (unusedMicro === 0 || withdrawableAt !== undefined) return
@@ -49,7 +49,7 @@ export async function withdraw(channels: Channels): Promise<Withdrawn> {
       await client.startWithdrawal(channel, recordOf(options.outgoing(), channel)?.owedMicro ?? 0)
     })
   })
-  const pending = all.flatMap((channel) => {
+  const pending = requesterChannels.flatMap((channel) => {
     const view = channels.view(channel)
     if (view.withdrawableAt === undefined) return []
     // A withdrawal that began before a restore from backup may cover less: it excludes what was owed at the time.
@@ -63,8 +63,8 @@ export async function finishWithdrawal(channels: Channels, channel: Channel): Pr
   const { client, currency, options } = channels
   await channels.read(channel)
   if (channels.known(channel)?.withdrawableAt === undefined) return 0
-  const sent = await channels.change(channel, async () => await client.finishWithdrawal(channel))
-  if (sent !== undefined)
-    options.emit({ event: 'wallet:withdrawn', peer: providerOf(channel), micro: sent.micro, currency })
-  return sent?.micro ?? 0
+  const transaction = await channels.change(channel, async () => await client.finishWithdrawal(channel))
+  if (transaction !== undefined)
+    options.emit({ event: 'wallet:withdrawn', peer: providerOf(channel), micro: transaction.micro, currency })
+  return transaction?.micro ?? 0
 }

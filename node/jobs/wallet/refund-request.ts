@@ -11,7 +11,10 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
 
-/** Sent in place of an invitation key. Older versions reject it. */
+/**
+ * The key that routes a connection to this protocol. It is sent in place of a service invitation's key. Older versions
+ * reject it.
+ */
 const REFUND_KEY = 'channel-refund'
 
 const RequestSchema = z.object({
@@ -20,7 +23,10 @@ const RequestSchema = z.object({
 })
 const ResponseSchema = z.object({ status: z.enum(['done', 'working', 'inUse', 'capped', 'failed', 'refused']) })
 
-/** The status in a provider's response. */
+/**
+ * The status in a provider's response. `working`: not finished, so ask again. `inUse`: a lease still uses the channel.
+ * `capped`: the provider has reached its daily cap for refund fees.
+ */
 export type RefundResponse = z.infer<typeof ResponseSchema>['status']
 export type RefundStatus = RefundResponse | 'offline' | 'unsupported'
 
@@ -49,7 +55,7 @@ export async function askRefund(
 }
 
 /** Returns the provider's handler for a refund request, or undefined for any other connection. */
-export function admitRefund(
+export function refundHandlerFor(
   { self, wallet }: { self: PeerId; wallet: { refund: (channel: Channel) => Promise<RefundResponse> } },
   key: string,
   from: PeerId

@@ -1,4 +1,7 @@
-/** The provider's side of an immediate refund. */
+/**
+ * The provider's side of an immediate refund of a payment channel's unused deposit. The provider pays the transaction
+ * fees, up to a daily cap.
+ */
 import type { Channel } from '../../../protocol/payment/channel.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
 import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
@@ -46,7 +49,7 @@ export async function refund(channels: Channels, channel: Channel): Promise<Refu
 
 /**
  * Whether the channel's payouts go to this node's owner. Anybody can open a channel with this node as the authorizer
- * and themselves as the receiver.
+ * (the wallet that claims from it) and themselves as the receiver of payouts.
  */
 function paysThisNode(channels: Channels, channel: Channel): boolean {
   if (channels.roleIn(channel) !== 'provider') return false

@@ -27,7 +27,10 @@ const MAX_CONCURRENT_REFUNDS = 4
 
 export class Wallet {
   readonly #options: WalletOptions
-  /** Serializes commands and periodic maintenance. Effects bypass it. */
+  /**
+   * Serializes commands and periodic maintenance. Effects (the state machines' requests to fund or read a channel)
+   * bypass it.
+   */
   readonly #queue = new Queue()
   /** Serializes the periodic search for deposits, so that claims and commands do not wait for it. */
   readonly #searches = new Queue()
@@ -81,6 +84,7 @@ export class Wallet {
     return this.#account?.info
   }
 
+  /** Why the wallet's files could not be loaded, if so. */
   get damage(): string | undefined {
     return this.#loadError?.message
   }

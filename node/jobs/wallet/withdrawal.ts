@@ -36,10 +36,10 @@ export async function withdrawAll(account: Account, providers: Providers, signal
   // withdrawal of known deposits.
   if (leftBlocks !== undefined) return { ...emptyResult, failures: searchFailures, leftBlocks }
   // Resend any unconfirmed transaction, since it may be a deposit.
-  const unconfirmed = await tryEach([client], async () => await client.resend())
+  const resendFailures = await tryEach([client], async () => await client.resend())
   identifyProviders(channels, providers.peers())
   const refundable: Channel[] = []
-  // The withdrawal below retries and reports failures here.
+  // Ignore failures here: the withdrawal below retries and reports them.
   await tryEach(channels.list('requester'), async (channel) => {
     await channels.read(channel)
     const { unusedMicro, withdrawableAt } = channels.view(channel)
@@ -51,12 +51,12 @@ export async function withdrawAll(account: Account, providers: Providers, signal
   )
   const withdrawn = await account.withdraw()
   // The withdrawal may have replaced the unconfirmed transaction.
-  const isStillPending = unconfirmed.length > 0 && (await client.isPending().catch(() => true))
+  const isStillPending = resendFailures.length > 0 && (await client.isPending().catch(() => true))
   return {
     ...withdrawn,
     returnedMicro: refunds.reduce((sum, { micro }) => sum + micro, withdrawn.returnedMicro),
     refunds,
-    failures: [...new Set([...(isStillPending ? unconfirmed : []), ...withdrawn.failures, ...searchFailures])]
+    failures: [...new Set([...(isStillPending ? resendFailures : []), ...withdrawn.failures, ...searchFailures])]
   }
 }
 

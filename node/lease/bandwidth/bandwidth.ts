@@ -57,7 +57,7 @@ export class LeaseBandwidth {
       const { members } = network
       const ownRank = members.findIndex(({ peer }) => peer === self)
       const pairs = new Map(network.pairs().map((pair) => [pair.peer, pair]))
-      // Sorting by XOR of the ranks makes two members reach each other at about the same time.
+      // Sorting by XOR of the ranks makes two members probe each other at about the same time.
       for (const { peer, address, rank } of members.toSorted((a, b) => (a.rank ^ ownRank) - (b.rank ^ ownRank))) {
         const pair = pairs.get(peer)
         if (pair?.state === 'up' && !signal.aborted) await this.#measurePath(pair, address, ownRank < rank)

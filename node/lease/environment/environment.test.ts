@@ -6,7 +6,7 @@ import { findEnvironment } from './environment.ts'
 import { relocate } from './install.ts'
 import { buildPhase } from './packages/pip.ts'
 import { withFileLock } from '../../core/disk/file-lock.ts'
-import { noSuitablePythonError, findPython, isAccepted, minorOf } from './python.ts'
+import { noSuitablePythonError, findPython, isSupportedPython, minorOf } from './python.ts'
 import { environmentKey, NUMPY_VERSION, RAY_VERSION } from './versions.ts'
 
 const python = {
@@ -23,7 +23,13 @@ test('the name of an environment contains every version that decides whether it 
 })
 
 test('only Python 3.11 and newer versions of Python 3 are accepted', (t) => {
-  t.deepEqual(['3.11.0', '3.13.1', '3.10.9', '2.7.18', '4.0.0'].map(isAccepted), [true, true, false, false, false])
+  t.deepEqual(['3.11.0', '3.13.1', '3.10.9', '2.7.18', '4.0.0'].map(isSupportedPython), [
+    true,
+    true,
+    false,
+    false,
+    false
+  ])
 })
 
 test('the error for a missing venv module names the Debian package', (t) => {

@@ -25,7 +25,7 @@ export class EnvironmentError extends SwarmError<EnvironmentErrorCode> {
   }
 }
 
-/** Why a job's environment could not be built. */
+/** Why a job's environment (a layer of packages on top of the managed environment) could not be built. */
 export const LayerErrorCode = {
   /** A line of the requirements file is not accepted. */
   requirements: 'ERR_REQUIREMENTS',

@@ -1,6 +1,6 @@
 /**
- * Builds the managed environment: creates a venv, installs the locked packages, and checks that they can be imported.
- * pip installs uv, and uv installs the rest.
+ * Builds the managed environment, the venv with Ray that all jobs share: creates it, installs the locked packages, and
+ * checks that they can be imported. pip installs uv, and uv installs the rest.
  */
 import { lstat, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -96,7 +96,7 @@ async function installLocked(folder: string, venvPython: string, runOptions: Run
       signal: runOptions.signal
     })
     const { env } = await pipSettings({ python: venvPython }, process.env)
-    const uv = [
+    const uvArgs = [
       'pip',
       'install',
       '--python',
@@ -107,7 +107,7 @@ async function installLocked(folder: string, venvPython: string, runOptions: Run
       ...LOCKED_INSTALL_ARGS,
       LOCK_FILE
     ]
-    await command(join(folder, 'bin', 'uv'), uv, { ...runOptions, env: uvEnvironment(env) })
+    await command(join(folder, 'bin', 'uv'), uvArgs, { ...runOptions, env: uvEnvironment(env) })
     return undefined
   } catch {
     return await installLockedWithPip(venvPython, runOptions)

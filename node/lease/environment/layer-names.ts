@@ -1,4 +1,7 @@
-/** Names and paths of job environments. Each is a layer of packages on top of the managed environment. */
+/**
+ * Names and paths of job environments. Each is a layer of packages on top of the managed environment, the venv with Ray
+ * that all jobs share.
+ */
 import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import { readFileSync } from 'node:fs'
@@ -28,9 +31,9 @@ export function lockTag(): string {
 }
 
 /**
- * Identifies what a layer depends on besides its lock: the managed environment and the venv layout. The layer was
- * resolved against that environment, and its scripts' shebang lines point to that Python. Example:
- * `ray-2.60.0-numpy-2.4.6-py3.11-x86_64-venv`.
+ * Identifies what a layer depends on besides its lock (its exact package list): the managed environment and the venv
+ * layout. The layer was resolved against that environment, and its scripts' shebang lines point to that Python.
+ * Example: `ray-2.60.0-numpy-2.4.6-py3.11-x86_64-venv`.
  */
 export function layerTag({ key }: PythonEnvironment): string {
   return `${key}-venv`

@@ -1,4 +1,4 @@
-/** Finds a Python for the managed environment. */
+/** Finds a Python for the managed environment: the venv with Ray, NumPy and uv that Swarm installs on each provider. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { HELPER_TIMEOUT_MS } from '../../machine/privileged/host/awake.ts'
@@ -83,12 +83,12 @@ export async function probePython(command: string): Promise<PythonInfo | undefin
 
 /** Returns the minor version of a Python given by version, name or path, or undefined if there is no such Python. */
 export async function minorOf(python: string): Promise<string | undefined> {
-  const named = /^(?:(?:.*\/)?python)?([23]\.\d{1,2})$/.exec(python)?.[1]
-  return named ?? (await probePython(python))?.minor
+  const versionInName = /^(?:(?:.*\/)?python)?([23]\.\d{1,2})$/.exec(python)?.[1]
+  return versionInName ?? (await probePython(python))?.minor
 }
 
 /** Whether a version such as `3.11.7` is at least `OLDEST_PYTHON` and still a Python 3. */
-export function isAccepted(version: string): boolean {
+export function isSupportedPython(version: string): boolean {
   return isAtLeast(version, OLDEST_PYTHON[1])
 }
 
@@ -130,7 +130,7 @@ function commandsOf(preferred: string): string[] {
 /** The error for a machine on which no candidate is suitable. */
 export function noSuitablePythonError(seen: readonly PythonInfo[], candidates: readonly string[]): EnvironmentError {
   const oldest = OLDEST_PYTHON.join('.')
-  const withoutVenv = seen.find((info) => isAccepted(info.version))
+  const withoutVenv = seen.find((info) => isSupportedPython(info.version))
   if (withoutVenv !== undefined) {
     return new EnvironmentError(
       EnvironmentErrorCode.noVenv,

@@ -1,6 +1,7 @@
 /**
- * The SSH server package for connecting to running jobs. It is installed in a directory next to the managed
- * environment, because adding it would change the base that job environments are built against.
+ * The SSH server package for connecting to running jobs. It is installed next to the managed environment (the venv that
+ * Swarm installs on each provider) rather than in it, because that would change the base that job environments are
+ * built against.
  */
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -45,9 +45,9 @@ export async function standalonePython(minor: string, options: StandaloneOptions
   const name = `python-${minor}-${machine()}`
   const find = (): Promise<PythonInfo | undefined> => probePython(join(root, name, 'bin', `python${minor}`))
   const timeout = AbortSignal.timeout(INSTALL_TIMEOUT_MS)
-  const work = async (): Promise<PythonInfo> => {
-    const ready = await find()
-    if (ready !== undefined) return ready
+  const findOrInstall = async (): Promise<PythonInfo> => {
+    const existing = await find()
+    if (existing !== undefined) return existing
     if (condaMirror === NO_MIRROR) throw new Error(`the setting condaMirror is ${NO_MIRROR}`)
     await download(minor, name, { ...options, signal: AbortSignal.any([timeout, ...(signal ? [signal] : [])]) })
     const installed = await find()
@@ -56,7 +56,7 @@ export async function standalonePython(minor: string, options: StandaloneOptions
   }
   try {
     const onWait = (pid: number): void => onProgress(`waiting for another process (${pid}) that installs this Python`)
-    return await withFileLock(join(root, `${name}.lock`), work, onWait, signal)
+    return await withFileLock(join(root, `${name}.lock`), findOrInstall, onWait, signal)
   } catch (error) {
     signal?.throwIfAborted()
     const source = condaMirror === undefined || condaMirror === NO_MIRROR ? 'conda-forge' : condaMirror

@@ -10,7 +10,7 @@ import { sandboxEnvironment } from '../sandbox/spec.ts'
 import { rankVariables } from '../work/rank-variables.ts'
 import { projectFolder } from './project/_project.ts'
 import { findPython, type PythonEnvironment } from './python.ts'
-import { addStartupFiles, MANAGED_ONLY } from './startup-files.ts'
+import { addStartupFiles, MANAGED_ONLY_FLAGS } from './startup-files.ts'
 
 const { executable, minor: pythonMinor, basePrefix } = await findPython()
 
@@ -109,7 +109,7 @@ test("Ray's agents start the job's Python, and Swarm's own programs do not", asy
   await addStartupFiles({ path: join(root, 'runtime'), pythonMinor, basePrefix }, join(root, 'swarm'))
   const look = ['-c', 'import sys, shared; print(shared.origin, sys.executable)']
   t.is(runtime(look, { PYTHONPATH }), `base ${root}/managed/bin/python\n`)
-  t.is(runtime([...MANAGED_ONLY, ...look]), `base ${root}/runtime/bin/python\n`)
+  t.is(runtime([...MANAGED_ONLY_FLAGS, ...look]), `base ${root}/runtime/bin/python\n`)
   rmSync(join(root, 'swarm'), { recursive: true })
   t.is(runtime(look), `base ${root}/runtime/bin/python\n`, 'outside of a sandbox')
 })

@@ -5,7 +5,7 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import type { PythonEnvironment } from './python.ts'
 
 /** Python flags for Swarm's own scripts in a sandbox, which must not import a job's files or packages. */
-export const MANAGED_ONLY: readonly string[] = ['-I', '-X', 'swarm-managed-only']
+export const MANAGED_ONLY_FLAGS: readonly string[] = ['-I', '-X', 'swarm-managed-only']
 
 /**
  * Writes the startup files that are missing or out of date.

@@ -19,7 +19,7 @@ import type { GpuSamples } from './samples.ts'
 import type { GpuSandboxes } from './sandbox.ts'
 import { testGpu } from './test-gpu.ts'
 import { GpuTester } from './tester.ts'
-import { Withheld } from './withheld.ts'
+import { WithheldGpus } from './withheld.ts'
 
 export interface GpusOptions {
   config: Config
@@ -48,13 +48,16 @@ export class Gpus {
   #sampler: SmiSampler
   #ownerWatch: OwnerWatch
   #tester: GpuTester | undefined
-  /** The GPUs covered by the partial-lease probe. No job gets one until the probe finishes or times out. */
+  /**
+   * The GPUs covered by the partial-lease probe, which checks whether NCCL can start in a lease of only some of them.
+   * No job gets one until the probe finishes or times out.
+   */
   readonly #probedDevices: Resources['devices']
   #probe: LeaseProbe | undefined
   #probing: Promise<void> | undefined
   readonly #closing = new AbortController()
   #unsubscribers: Array<() => void> = []
-  readonly withheld = new Withheld(() => this.#onChange())
+  readonly withheld = new WithheldGpus(() => this.#onChange())
   /** Reports hardware errors. */
   readonly faults: FaultWatch
 
@@ -144,7 +147,10 @@ export class Gpus {
     return this.#sampler
   }
 
-  /** The units that are offered now, and those that are not, with the reason. */
+  /**
+   * The units that are offered now, and those that are withheld, with the reason. `together` lists GPUs on which NCCL
+   * starts only if all are leased together, and `withoutNccl` those on which it cannot start.
+   */
   settings(): Pick<ProviderSettings, 'units' | 'withheld' | 'testing' | 'together' | 'withoutNccl'> {
     const units = this.#ownerWatch.offered(this.#options.resources.units)
     const probed = [...this.#probedDevices.keys()]

@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { UnitId } from '../../../protocol/messages/messages.ts'
 import type { GpuDevice, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
+import { type GpuSandboxes, unitsScriptArgs, withSandbox } from './sandbox.ts'
 
 /** A unit to benchmark. Without a device, it is the CPU. */
 export interface MeasuredUnit {
@@ -29,7 +29,7 @@ export async function serveMeter(units: readonly MeasuredUnit[], connection: Dup
   const timeout = AbortSignal.timeout(SESSION_TIMEOUT_MS)
   timeout.addEventListener('abort', () => connection.destroy())
   connection.on('error', () => {})
-  const ready = units.map(() => Promise.withResolvers<Program>())
+  const ready = units.map(() => Promise.withResolvers<BenchmarkProcess>())
   const done = Promise.withResolvers<void>()
   const running = units.map(async (unit, unitIndex) => {
     try {
@@ -61,7 +61,7 @@ export async function serveMeter(units: readonly MeasuredUnit[], connection: Dup
 }
 
 /** A running `units.py` process for one unit. */
-export interface Program {
+export interface BenchmarkProcess {
   /** Writes a line to stdin. */
   say: (line: string) => void
   /** Reads the next line of output. */
@@ -69,18 +69,18 @@ export interface Program {
 }
 
 /**
- * Starts the program on a unit, and stops it when `use` finishes. `place` is the unit's index among the benchmarked
+ * Starts the program on a unit, and stops it when `use` finishes. `unitIndex` is the unit's index among the benchmarked
  * units.
  */
 export type RunProgram = (
   unit: MeasuredUnit,
   unitIndex: number,
-  use: (program: Program) => Promise<void>
+  use: (program: BenchmarkProcess) => Promise<void>
 ) => Promise<void>
 
 /** The Python arguments that start the benchmark. */
 export function meterArguments({ device }: MeasuredUnit, unitIndex: number): string[] {
-  return unitProgram('measure', device?.uuid ?? 'cpu', String(unitIndex))
+  return unitsScriptArgs('measure', device?.uuid ?? 'cpu', String(unitIndex))
 }
 
 /** Runs the benchmark program in a sandbox. */
@@ -96,16 +96,16 @@ export const runInSandbox =
     )
   }
 
-/** Wraps a process as a `Program` that writes to its stdin and reads from its log file. */
+/** Wraps a process as a `BenchmarkProcess` that writes to its stdin and reads from its log file. */
 export async function withProgramIo(
   program: Pick<SandboxProcess, 'stdin' | 'exited'>,
   logFile: string,
-  use: (program: Program) => Promise<void>
+  use: (program: BenchmarkProcess) => Promise<void>
 ): Promise<void> {
   await using log = await open(logFile)
   let text = ''
   const hasEnded = program.exited.then(() => true)
-  const answer = async (signal: AbortSignal): Promise<string> => {
+  const readLine = async (signal: AbortSignal): Promise<string> => {
     for (let hasExited = false; ; ) {
       const end = text.indexOf('\n')
       if (end >= 0) {
@@ -121,5 +121,5 @@ export async function withProgramIo(
     }
   }
   program.stdin.on('error', () => {})
-  await use({ say: (line) => void program.stdin.write(`${line}\n`), answer })
+  await use({ say: (line) => void program.stdin.write(`${line}\n`), answer: readLine })
 }

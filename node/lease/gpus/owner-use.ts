@@ -37,18 +37,18 @@ export class OwnerUse {
   /** GPU memory that the owner's desktop holds permanently. Not updated while a job runs. */
   takenMib = 0
 
-  /** @param others the GPU's processes that do not belong to jobs; undefined if unknown */
-  add(sample: GpuSample, others: readonly GpuProcess[] | undefined, isLeased: boolean, monoMs: number): void {
-    const computing = (others ?? []).filter(isComputing)
-    const games = isLeased ? (others ?? []).filter((each) => this.#isNewGame(each)) : []
+  /** @param ownerProcesses the GPU's processes that do not belong to jobs; undefined if unknown */
+  add(sample: GpuSample, ownerProcesses: readonly GpuProcess[] | undefined, isLeased: boolean, monoMs: number): void {
+    const computing = (ownerProcesses ?? []).filter(isComputing)
+    const games = isLeased ? (ownerProcesses ?? []).filter((each) => this.#isNewGame(each)) : []
     if (isLeased) this.#window = []
     else {
-      this.#desktopPids = new Set(others?.map(({ pid }) => pid))
+      this.#desktopPids = new Set(ownerProcesses?.map(({ pid }) => pid))
       this.#addToWindow(sample, monoMs)
     }
     const programs = [...computing, ...games]
     if (programs.length > 0) this.#recordUse(programs, monoMs)
-    else if (this.#isBusy(monoMs)) this.#recordUse(largest(others), monoMs)
+    else if (this.#isBusy(monoMs)) this.#recordUse(largest(ownerProcesses), monoMs)
   }
 
   /**

@@ -4,7 +4,7 @@ import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { selectUnits } from '../../../protocol/fit/units.ts'
 import { isJobCgroup, OwnerWatch, whoRuns } from './owner.ts'
 import type { GpuProcess, GpuSample } from './samples.ts'
-import { Withheld } from './withheld.ts'
+import { WithheldGpus } from './withheld.ts'
 
 const UNIT = {
   unit: 'GPU-a',
@@ -33,7 +33,7 @@ function setUp() {
   let tell: (samples: readonly GpuSample[]) => void = () => {}
   const leased = new Set<string>()
   const changes: string[] = []
-  const withheld = new Withheld(() => changes.push('withheld'))
+  const withheld = new WithheldGpus(() => changes.push('withheld'))
   const samples = {
     latest: () => undefined,
     subscribe: (onSamples: typeof tell) => {

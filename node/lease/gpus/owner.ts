@@ -9,7 +9,7 @@ import type { Clock } from '../../core/clock.ts'
 import { isSandboxed } from '../../machine/privileged/sandbox/spawn-closed.ts'
 import { OwnerUse } from './owner-use.ts'
 import type { GpuProcess, GpuSample, GpuSamples } from './samples.ts'
-import type { Reason, Withheld } from './withheld.ts'
+import type { Reason, WithheldGpus } from './withheld.ts'
 
 /**
  * A desktop uses some memory on each GPU with a display. Up to this share, the GPU is still offered with its nominal
@@ -22,7 +22,7 @@ const MIN_FREE_MIB = 2048
 export interface OwnerWatchOptions {
   units: readonly UnitOffer[]
   samples: GpuSamples
-  withheld: Withheld
+  withheld: WithheldGpus
   clock: Clock
   /** The units on which jobs run now. */
   leased: () => ReadonlySet<UnitId>
@@ -45,7 +45,7 @@ export class OwnerWatch {
 
   /** Returns the units, minus the memory that the owner's desktop uses. */
   offered(units: readonly UnitOffer[]): UnitOffer[] {
-    return units.map((unit) => withoutDesktop(unit, this.#uses.get(unit.unit)?.takenMib ?? 0))
+    return units.map((unit) => subtractDesktopMemory(unit, this.#uses.get(unit.unit)?.takenMib ?? 0))
   }
 
   /** Whether the owner uses a GPU, or did a moment ago. */
@@ -89,7 +89,7 @@ export class OwnerWatch {
   }
 }
 
-/** The network learns only that the GPU is in use, not by which programs. */
+/** The network learns only `reason`: that the GPU is in use. `ownUse`, which names the programs, is for the owner. */
 function reasonFor(programs: readonly GpuProcess[], isLeased: boolean): Reason {
   const names = programs.map(({ name, pid }) => `${shortName(name)}, pid ${pid}`).join('; ')
   const job = isLeased ? ['the job on it keeps running; to stop it: swarm provider pause --now'] : []
@@ -106,7 +106,7 @@ function shortName(name: string): string {
  * If the desktop uses more than `DESKTOP_SHARE`, offers the remaining memory rounded down to GiB. A job that requests
  * `24GB` or `24GB..` then no longer matches a 24 GB GPU, but one that requests `16GB..` or only the model still does.
  */
-function withoutDesktop(unit: UnitOffer, takenMib: number): UnitOffer {
+function subtractDesktopMemory(unit: UnitOffer, takenMib: number): UnitOffer {
   if (takenMib <= unit.vramMib * DESKTOP_SHARE) return unit
   const freeGib = Math.max(0, Math.floor((unit.vramMib - takenMib) / 1024))
   return { ...unit, vramMib: freeGib * 1024, memoryGb: Math.min(unit.memoryGb, freeGib) }

@@ -3,7 +3,7 @@
  * gives up if NVML refuses any GPU that it counts. Providers and `swarm doctor --gpu` share this probe.
  */
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import { type GpuSandboxes, probeProgram } from './sandbox.ts'
+import { type GpuSandboxes, probeScriptArgs } from './sandbox.ts'
 import { runTest, type TestLimits, type TestResult } from './test-gpu.ts'
 
 export interface LeaseProbe {
@@ -24,7 +24,7 @@ export function isWholeNvidia({ driver, uuid }: GpuDevice): boolean {
 /** Never rejects. It creates no CUDA context, so the GPUs may be in use. */
 export async function probeLeases(sandboxes: GpuSandboxes, gpus: GpuDevice[], limits: TestLimits): Promise<LeaseProbe> {
   const probe = (leased: GpuDevice[]): Promise<TestResult> =>
-    runTest(sandboxes, leased, { kind: 'NVML', program: probeProgram('nvml') }, limits)
+    runTest(sandboxes, leased, { kind: 'NVML', program: probeScriptArgs('nvml') }, limits)
   const [last, all = last] = await Promise.all([probe(gpus.slice(-1)), gpus.length > 1 ? probe(gpus) : undefined])
   return { nccl: ncclSupportOf(last, all), last, all }
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
-import { identify } from '../../machine/privileged/host/process-table.ts'
+import { identifyProcess } from '../../machine/privileged/host/process-table.ts'
 import { SupervisedProcess } from './endless-program.ts'
 import { replayNvidiaSmi } from './_nvidia-smi.ts'
 import { SmiSampler } from './sampler.ts'
@@ -56,7 +56,7 @@ function next(sampler: SmiSampler, fits: (samples: readonly GpuSample[]) => bool
   })
 }
 
-const isAlive = (pid: number): boolean => identify(pid) !== undefined
+const isAlive = (pid: number): boolean => identifyProcess(pid) !== undefined
 
 async function startedIn(t: ExecutionContext, folder: string): Promise<number[]> {
   const pids = (await readFile(join(folder, 'started'), 'utf8')).trim().split('\n').map(Number)

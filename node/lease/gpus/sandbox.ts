@@ -7,7 +7,7 @@ import type { PythonEnvironment } from '../environment/python.ts'
 import type { GpuDevice, Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
-import { gpuEnvironment, readOnlyPaths, rootOf, sandboxEnvironment } from '../sandbox/spec.ts'
+import { gpuEnvironment, readOnlyPaths, sandboxRootOf, sandboxEnvironment } from '../sandbox/spec.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 
@@ -28,12 +28,12 @@ interface CheckSandbox {
 }
 
 /** Arguments with which Python runs `units.py`. */
-export function unitProgram(...command: string[]): string[] {
+export function unitsScriptArgs(...command: string[]): string[] {
   return ['-I', '-c', readFileSync(new URL('units.py', import.meta.url), 'utf8'), ...command]
 }
 
 /** Arguments with which Python runs `driver_probe.py`. */
-export function probeProgram(probe: 'nvml' | 'pinned' | 'managed' | 'ipc'): string[] {
+export function probeScriptArgs(probe: 'nvml' | 'pinned' | 'managed' | 'ipc'): string[] {
   return ['-I', '-c', readFileSync(new URL('driver_probe.py', import.meta.url), 'utf8'), probe]
 }
 
@@ -62,7 +62,7 @@ export async function withSandbox<T>(
       workDir: folder,
       argv: [environment.python, ...program],
       env: {
-        ...sandboxEnvironment(environment, rootOf({ privileged, name })),
+        ...sandboxEnvironment(environment, sandboxRootOf({ privileged, name })),
         OPENBLAS_NUM_THREADS: '1',
         ...gpuEnvironment(gpus, gpus.length)
       },

@@ -1,11 +1,11 @@
 import test, { type ExecutionContext } from 'ava'
 import { findEnvironment } from '../environment/environment.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { FakeGpu, whyNoCompiler } from './_cuda.ts'
 import { startTwoGpus, UUIDS } from './_two-gpus.ts'
 
 const environment = await findEnvironment()
-const reasons = [await whyNot(), whyNoCompiler(), environment === undefined ? 'needs Ray: swarm setup' : '']
+const reasons = [await unavailableReason(), whyNoCompiler(), environment === undefined ? 'needs Ray: swarm setup' : '']
 const reason = reasons.filter((text) => text !== '').join('; ')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, gcc, Ray${reason === '' ? '' : `: ${reason}`}]`

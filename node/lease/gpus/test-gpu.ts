@@ -8,7 +8,7 @@ import { HELPER_TIMEOUT_MS } from '../../machine/privileged/host/awake.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { within } from '../../core/waiting.ts'
 import type { GpuDevice } from '../../machine/privileged/verbs.ts'
-import { type GpuSandboxes, unitProgram, withSandbox } from './sandbox.ts'
+import { type GpuSandboxes, unitsScriptArgs, withSandbox } from './sandbox.ts'
 
 /** The result of a test. */
 export interface GpuVerdict {
@@ -66,8 +66,8 @@ export async function testGpu(
 ): Promise<TestResult> {
   const test =
     device.driver === 'amd'
-      ? { kind: 'AMD', program: unitProgram('amd', '/dev/kfd', `/dev/dri/renderD${device.minor}`) }
-      : { kind: 'CUDA', program: unitProgram('cuda', device.uuid) }
+      ? { kind: 'AMD', program: unitsScriptArgs('amd', '/dev/kfd', `/dev/dri/renderD${device.minor}`) }
+      : { kind: 'CUDA', program: unitsScriptArgs('cuda', device.uuid) }
   const result = await runTest(sandboxes, [device], test, limits)
   return { ...result, fix: FIXES[result.code] ?? result.fix }
 }
@@ -83,7 +83,7 @@ export async function runTest(
   const verdict = await withSandbox(sandboxes, devices, test.program, async ({ program, logFile }) => {
     const exit = await within(limitMs, Promise.race([program.exited, aborted(signal, signal)]))
     return verdictFromLog(await readFile(logFile, 'utf8'), test.kind, exit === undefined ? limitMs : undefined)
-  }).catch((error: Error) => failed(`no sandbox can be made for it: ${error.message}`, ''))
+  }).catch((error: Error) => failedVerdict(`no sandbox can be made for it: ${error.message}`, ''))
   return { ...verdict, ms: Math.round(performance.now() - start) }
 }
 
@@ -103,15 +103,15 @@ function verdictFromLog(log: string, kind: string, limitMs: number | undefined):
   if (works === true && limitMs === undefined) return { works, problem: '', fix: '', cuda, code, notes }
   const step = works === true ? 'its end' : (records.findLast((line) => line.step !== undefined)?.step ?? 'start')
   if (works !== false && limitMs !== undefined)
-    return failed(`the ${kind} test hung in ${step} for ${limitMs / 1000} s`, RESTART, notes)
+    return failedVerdict(`the ${kind} test hung in ${step} for ${limitMs / 1000} s`, RESTART, notes)
   const inspectAdvice = `${kind === 'AMD' ? 'amd' : 'nvidia'}-smi, and if nothing is wrong there, ${RESTART}`
   const fix = step === 'load' ? INSTALL_DRIVER : inspectAdvice
-  if (works === false) return { ...failed(`the ${kind} test failed: ${problem}`, fix, notes), code }
+  if (works === false) return { ...failedVerdict(`the ${kind} test failed: ${problem}`, fix, notes), code }
   const output = lines.findLast((line) => !line.startsWith('{')) ?? 'no output'
-  return failed(`the ${kind} test ended in ${step} without a result: ${output}`, fix, notes)
+  return failedVerdict(`the ${kind} test ended in ${step} without a result: ${output}`, fix, notes)
 }
 
-function failed(problem: string, fix: string, notes: string[] = []): Verdict {
+function failedVerdict(problem: string, fix: string, notes: string[] = []): Verdict {
   return { works: false, problem, fix, cuda: '', code: 0, notes }
 }
 

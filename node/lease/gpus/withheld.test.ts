@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Withheld } from './withheld.ts'
+import { WithheldGpus } from './withheld.ts'
 
 const unit = (id: string) => ({
   unit: id,
@@ -14,7 +14,7 @@ const both = [unit('GPU-a'), unit('GPU-b')]
 
 test('a unit is offered again once nobody withholds it any more', (t) => {
   let changes = 0
-  const withheld = new Withheld(() => changes++)
+  const withheld = new WithheldGpus(() => changes++)
   t.deepEqual(withheld.divide(both), { units: both, withheld: [] })
 
   withheld.set('owner', new Map([['GPU-a', 'a program of its owner computes there']]))

@@ -18,7 +18,7 @@ export type Reasons = ReadonlyMap<UnitId, Reason>
 
 const NONE: Reasons = new Map()
 
-export class Withheld {
+export class WithheldGpus {
   #reasons = new Map<Withholder, Reasons>()
   #onChange: () => void
 
@@ -48,7 +48,7 @@ export class Withheld {
   }
 }
 
-/** Formats text such as `rtx4090: its owner uses it (blender, pid 7)`. Show it only to the owner. */
+/** Formats text such as `rtx4090: its owner is using it (blender, pid 7)`. Show it only to the owner. */
 export function withheldText({ model, reason, ownUse = '' }: WithheldUnit): string {
   return `${model}: ${reason}${ownUse === '' ? '' : ` (${ownUse})`}`
 }

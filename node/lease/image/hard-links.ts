@@ -8,7 +8,7 @@ import { ImageUseError, ImageUseErrorCode } from './errors.ts'
 import { findInTopmostLayer, realPathIn } from './layer-files.ts'
 
 /** A layer has hard links to files that it does not contain. */
-export class MissingTargets extends ImageUseError {
+export class MissingLinkTargetsError extends ImageUseError {
   readonly targets: readonly string[]
 
   constructor(layer: string, targets: readonly string[]) {

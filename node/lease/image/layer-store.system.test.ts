@@ -8,11 +8,11 @@ import { rawTar } from '../../files/archive/_tar.ts'
 import { miniImage } from '../../files/images/_mini-image.ts'
 import { savedImages } from '../../files/images/file/_saved.ts'
 import { findTool } from '../../machine/privileged/host/command.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../machine/privileged/_sandboxes.ts'
 import { LayerStore } from './layer-store.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -20,7 +20,7 @@ import { readJson } from '../../core/text/json.ts'
 import { Queue } from '../../core/queues.ts'
 import { emptyTrash, removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
-import { MissingTargets } from './hard-links.ts'
+import { MissingLinkTargetsError } from './hard-links.ts'
 import { type PackedLayer, type PackedPackages, unpackLayer } from './unpack.ts'
 
 /** Unpacking continues for this long after its job has ended, because another attempt may follow. */
@@ -71,7 +71,7 @@ export class LayerStore {
   readonly #unpacking = new SharedWork<void>(LINGER_MS)
   readonly #mutationQueue = new Queue()
   readonly #slots = new Semaphore(MAX_CONCURRENT_UNPACKS)
-  /** The layer keys that each holder uses or waits for. Held layers are never evicted. */
+  /** The layer keys that each holder, such as a lease, uses or waits for. Held layers are never evicted. */
   readonly #held = new Map<string, Set<string>>()
   readonly #unpackRuns = new Map<string, Promise<void>>()
   /** The space reserved so far by each layer that is being unpacked. */
@@ -116,8 +116,8 @@ export class LayerStore {
     }
     for (const digest of await readdir(join(dir, 'images'))) {
       const image = await readJson<StoredImage>(join(dir, 'images', digest))
-      // Records from 0.4.0 and earlier may have neither field. Such an image may be private, so it must be supplied
-      // again.
+      // Records from Swarm 0.4.0 and earlier may have neither `isPublic` nor `requesters`. Such an image may be
+      // private, so a requester must supply it again.
       const hasVisibility = image?.isPublic === true || image?.requesters !== undefined
       if (hasVisibility && image.layers.every((key) => this.#layers.has(key))) this.#images.set(digest, image)
       else await rm(join(dir, 'images', digest), { force: true })
@@ -151,9 +151,9 @@ export class LayerStore {
       const isCached = await this.#mutationQueue.run(async () => await this.#hold(key, holder))
       if (isCached) return key
       const run = { isOwn: false }
-      const start = async (ended: AbortSignal): Promise<void> => {
+      const start = async (runSignal: AbortSignal): Promise<void> => {
         run.isOwn = true
-        await this.#unpack(key, layer, ended)
+        await this.#unpack(key, layer, runSignal)
       }
       await this.#unpacking.join(key, start, signal).catch((error: unknown) => {
         // Retry if the failed run was another lease's, since its files may have been deleted when that lease ended.
@@ -177,7 +177,7 @@ export class LayerStore {
     try {
       return await this.add(content, layer, holder, signal)
     } catch (error) {
-      if (!(error instanceof MissingTargets)) throw error
+      if (!(error instanceof MissingLinkTargetsError)) throw error
       const keys = await Promise.all(below)
       const targets = { paths: error.targets, layers: keys.map((key) => join(this.folder, key)).toReversed() }
       return await this.add([content, ...keys].join(' '), { ...layer, targets }, holder, signal)
@@ -190,11 +190,11 @@ export class LayerStore {
    */
   async save(listDigest: Digest, image: StoredImage, privateTo?: PeerId): Promise<void> {
     await this.#mutationQueue.run(async () => {
-      const earlier = this.#images.get(listDigest)?.requesters ?? []
+      const previousRequesters = this.#images.get(listDigest)?.requesters ?? []
       const saved = {
         ...image,
         isPublic: privateTo === undefined,
-        requesters: privateTo === undefined ? undefined : [...new Set([...earlier, privateTo])]
+        requesters: privateTo === undefined ? undefined : [...new Set([...previousRequesters, privateTo])]
       }
       await replaceFile(join(this.#options.dir, 'images', listDigest), JSON.stringify(saved))
       this.#images.set(listDigest, saved)
@@ -222,8 +222,9 @@ export class LayerStore {
    */
   async removeImage(listDigest: Digest): Promise<boolean> {
     return await this.#mutationQueue.run(async () => {
-      const others = [...this.#images].flatMap(([other, { layers }]) => (other === listDigest ? [] : layers))
-      if (this.#images.get(listDigest)?.layers.some((key) => this.#isHeld(key) && !others.includes(key))) return false
+      const otherImagesLayers = [...this.#images].flatMap(([other, { layers }]) => (other === listDigest ? [] : layers))
+      if (this.#images.get(listDigest)?.layers.some((key) => this.#isHeld(key) && !otherImagesLayers.includes(key)))
+        return false
       await rm(join(this.#options.dir, 'images', listDigest), { force: true })
       if (this.#images.delete(listDigest)) this.#options.onChange?.()
       return true

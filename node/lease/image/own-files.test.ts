@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test from 'ava'
-import { hiddenByUpload } from './own-files.ts'
+import { shadowedFileWarnings } from './own-files.ts'
 
 test('files of an image that an upload hides are named, unless they have the same content', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-own-files-'))
@@ -28,8 +28,8 @@ test('files of an image that an upload hides are named, unless they have the sam
   })
   // A link of the image is never followed on this host.
   symlinkSync(upload, join(dir, 'top/app/link'))
-  t.deepEqual(await hiddenByUpload(layers, ['/app', '/work'], upload), [
+  t.deepEqual(await shadowedFileWarnings(layers, ['/app', '/work'], upload), [
     "in /work, uploaded files hide the image's own /app/conf/a.yaml, /app/link, /work/models"
   ])
-  t.deepEqual(await hiddenByUpload(layers, [], upload), [])
+  t.deepEqual(await shadowedFileWarnings(layers, [], upload), [])
 })

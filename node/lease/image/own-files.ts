@@ -7,13 +7,19 @@ import { join, posix } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import type { ImageSpec } from '../../machine/privileged/verbs.ts'
-import { Inside } from '../sandbox/spec.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
 import type { ImageSettings } from './settings.ts'
 
 /** Mount points that only a map worker uses inside an image. */
-const WORKER_MOUNTS: readonly string[] = [Inside.sent, Inside.changes]
-const SWARM_MOUNTS: readonly string[] = [Inside.data, Inside.ray, Inside.swarm, Inside.ssh, ...WORKER_MOUNTS]
+const WORKER_MOUNTS: readonly string[] = [SandboxPaths.sent, SandboxPaths.changes]
+const SWARM_MOUNTS: readonly string[] = [
+  SandboxPaths.data,
+  SandboxPaths.ray,
+  SandboxPaths.swarm,
+  SandboxPaths.ssh,
+  ...WORKER_MOUNTS
+]
 
 const MAX_NAMES_IN_WARNING = 5
 
@@ -25,6 +31,10 @@ export interface ImageJob {
   dataSets: readonly string[]
 }
 
+/**
+ * `kept` maps each of Swarm's mount points at which the image's own files stay visible to its real path in the image.
+ * `belowWork` lists the image directories that are layered under `/work`.
+ */
 export interface ImageLayout extends Required<Pick<ImageSpec, 'kept' | 'belowWork'>> {
   settings: ImageSettings
   /** The image's WORKDIR, with symlinks resolved. */
@@ -37,7 +47,7 @@ export interface ImageLayout extends Required<Pick<ImageSpec, 'kept' | 'belowWor
  * Plans how Swarm's mounts combine with the image's files.
  * @param layers the layers' host directories, topmost first
  */
-export function layOut(image: ImageSettings, layers: readonly string[], job: ImageJob): ImageLayout {
+export function planImageLayout(image: ImageSettings, layers: readonly string[], job: ImageJob): ImageLayout {
   const workdir = realPathIn(layers, image.folder)
   const imageUses = (path: string): boolean =>
     isWithin(workdir, path) || layers.some((layer) => namesInLayer(layer, path.slice(1)).length > 0)
@@ -45,7 +55,7 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
     imageUses(real)
   )
   const isHiddenByMount = (path: string): boolean => job.isMapWorker && WORKER_MOUNTS.includes(path)
-  const datasetPaths = job.dataSets.map((name) => realPathIn(layers, `${Inside.data}/${name}`))
+  const datasetPaths = job.dataSets.map((name) => realPathIn(layers, `${SandboxPaths.data}/${name}`))
   const hidden = [
     ...conflictingMounts.flatMap(([path]) =>
       isHiddenByMount(path) ? [`a map cannot see the image's own ${path}`] : []
@@ -55,16 +65,16 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
     )
   ]
   // The image's default program relies on the files in its WORKDIR, even when it starts in /work.
-  const program = [...image.entrypoint, ...(isSame(job.command, image.command ?? []) ? job.command : [])]
+  const program = [...image.entrypoint, ...(isSameCommand(job.command, image.command ?? []) ? job.command : [])]
   const usesWorkdir = job.hasFiles && workdir !== '/' && program.some((arg) => refersTo(layers, workdir, arg))
-  const work = realPathIn(layers, Inside.work)
-  const belowWork = [...(usesWorkdir ? [workdir] : []), work].filter(
+  const realWorkPath = realPathIn(layers, SandboxPaths.work)
+  const belowWork = [...(usesWorkdir ? [workdir] : []), realWorkPath].filter(
     (path, at, all) =>
       statIn(layers, path)?.isDirectory() === true && !all.slice(at + 1).some((other) => overlap(path, other))
   )
   const entrypoint = image.entrypoint.map((arg, at) => toAbsoluteArg(layers, workdir, arg, at === 0))
   return {
-    settings: job.hasFiles ? { ...image, entrypoint, folder: Inside.work } : image,
+    settings: job.hasFiles ? { ...image, entrypoint, folder: SandboxPaths.work } : image,
     kept: Object.fromEntries(conflictingMounts.filter(([path]) => !isHiddenByMount(path))),
     belowWork,
     workdir,
@@ -74,10 +84,10 @@ export function layOut(image: ImageSettings, layers: readonly string[], job: Ima
 
 /**
  * Returns a warning if uploaded files shadow image files with different content in `/work`.
- * @param belowWork the image directories that are layered under `/work`, from `layOut`
+ * @param belowWork the image directories that are layered under `/work`, from `planImageLayout`
  * @param upload the host directory with the uploaded files
  */
-export async function hiddenByUpload(
+export async function shadowedFileWarnings(
   layers: readonly string[],
   belowWork: readonly string[],
   upload: string
@@ -134,6 +144,6 @@ function overlap(one: string, other: string): boolean {
   return isWithin(one, other) || isWithin(other, one)
 }
 
-function isSame(one: readonly string[], other: readonly string[]): boolean {
+function isSameCommand(one: readonly string[], other: readonly string[]): boolean {
   return one.length === other.length && one.every((arg, at) => arg === other[at])
 }

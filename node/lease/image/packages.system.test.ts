@@ -5,11 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { RawEntry } from '../../files/archive/_tar.ts'
 import { debOf } from '../../files/debian/_mirror.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../machine/privileged/_sandboxes.ts'
 import { LayerStore } from './layer-store.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { checkCuda, readSettings } from './settings.ts'
+import { rejectMuslImage, readSettings } from './settings.ts'
 
 const ARCHITECTURE = process.arch === 'x64' ? 'amd64' : process.arch
 
@@ -44,7 +44,7 @@ test('links in a layer lead to no file of this host', (t) => {
   const layer = newFolder(t, { 'usr/lib/ld-musl-x86_64.so.1': '' })
   for (const link of ['etc', 'lib', 'lib64']) symlinkSync(host, join(layer, link))
   t.is(readSettings(configOf({ User: 'ann' }), [layer]).settings.user.name, 'job')
-  t.throws(() => checkCuda([layer]), { message: /musl/ })
+  t.throws(() => rejectMuslImage([layer]), { message: /musl/ })
   // A file in the place of a folder is no reason to fail.
   t.is(readSettings(configOf({ User: 'ann' }), [newFolder(t, { etc: '' })]).settings.user.name, 'job')
 })
@@ -54,5 +54,5 @@ test('an image with the usual C library can use CUDA, also if it has musl beside
     newFolder(t, { 'lib/ld-musl-x86_64.so.1': '' }),
     newFolder(t, { 'usr/lib64/ld-linux-x86-64.so.2': '' })
   ]
-  t.notThrows(() => checkCuda(layers))
+  t.notThrows(() => rejectMuslImage(layers))
 })

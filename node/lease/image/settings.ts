@@ -46,7 +46,7 @@ export function readSettings(
       `the image is for ${platform}, and this provider is ${hostPlatform}`
     )
   const { Env, Entrypoint, Cmd, WorkingDir = '', User } = image.config
-  const { user, files } = usersOf(layers, User)
+  const { user, files } = generateUserFiles(layers, User)
   const settings = {
     entrypoint: withoutNul(Entrypoint),
     ...(Cmd === undefined ? {} : { command: withoutNul(Cmd) }),
@@ -62,7 +62,7 @@ export function readSettings(
  * @param layers the layers' host directories
  * @throws ImageUseError broken
  */
-export function checkCuda(layers: readonly string[]): void {
+export function rejectMuslImage(layers: readonly string[]): void {
   const has = (name: RegExp): boolean =>
     layers.some((layer) => LOADER_FOLDERS.some((folder) => namesInLayer(layer, folder).some((file) => name.test(file))))
   if (!has(/^ld-musl-/) || has(/^ld-linux-/)) return
@@ -89,7 +89,10 @@ function variableOf(text: string): Array<[string, string]> {
  * @param layers the layers' host directories, topmost first
  * @param userSpec the image's `User`: a name or UID, optionally followed by a colon and a group
  */
-function usersOf(layers: readonly string[], userSpec = ''): { user: ImageUser; files: Record<string, string> } {
+function generateUserFiles(
+  layers: readonly string[],
+  userSpec = ''
+): { user: ImageUser; files: Record<string, string> } {
   const [users, groups] = ['passwd', 'group'].map((name) => linesOf(readFromLayers(layers, `etc/${name}`)))
   const [nameOrUid = ''] = userSpec.split(':')
   const passwdEntry = users

@@ -14,7 +14,7 @@ import { run } from '../../machine/privileged/host/command.ts'
 import { isRoot } from '../../machine/privileged/host/user.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import { ImageUseError, ImageUseErrorCode } from './errors.ts'
-import { type LinkTargets, MissingTargets, stageLinkTargets } from './hard-links.ts'
+import { type LinkTargets, MissingLinkTargetsError, stageLinkTargets } from './hard-links.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 
 const UNPACK_LAYER_SCRIPT = readFileSync(new URL('unpack.py', import.meta.url), 'utf8')
@@ -41,7 +41,7 @@ export interface PackedLayer {
   name: string
   /** Its path on the host. */
   file: string
-  /** The hard link targets that an earlier attempt reported in `MissingTargets`. */
+  /** The hard link targets that an earlier attempt reported in `MissingLinkTargetsError`. */
   targets?: LinkTargets
 }
 
@@ -69,7 +69,7 @@ export interface UnpackLayerOptions {
 
 /**
  * Unpacks a layer as an unprivileged user, in a sandbox without network access. Returns its size.
- * @throws ImageUseError `broken`, or `full` if it is larger than allowed; MissingTargets
+ * @throws ImageUseError `broken`, or `full` if it is larger than allowed; MissingLinkTargetsError
  */
 export async function unpackLayer(
   layer: PackedLayer | PackedPackages,
@@ -127,7 +127,7 @@ export async function unpackLayer(
         `${name} cannot be unpacked: ${reason}`
       )
     }
-    if (output.startsWith('[')) throw new MissingTargets(name, (JSON.parse(output) as unknown[]).map(String))
+    if (output.startsWith('[')) throw new MissingLinkTargetsError(name, (JSON.parse(output) as unknown[]).map(String))
     await privileged.destroy(sandboxName)
     const layerDir = join(folder, 'layer')
     // A malicious archive may have compromised the script. A symlink here would make root operate on the host's files.
@@ -155,13 +155,17 @@ function layerInput({ name, file }: PackedLayer, reserve: (bytes: number) => Pro
   const createDecompressor = DECOMPRESSORS[extension]
   if (createDecompressor === undefined)
     throw new ImageUseError(ImageUseErrorCode.broken, `this host cannot unpack ${name}`)
-  const counted = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const reserveEachChunk = async function* (parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const part of parts) {
       await reserve(part.length)
       yield part
     }
   }
-  const input = [createReadStream(file, { highWaterMark: CHUNK_BYTES }), createDecompressor(), Duplex.from(counted)]
+  const input = [
+    createReadStream(file, { highWaterMark: CHUNK_BYTES }),
+    createDecompressor(),
+    Duplex.from(reserveEachChunk)
+  ]
   return { program: [UNPACK_LAYER_SCRIPT], input }
 }
 

@@ -24,6 +24,7 @@ export interface LeaseMpiOptions {
   name: JobName
   /** The prefix of paths in the sandbox. Empty if it has its own mount namespace. */
   root: string
+  /** Returns the job's details, once they are known. `driver` is the job's lead. */
   info: () => { isPerNode?: boolean; driver: PeerId | undefined } | undefined
   /** The lease's units. */
   effect: { units: readonly UnitOffer[] }
@@ -46,8 +47,8 @@ export class LeaseMpi {
   }
 
   /**
-   * Adds the MPI variables for the job's program and shells. Not used for the setup script, which runs on each member
-   * independently.
+   * Adds the MPI variables to `own`, the per-process environment variables of the job's program and shells. Not used
+   * for the setup script, which runs on each member independently.
    */
   withVariables<T extends { own?: Record<string, string> }>(options: T): T {
     return { ...options, own: { ...this.#variables, ...options.own } }
@@ -75,10 +76,10 @@ export class LeaseMpi {
       slots: effect.units.filter(isGpu).length || Math.max(1, cpus),
       hasGpus: effect.units.some(isGpu)
     }
-    // Listen only if paths are not prefixed by `root`. Otherwise Open MPI would not find the launcher's working
-    // directory here, and would silently run in the home directory.
+    // Listen only if the sandbox has its own mount namespace, so that `root` is empty. With prefixed paths, Open MPI
+    // would not find the launcher's working directory here, and would silently run in the home directory.
     await Promise.all([
-      this.#write(mpiFiles(layout)),
+      this.#writeFiles(mpiFiles(layout)),
       root === '' && this.#listen(localMember.address, launcher.address)
     ])
     this.#isFollower = localMember !== launcher
@@ -86,7 +87,7 @@ export class LeaseMpi {
   }
 
   /** Writes as the job's user, who owns the directory. */
-  async #write(files: Record<string, string>): Promise<void> {
+  async #writeFiles(files: Record<string, string>): Promise<void> {
     const { privileged, name, root } = this.#options
     const argv = ['/bin/sh', '-ec', WRITE_FILES_SCRIPT, root + MPI_FOLDER, ...Object.entries(files).flat()]
     const env = { PATH: '/usr/bin:/bin' }

@@ -1,11 +1,11 @@
 /** Host files and variables with which `mpirun` starts its processes on all members of a job. */
 import { TUNNEL_LINK } from '../../machine/privileged/names.ts'
-import { Inside } from '../sandbox/spec.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 
 /** Where a member accepts the launch agent's connections, at its mesh address. */
 export const MPI_LAUNCH_PORT = 20_082
 /** Inside Ray's temporary directory, which is visible in images too and is not checkpointed. */
-export const MPI_FOLDER = `${Inside.temp}/mpi`
+export const MPI_FOLDER = `${SandboxPaths.temp}/mpi`
 
 export interface MpiLayout {
   /** The members' mesh addresses. The first one runs `mpirun`, and gets MPI's rank 0. */
@@ -19,13 +19,13 @@ export interface MpiLayout {
 
 /** The contents of `MPI_FOLDER`, by file name. */
 export function mpiFiles({ addresses, slots, root }: MpiLayout): Record<string, string> {
-  const agentArgs = `-I -S ${root}${Inside.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
+  const agentArgs = `-I -S ${root}${SandboxPaths.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
   return {
     'openmpi-hosts': addresses.map((address) => `${address} slots=${slots}\n`).join(''),
-    // With slots, Hydra would fill the first member before it uses the second.
+    // Hydra is MPICH's launcher. With slots, it would fill the first member before it uses the second.
     'hydra-hosts': addresses.map((address) => `${address}\n`).join(''),
     agent: `#!/bin/sh
-for python in ${root}${Inside.runtime}/bin/python python3; do
+for python in ${root}${SandboxPaths.runtime}/bin/python python3; do
   "$python" -I -S -c '' 2> /dev/null && exec "$python" ${agentArgs}
 done
 echo 'swarm: MPI on several providers needs python3. Install it in the image' >&2
@@ -63,7 +63,8 @@ export function mpiVariables({ addresses, hasGpus, root }: MpiLayout): Record<st
     OMPI_MCA_plm_rsh_agent: agent,
     OMPI_MCA_plm_rsh_no_tree_spawn: '1',
     OMPI_MCA_orte_leave_session_attached: '1',
-    // A Slurm script has Slurm's variables, but there is no Slurm.
+    // A job that runs a Slurm batch script gets Slurm's variables, but there is no Slurm, so disable Open MPI's Slurm
+    // components.
     OMPI_MCA_plm: '^slurm',
     OMPI_MCA_ras: '^slurm',
     // Spreads the processes evenly, with consecutive ranks on each member.

@@ -22,7 +22,7 @@ import type { RayEvent, RayHost, StartOptions } from './runtime.ts'
 export const HEAD = '100.64.255.1'
 
 /** Why real Ray cannot run here. Empty if it can. */
-export async function whyNot(): Promise<string> {
+export async function unavailableReason(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
   const { missing } = await findPrerequisites()
   const python = (await findEnvironment()) === undefined ? ['Ray and its Python environment: npm run setup'] : []

@@ -4,11 +4,11 @@
  */
 import { fileURLToPath } from 'node:url'
 import type { ExecSpec } from '../../machine/privileged/verbs.ts'
-import { SAVED_ROOM } from '../../files/storage/room.ts'
-import { JOB_API_URL, Inside } from '../sandbox/spec.ts'
+import { BACKUP_STORAGE } from '../../files/storage/room.ts'
+import { JOB_API_URL, SandboxPaths } from '../sandbox/spec.ts'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { sshPackageFolder } from '../environment/ssh-package.ts'
-import { MANAGED_ONLY } from '../environment/startup-files.ts'
+import { MANAGED_ONLY_FLAGS } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import type { DriverOptions } from './driver.ts'
 
@@ -25,10 +25,10 @@ export function attachmentProgram(
   { python }: Pick<PythonEnvironment, 'python'>,
   root = ''
 ): Pick<DriverOptions, 'argv' | 'logFile' | 'cwd'> {
-  const script = `${root}${Inside.swarm}/_swarm_attach/${program}.py`
+  const script = `${root}${SandboxPaths.swarm}/_swarm_attach/${program}.py`
   // Without site-packages, Python starts in half the time. SSH needs them.
-  const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY
-  const cwd = program === 'shell' ? Inside.work : Inside.ray
+  const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY_FLAGS
+  const cwd = program === 'shell' ? SandboxPaths.work : SandboxPaths.ray
   return { argv: [python, ...flags, script], logFile: 'pipe', cwd }
 }
 
@@ -56,12 +56,12 @@ export function imageAttachmentSpec(
 export function saverSpec(python: string, logFile: string, root = ''): ExecSpec {
   return {
     // Without site-packages, Python starts in half the time.
-    argv: [python, '-I', '-S', `${root}${Inside.swarm}/_swarm_saving/main.py`],
+    argv: [python, '-I', '-S', `${root}${SandboxPaths.swarm}/_swarm_saving/main.py`],
     env: {
       LANG: 'C.UTF-8',
       PATH: '/usr/bin:/bin',
-      SWARM_OUTPUT: root + Inside.output,
-      SWARM_STORAGE: `${JOB_API_URL}${SAVED_ROOM.path}`
+      SWARM_OUTPUT: root + SandboxPaths.output,
+      SWARM_STORAGE: `${JOB_API_URL}${BACKUP_STORAGE.path}`
     },
     cwd: '/',
     stdout: 'pipe',

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { programSource } from './programs.ts'
 
 const PACKAGE = new URL('../../python', import.meta.url).pathname
-const missing = await whyNot()
+const missing = await unavailableReason()
 const real = missing === '' ? test : test.skip
 
 /** Packs a file of 100 MB on a disk of 150 MB, twice, and says after each time what came and what is left on the disk. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import test from 'ava'
 import type { SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { ambientVariables, driverSpec, followDriver, summarise, threadVariables } from './driver.ts'
+import { rayInheritableVariables, driverSpec, followDriver, summariseExit, threadVariables } from './driver.ts'
 
 const MIB = 1024 * 1024
 
@@ -17,7 +17,7 @@ test('variables that could break Ray or run code in it reach actors through the 
     RAY_PROFILING: '1',
     PATH: '/work/bin'
   }
-  const ambient = ambientVariables(env)
+  const ambient = rayInheritableVariables(env)
   t.deepEqual(ambient, { SECRET: 's', LR: '0.1' })
   const options = { argv: ['python', 'a.py'], env, headAddress: '100.64.255.1', logFile: '/l' }
   const spec = driverSpec(options, { PATH: '/usr/bin', HOME: '/ray' }, ambient)
@@ -88,15 +88,15 @@ test('metadata reaches Ray with and without variables', (t) => {
 
 test('the summary says how a program ended, and names limits before exit codes', (t) => {
   const exit = { code: 1, signal: null, oomKilled: false, logLimitHit: false }
-  t.is(summarise(exit, 800, MIB), 'exit code 1')
-  t.is(summarise({ ...exit, oomKilled: true }, 800, MIB), 'out of memory: limit 800 MiB')
+  t.is(summariseExit(exit, 800, MIB), 'exit code 1')
+  t.is(summariseExit({ ...exit, oomKilled: true }, 800, MIB), 'out of memory: limit 800 MiB')
   t.is(
-    summarise({ ...exit, code: 0, oomKilled: true }, 800, MIB),
+    summariseExit({ ...exit, code: 0, oomKilled: true }, 800, MIB),
     'exit code 0',
     'an actor was killed, but the program succeeded'
   )
-  t.is(summarise({ ...exit, code: null, signal: 'SIGTERM' }, 800, MIB), 'ended by SIGTERM')
-  t.is(summarise({ ...exit, logLimitHit: true }, 800, MIB), 'its log grew beyond 1 MiB')
+  t.is(summariseExit({ ...exit, code: null, signal: 'SIGTERM' }, 800, MIB), 'ended by SIGTERM')
+  t.is(summariseExit({ ...exit, logLimitHit: true }, 800, MIB), 'its log grew beyond 1 MiB')
 })
 
 test('a program that ends before its long log is noticed is reported as killed for it', async (t) => {

@@ -4,9 +4,9 @@
  */
 import { statSync } from 'node:fs'
 import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
-import { lastWords } from '../../core/text/last-words.ts'
+import { failureExcerpt } from '../../core/text/last-words.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { Inside, serviceVariables } from '../sandbox/spec.ts'
+import { SandboxPaths, serviceVariables } from '../sandbox/spec.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { withoutMarks } from '../../files/transfer/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
@@ -28,7 +28,7 @@ export interface DriverOptions {
    * command line.
    */
   env: Record<string, string>
-  /** The head's address in the job's network, such as `100.64.255.1`. */
+  /** The address of the Ray head in the job's network, such as `100.64.255.1`. */
   headAddress: string
   /** Host file for stdout and stderr. It is append-only, and the job cannot reach it. */
   logFile: string
@@ -121,7 +121,8 @@ const RAY_OUT_OF_MEMORY = /\bray\.exceptions\.OutOfMemoryError\b|`RAY_memory_usa
 /** Ray names the member whose memory ran out in a hint at the end of that message. */
 const RAY_OOM_MEMBER_ADDRESS = /`ray logs raylet\.out -ip ([0-9a-f.:]+)`/
 const SANDBOX_PATH = /^\/(work|data|ray|env|swarm)(\/|$)/
-const HELD_SCRIPT = `${Inside.swarm}/swarm/_held.py`
+/** The wrapper that prestarts a program; see `DriverOptions.held`. */
+const HELD_SCRIPT = `${SandboxPaths.swarm}/swarm/_held.py`
 
 /**
  * Shorter Ray connection timeouts, for the program only. With a wrong address such as `127.0.0.1:6379`, `ray.init` then
@@ -144,7 +145,7 @@ const ON_DEMAND_RAY_ENV: Readonly<Record<string, string>> = { RAY_NUM_REDIS_GET_
  * through the job config in RAY_JOB_CONFIG_JSON_ENV_VAR. That is slower: prestarted workers cannot be used, and the
  * runtime-env agent must respond first. With Ray 2.60.0 it delays the first actor by 0.85 s.
  * @param base the sandbox's environment variables
- * @param inheritedEnv the job variables that Ray was started with; see `ambientVariables`
+ * @param inheritedEnv the job variables that Ray was started with; see `rayInheritableVariables`
  */
 export function driverSpec(
   options: DriverOptions,
@@ -169,11 +170,11 @@ export function driverSpec(
     ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
     RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
     RAY_AUTH_MODE: 'token',
-    RAY_AUTH_TOKEN_PATH: root + Inside.token
+    RAY_AUTH_TOKEN_PATH: root + SandboxPaths.token
   }
   return {
     argv: options.held === true ? ['python', root + HELD_SCRIPT, ...argv] : argv,
-    cwd: root + (options.cwd ?? Inside.work),
+    cwd: root + (options.cwd ?? SandboxPaths.work),
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {
@@ -235,17 +236,17 @@ function withRootPrefix(arg: string, root: string): string {
  * before the job starts. The program and its actors still get them through the job config, which Ray also writes to its
  * logs on the members' disks. So secrets must not use these names, as the documentation warns.
  */
-const UNSAFE_FOR_RAY =
+const UNSAFE_FOR_RAY_VARIABLES =
   /^(PYTHON|LD_|RAY_|GRPC_|OPENSSL|SSL_|GCONV|GLIBC|MALLOC|LC_|CUDA_|NVIDIA_(VISIBLE|DRIVER|REQUIRE)_|(SWARM_API|SWARM_OUTPUT|SWARM_STORAGE|HOME|PATH|TMPDIR|LANG|ENV|BASH_ENV|LOCPATH|NLSPATH|USER|LOGNAME)$)/
 
 /** Returns the job variables that are safe to start Ray's own processes with, so that every worker inherits them. */
-export function ambientVariables(env: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !UNSAFE_FOR_RAY.test(name)))
+export function rayInheritableVariables(env: Record<string, string>): Record<string, string> {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !UNSAFE_FOR_RAY_VARIABLES.test(name)))
 }
 
 /** Whether none of a job's variables can make Python run the job's code at startup. */
 export function isStartupSafeEnv(env: Record<string, string>): boolean {
-  return !Object.keys(env).some((name) => UNSAFE_FOR_RAY.test(name))
+  return !Object.keys(env).some((name) => UNSAFE_FOR_RAY_VARIABLES.test(name))
 }
 
 /** Watches a started program until it ends, and kills it if its log grows too large. */
@@ -281,10 +282,10 @@ export function followDriver(
     const markedLines = await lastLines(options.logFile, Infinity, LOG_TAIL_BYTES)
     const log = markedLines.map(withoutMarks).filter((line) => line !== '')
     const lines = log.slice(-RAY_MESSAGE_LINES)
-    const rayKilled = !exit.oomKilled && exit.code !== 0 && lines.some((line) => RAY_OUT_OF_MEMORY.test(line))
-    const [, starvedAddress] = (rayKilled && RAY_OOM_MEMBER_ADDRESS.exec(lines.join('\n'))) || []
-    const oomKilled = exit.oomKilled || rayKilled
-    const ended = {
+    const isOomKilledByRay = !exit.oomKilled && exit.code !== 0 && lines.some((line) => RAY_OUT_OF_MEMORY.test(line))
+    const [, starvedAddress] = (isOomKilledByRay && RAY_OOM_MEMBER_ADDRESS.exec(lines.join('\n'))) || []
+    const oomKilled = exit.oomKilled || isOomKilledByRay
+    const exitStatus = {
       ...exit,
       ...(logLimitHit ? KILLED : {}),
       logLimitHit,
@@ -292,7 +293,7 @@ export function followDriver(
       starvedAddress,
       ...(hasHandledStop && { hasHandledStop })
     }
-    return { ...ended, lastLines: lastWords(log), summary: summarise(ended, memoryMib, maxBytes) }
+    return { ...exitStatus, lastLines: failureExcerpt(log), summary: summariseExit(exitStatus, memoryMib, maxBytes) }
   })
   return {
     pid: running.pid,
@@ -329,7 +330,7 @@ export function outOfMemoryText(memoryMib: number): string {
 }
 
 /** Summarises how a program exited. A limit that Swarm enforced takes precedence over the exit code. */
-export function summarise(
+export function summariseExit(
   exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled' | 'logLimitHit'>,
   memoryMib: number,
   maxLogBytes: number

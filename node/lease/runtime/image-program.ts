@@ -3,32 +3,45 @@ import type { ExecSpec } from '../../machine/privileged/verbs.ts'
 import { DRIVER_FOLDER } from '../../machine/privileged/image.ts'
 import { isMapWorker, workerStart } from '../image/map-worker.ts'
 import type { ImageSettings } from '../image/settings.ts'
-import { Inside, serviceVariables } from '../sandbox/spec.ts'
+import { SandboxPaths, serviceVariables } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
 import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
 
 /** The default PATH, for an image that sets none. */
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 /** Contains the `sitecustomize` module that makes breakpoints interactive and forwards logged scalars. */
-const HOOKS_DIR = `${Inside.swarm}/_swarm_hooks/image`
+const HOOKS_DIR = `${SandboxPaths.swarm}/_swarm_hooks/image`
 
-/** Builds the environment of a program in the image. The job's variables override the image's. */
-function variablesOf(
+/**
+ * Builds the environment of a program in the image. The job's variables (`env`) override the per-process ones (`own`),
+ * which override the image's.
+ */
+function buildImageEnvironment(
   { variables, user, cudaCompat }: ImageSettings,
   { env, own = {} }: Pick<DriverOptions, 'env' | 'own'>,
   hasGpus: boolean
 ): Record<string, string> {
   const jobEnv = unlessImageHasHub(env, variables)
-  const all = { PATH, HOME: user.home, USER: user.name, LOGNAME: user.name, ...variables, ...own, ...jobEnv }
+  const all = {
+    PATH: DEFAULT_PATH,
+    HOME: user.home,
+    USER: user.name,
+    LOGNAME: user.name,
+    ...variables,
+    ...own,
+    ...jobEnv
+  }
   // Requesters set the job's PYTHONPATH to the project's `src`. That must not replace the image's own PYTHONPATH.
-  const isSrc = env['PYTHONPATH'] === `${Inside.work}/src`
-  const modules = [isSrc ? variables['PYTHONPATH'] : '', Inside.swarm, HOOKS_DIR].filter(Boolean).join(':')
+  const isSrc = env['PYTHONPATH'] === `${SandboxPaths.work}/src`
+  const pythonPathSuffix = [isSrc ? variables['PYTHONPATH'] : '', SandboxPaths.swarm, HOOKS_DIR]
+    .filter(Boolean)
+    .join(':')
   const extendPathVariable = (name: string, last: string, first?: string): Record<string, string> => ({
     [name]: [first, all[name as keyof typeof all], last].filter(Boolean).join(':')
   })
   return {
     ...all,
-    ...extendPathVariable('PYTHONPATH', modules),
+    ...extendPathVariable('PYTHONPATH', pythonPathSuffix),
     ...(hasGpus ? extendPathVariable('LD_LIBRARY_PATH', DRIVER_FOLDER, cudaCompat) : {}),
     ...serviceVariables('')
   }
@@ -43,7 +56,7 @@ export function imageRayEnvironment(
   base: Record<string, string>,
   hasGpus: boolean
 ): Record<string, string> {
-  return { ...base, ...variablesOf(image, { env: {} }, hasGpus) }
+  return { ...base, ...buildImageEnvironment(image, { env: {} }, hasGpus) }
 }
 
 /** How to start a program in an image. */
@@ -55,7 +68,7 @@ export function imageProgram(
   const start = isMapWorker(argv) ? workerStart(image, argv) : { argv: [...image.entrypoint, ...argv], env: {} }
   return {
     argv: start.argv,
-    env: { ...variablesOf(image, options, hasGpus), ...start.env },
+    env: { ...buildImageEnvironment(image, options, hasGpus), ...start.env },
     cwd: cwd ?? image.folder,
     inImage: true,
     stdout: logFile,

@@ -1,4 +1,8 @@
-/** The sandbox, Ray node and programs of one lease. */
+/**
+ * The sandbox, Ray node and programs of one lease. As in Ray, the job's program is called the driver. The launcher
+ * (`ray/launch.py`) starts Ray in the sandbox and reports events through its log. In a sandbox that does not start with
+ * the launcher, `plain.py` is the first program instead.
+ */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
@@ -11,15 +15,15 @@ import {
   ELASTIC_ENVIRONMENT,
   ELASTIC_HEAD_ENVIRONMENT,
   HEAD_ENVIRONMENT,
-  Inside,
+  SandboxPaths,
   NO_WORKER_PRESTART,
-  RANKS_ENVIRONMENT,
+  PER_NODE_ENVIRONMENT,
   RUNTIME_PYTHON,
   withoutManagedRayHooks,
   gpuEnvironment,
   launcherEnvironment,
   managedCommand,
-  rootOf,
+  sandboxRootOf,
   sandboxEnvironment,
   sandboxSpec
 } from '../sandbox/spec.ts'
@@ -28,14 +32,14 @@ import { type AttachmentOptions, attachmentProgram, imageAttachmentSpec, saverSp
 import { headArguments, ownClusterEnvironment, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
 import { openDashboard } from './ray/dashboard.ts'
 import {
-  ambientVariables,
+  rayInheritableVariables,
   isStartupSafeEnv,
   type Driver,
   type DriverExit,
   type DriverOptions,
   driverSpec,
   followDriver,
-  summarise,
+  summariseExit,
   threadVariables
 } from './driver.ts'
 import { RayError, RayErrorCode } from './errors.ts'
@@ -68,9 +72,9 @@ export type RayNode = Pick<RayLease, keyof RayLease>
 
 /**
  * The runtime of one lease. A member calls the methods in this order: `prepare` once units are reserved, while the
- * job's network is being set up; `startHead` or `startWorker` after the commit, once the network has its addresses;
- * `startDriver` on the lead once all members are ready; `packOutput`; `stop`. They reject with a `RayError` or a
- * `PrivilegedError`.
+ * job's network is being set up; `startHead` or `startWorker` after the requester commits the lease, once the network
+ * has its addresses; `startDriver` on the lead once all members are ready; `packOutput`; `stop`. They reject with a
+ * `RayError` or a `PrivilegedError`.
  */
 export class RayLease {
   readonly #host: RayHost
@@ -82,10 +86,10 @@ export class RayLease {
   #root = ''
   readonly #started = Promise.withResolvers<void>()
   /** Resolves once programs can start, even though Ray is not up yet. */
-  readonly #opened = Promise.withResolvers<void>()
+  readonly #readyForPrograms = Promise.withResolvers<void>()
   /** Set if Ray starts on demand. */
   #deferredLaunch: (() => Promise<void>) | undefined
-  #demanded: Promise<void> | undefined
+  #onDemandStart: Promise<void> | undefined
   readonly #drivers = new Set<Driver>()
   #prepared: Promise<void> | undefined
   #sandbox: SandboxProcess | undefined
@@ -94,7 +98,7 @@ export class RayLease {
   #token = ''
   #inheritedEnv: Record<string, string> = {}
   #elasticEnv: Readonly<Record<string, string>> = {}
-  #isOtherRay = false
+  #usesJobsOwnRay = false
   #stopped = false
   /** Types of the events that the launcher has reported. */
   readonly #reported = new Set<string>()
@@ -122,8 +126,8 @@ export class RayLease {
     if (this.#stopped) throw this.#stoppedError()
     const { privileged, environment } = this.#host
     this.#options = { ...prepareOptions, privileged, environment }
-    this.#root = rootOf(this.#options)
-    this.#isOtherRay = prepareOptions.mayBeOtherRay === true
+    this.#root = sandboxRootOf(this.#options)
+    this.#usesJobsOwnRay = prepareOptions.mayBeOtherRay === true
     this.#logFile = join(prepareOptions.logDir, 'ray.log')
     this.#prepared ??= this.#createSandbox()
     await this.#prepared
@@ -133,14 +137,17 @@ export class RayLease {
     return this.#options.withoutRay !== true
   }
 
-  /** Whether the job is known to use the managed environment's Ray. */
-  get #isManaged(): boolean {
+  /**
+   * Whether the job is known to use the Ray of the managed environment (the provider's own venv), rather than one from
+   * its image or packages.
+   */
+  get #usesManagedRay(): boolean {
     return this.#usesRay && this.#options.isRayInImage !== true && this.#options.mayBeOtherRay !== true
   }
 
   /** Whether the launcher starts with the sandbox, as its first program. */
   get #launchesWithSandbox(): boolean {
-    return this.#isManaged && this.#options.mayBeOnDemand !== true
+    return this.#usesManagedRay && this.#options.mayBeOnDemand !== true
   }
 
   /** Whether Ray's last start on this host succeeded. */
@@ -173,12 +180,13 @@ export class RayLease {
    * Idempotent.
    */
   async demand(): Promise<void> {
-    await (this.#demanded ??= this.#deferredLaunch?.() ?? this.#started.promise)
+    await (this.#onDemandStart ??= this.#deferredLaunch?.() ?? this.#started.promise)
   }
 
   /** Starts the job's program. Resolves once it is running. */
   async startDriver(options: DriverOptions): Promise<Driver> {
-    // Jobs have no stdin. A held program needs the pipe for `begin`, and `_held.py` then replaces it with /dev/null.
+    // Jobs have no stdin. A prestarted (`held`) program needs the pipe for `begin`, and `_held.py` then replaces it
+    // with /dev/null.
     const input = options.held === true ? {} : ({ stdin: 'ignore' } as const)
     const running = await this.#exec(() => ({ ...this.#programSpec(options), ...input }))
     running.stdin.on('error', () => {})
@@ -257,7 +265,10 @@ export class RayLease {
   async #createSandbox(): Promise<void> {
     const { privileged, environment } = this.#options
     // If the venv is read-only, jobs still find their packages through PYTHONPATH.
-    await Promise.all([addStartupFiles(environment, Inside.swarm).catch(() => {}), addBytecode(environment.python)])
+    await Promise.all([
+      addStartupFiles(environment, SandboxPaths.swarm).catch(() => {}),
+      addBytecode(environment.python)
+    ])
     const isBare = !this.#launchesWithSandbox
     const source = programSource(isBare ? 'plain.py' : LAUNCHER)
     const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source, isBare }, this.#root)
@@ -268,15 +279,15 @@ export class RayLease {
   }
 
   async #start(start: StartOptions, message: RoleMessage): Promise<void> {
-    // These are set before anything else, because a program with `held` can be started before Ray.
+    // These are set before anything else, because a prestarted (`held`) program can be started before Ray.
     this.#token = start.token
-    this.#inheritedEnv = ambientVariables(start.env ?? {})
+    this.#inheritedEnv = rayInheritableVariables(start.env ?? {})
     this.#elasticEnv = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
     if (start.onDemand !== true) return await this.#launch(start, message)
     const standingBy = this.#standBy(start, message)
     this.#deferredLaunch = async () => {
       await standingBy
-      // This frees the GCS's port.
+      // `plain.py` may be listening on the port of Ray's GCS, to detect a client. Closing its stdin frees that port.
       this.#sandbox?.stdin.end()
       await this.#launch(start, message)
     }
@@ -285,13 +296,13 @@ export class RayLease {
 
   async #standBy(start: StartOptions, { announce }: RoleMessage): Promise<void> {
     const sandbox = await this.#runningSandbox()
-    // Start on connect only without workers. A client that does not wait for the workers would see an incomplete
-    // cluster.
+    // Let a client's connection start Ray only if the job has no workers. A client that does not wait for the workers
+    // would see an incomplete cluster.
     const listen = start.isAlone === true ? announce : undefined
     sandbox.stdin.write(plainLine(start.token, ['open'], listen))
     using _ = this.#startTimer(start, 'the sandbox')
     // `#started` rejects if the sandbox ends.
-    await Promise.race([this.#opened.promise, this.#started.promise])
+    await Promise.race([this.#readyForPrograms.promise, this.#started.promise])
   }
 
   #startTimer({ timeoutMs = START_TIMEOUT_MS }: StartOptions, subject: string): AwakeTimer {
@@ -301,28 +312,29 @@ export class RayLease {
 
   async #launch(start: StartOptions, message: RoleMessage): Promise<void> {
     const sandbox = await this.#runningSandbox()
-    if (this.#isOtherRay && start.image === undefined) this.#isOtherRay = (await start.hasRayPackage) === true
+    if (this.#usesJobsOwnRay && start.image === undefined) this.#usesJobsOwnRay = (await start.hasRayPackage) === true
     const env = {
       ...this.#inheritedEnv,
       ...this.#envForRayVersion(this.#elasticEnv),
       ...message.env,
       ...(start.importsDataAhead === true ? this.#envForRayVersion(DATA_ENVIRONMENT) : {}),
       ...(start.workerAhead === false ? NO_WORKER_PRESTART : {}),
-      ...(start.perNode === true ? RANKS_ENVIRONMENT : {})
+      ...(start.perNode === true ? PER_NODE_ENVIRONMENT : {})
     }
     const launcher = this.#usesRay && !this.#launchesWithSandbox ? await this.#launchLate(start.image) : sandbox
-    // Variables that Ray's processes do not inherit reach workers through a runtime environment, which needs the agent.
-    const defersEnvAgent = this.#isManaged && isStartupSafeEnv(start.env ?? {})
+    // Variables that Ray's processes do not inherit reach workers through a runtime environment, which needs Ray's
+    // runtime-env agent. Without such variables, the agent's start can be deferred.
+    const defersEnvAgent = this.#usesManagedRay && isStartupSafeEnv(start.env ?? {})
     const line = `${JSON.stringify({ ...message, token: start.token, env, defersEnvAgent, ...launcherDelaysFor(start) })}\n`
     launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
     using _ = this.#startTimer(start, 'Ray')
     try {
       await this.#started.promise
-      if (this.#isManaged) this.#host.lastStartWorked = true
+      if (this.#usesManagedRay) this.#host.lastStartWorked = true
     } catch (error) {
       // A lease that was stopped does not count as a failed Ray start.
       const isStopped = (error as RayError).code === RayErrorCode.notPrepared
-      if (this.#isManaged && !isStopped) this.#host.lastStartWorked = false
+      if (this.#usesManagedRay && !isStopped) this.#host.lastStartWorked = false
       throw error
     }
   }
@@ -361,11 +373,11 @@ export class RayLease {
    */
   async #launchLate(image: ImageSettings | undefined): Promise<SandboxProcess> {
     const source = programSource(LAUNCHER)
-    const isManaged = image === undefined && !this.#isOtherRay
+    const isManaged = image === undefined && !this.#usesJobsOwnRay
     const launcher = await this.#exec(({ limits }) => ({
       argv: isManaged ? managedCommand(source, this.#root) : ['python3', '-I', '-c', source],
       env: { ...launcherEnvironment(limits), ...(image ? this.#imageEnvironment(image) : this.#environment()) },
-      ...(image === undefined ? { cwd: this.#root + Inside.ray } : { cwd: '/', inImage: true }),
+      ...(image === undefined ? { cwd: this.#root + SandboxPaths.ray } : { cwd: '/', inImage: true }),
       stdout: this.#logFile
     }))
     launcher.stdin.on('error', () => {})
@@ -390,7 +402,7 @@ export class RayLease {
   }
 
   #envForRayVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-    return this.#usesRay && !this.#isOtherRay ? env : withoutManagedRayHooks(env)
+    return this.#usesRay && !this.#usesJobsOwnRay ? env : withoutManagedRayHooks(env)
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */
@@ -412,13 +424,13 @@ export class RayLease {
     else if (event.type === 'ended')
       void this.#onComponentExit('ray', RayErrorCode.died, describeEnd(event.code, memoryMib))
     else this.#onEvent(event)
-    if (event.type === 'open') this.#opened.resolve()
+    if (event.type === 'open') this.#readyForPrograms.resolve()
     if (event.type === 'started') this.#started.resolve()
   }
 
   #onSandboxEnd(exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled'>): void {
     const code = exit.oomKilled ? RayErrorCode.outOfMemory : RayErrorCode.died
-    const reason = summarise({ ...exit, logLimitHit: false }, this.#options.limits.memoryMib, 0)
+    const reason = summariseExit({ ...exit, logLimitHit: false }, this.#options.limits.memoryMib, 0)
     this.#sandboxEndReported = this.#onComponentExit('sandbox', code, reason)
   }
 

@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { readFile } from 'node:fs/promises'
 import test from 'ava'
-import { HEAD, TestCluster, whyNot } from './_cluster.ts'
+import { HEAD, TestCluster, unavailableReason } from './_cluster.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = reason === '' ? '' : ` [needs ${reason}]`
 

@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { constants, createZstdCompress } from 'node:zlib'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
-import { Inside } from '../sandbox/spec.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { RayError, RayErrorCode } from './errors.ts'
@@ -65,7 +65,7 @@ export interface PackOutputOptions {
 /** How to start the packer in the sandbox. It runs as the job's user. */
 export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>, root = ''): ExecSpec {
   const { maxBytes, withoutWork = '', workdir = '' } = options
-  const folders = [Inside.output, Inside.work, Inside.swarm, Inside.sent, Inside.changes]
+  const folders = [SandboxPaths.output, SandboxPaths.work, SandboxPaths.swarm, SandboxPaths.sent, SandboxPaths.changes]
   const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
   const packerConfig = {
     package: swarm,

@@ -6,10 +6,10 @@ import { zstdDecompressSync } from 'node:zlib'
 import test from 'ava'
 import { Parser } from 'tar'
 import { leftovers } from '../../machine/privileged/_leftovers.ts'
-import { HEAD, TestCluster, whyNot } from './_cluster.ts'
+import { HEAD, TestCluster, unavailableReason } from './_cluster.ts'
 import { TASK_OUTPUT } from './_task-output.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = reason === '' ? '' : ` [needs ${reason}]`
 

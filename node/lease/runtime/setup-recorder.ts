@@ -7,13 +7,13 @@ import { pipeline } from 'node:stream/promises'
 import * as z from 'zod'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
 const MAX_RESPONSE_BYTES = 1 << 20
 
 export function recorderSpec(root: string): ExecSpec {
   return {
-    argv: [root + RUNTIME_PYTHON, '-I', '-S', '-B', `${root}${Inside.swarm}/_swarm_setup/main.py`],
+    argv: [root + RUNTIME_PYTHON, '-I', '-S', '-B', `${root}${SandboxPaths.swarm}/_swarm_setup/main.py`],
     env: { LANG: 'C.UTF-8' },
     cwd: '/',
     stdout: 'pipe'

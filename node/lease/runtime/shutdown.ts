@@ -1,10 +1,10 @@
 /**
- * Graceful shutdown of a program. `node/python/_swarm_shutdown` signals its processes from inside the sandbox, which
- * needs no privileges and is the same at every sandbox level.
+ * Graceful shutdown of a program. A helper, `node/python/_swarm_shutdown`, signals its processes from inside the
+ * sandbox, which needs no privileges and works the same in every kind of sandbox.
  */
 import { namespacePids, parentOf, sessionOf } from '../../machine/privileged/host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
-import { Inside, RUNTIME_PYTHON } from '../sandbox/spec.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
 /** How long the helper gets to kill the program. It runs as the job's user, so the job can obstruct it. */
 const KILL_TIMEOUT_MS = 2000
@@ -22,7 +22,7 @@ export interface ProgramPids {
 export type StartHelper = (pids: ProgramPids) => Promise<SandboxProcess>
 
 export function shutdownSpec(pids: ProgramPids, logFile: string, root: string): ExecSpec {
-  const script = `${root}${Inside.swarm}/_swarm_shutdown/main.py`
+  const script = `${root}${SandboxPaths.swarm}/_swarm_shutdown/main.py`
   return {
     argv: [root + RUNTIME_PYTHON, '-I', '-S', script, JSON.stringify(pids)],
     env: { LANG: 'C.UTF-8' },
@@ -66,9 +66,9 @@ async function tryToStart(
 function programPids(leader: number): ProgramPids {
   const processes = sessionOf(leader).map(({ pid }) => ({ pid, pids: namespacePids(pid) }))
   const depth = Math.max(...processes.map(({ pids }) => pids.length))
-  const inside = processes.filter(({ pids }) => pids.length === depth)
-  const first = inside.find(({ pid }) => pid === leader || parentOf(pid) === leader)
-  return { first: first?.pids.slice(-1) ?? [], session: inside.flatMap(({ pids }) => pids.slice(-1)) }
+  const sandboxProcesses = processes.filter(({ pids }) => pids.length === depth)
+  const first = sandboxProcesses.find(({ pid }) => pid === leader || parentOf(pid) === leader)
+  return { first: first?.pids.slice(-1) ?? [], session: sandboxProcesses.flatMap(({ pids }) => pids.slice(-1)) }
 }
 
 /** Resolves with the helper's exit code. */

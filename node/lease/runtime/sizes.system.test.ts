@@ -1,9 +1,9 @@
 /** Ray and programs in a lease size themselves by what was leased, and not by the host. */
 import { readFile } from 'node:fs/promises'
 import test, { type ExecutionContext } from 'ava'
-import { HEAD, TestCluster, whyNot } from './_cluster.ts'
+import { HEAD, TestCluster, unavailableReason } from './_cluster.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = reason === '' ? '' : ` [needs ${reason}]`
 

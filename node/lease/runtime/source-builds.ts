@@ -2,16 +2,17 @@
 import { readFile, stat } from 'node:fs/promises'
 import { SourceBuilder, type WheelCache } from '../environment/packages/source-builder.ts'
 import { indexVariables } from '../sandbox/index-variables.ts'
-import { Inside } from '../sandbox/spec.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 import type { DriverExit } from './driver.ts'
 
-/** The part of the lease's preparation that builds use. */
+/** The part of the lease's preparation (its steps before the program starts) that builds use. */
 interface Preparation {
   add: (
     stage: 'sources',
     step: { isWanted: () => boolean; run: () => Promise<void>; hasBuiltInWork: () => boolean }
   ) => void
   tryRun: (command: {
+    /** The progress message to show while the command runs. */
     doing: string
     argv: string[]
     env: Record<string, string>
@@ -34,14 +35,14 @@ export class LeaseSourceBuilds {
     signal.addEventListener('abort', () => this.#inputsReady.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       root,
-      workDir: root + Inside.work,
+      workDir: root + SandboxPaths.work,
       // On disk, since /tmp is a small part of the job's memory.
-      scratchDir: `${root}${Inside.ray}/.swarm-builds`,
+      scratchDir: `${root}${SandboxPaths.ray}/.swarm-builds`,
       cache,
       opened: this.#inputsReady.promise,
       run: async (doing, script, args) => {
         await this.#inputsReady.promise
-        const argv = ['/bin/sh', '-c', script, `${root}${Inside.runtime}/bin/python`, ...args]
+        const argv = ['/bin/sh', '-c', script, `${root}${SandboxPaths.runtime}/bin/python`, ...args]
         this.doing = doing
         const { code, summary, lastLines, logFile } = await preparation.tryRun({ doing, argv, env: indexVariables() })
         this.doing = undefined
@@ -53,7 +54,7 @@ export class LeaseSourceBuilds {
     preparation.add('sources', {
       isWanted: () => this.lines.length > 0,
       hasBuiltInWork: () => this.builder.hasUsedJobFiles,
-      run: async () => await this.builder.install(this.lines, `${root}${Inside.environment}/bin/python`)
+      run: async () => await this.builder.install(this.lines, `${root}${SandboxPaths.environment}/bin/python`)
     })
   }
 

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process'
 import { stat } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { Inside, SWARM_PACKAGE } from './spec.ts'
+import { SandboxPaths, SWARM_PACKAGE } from './spec.ts'
 
 const TIMEOUT_MS = 10_000
 
@@ -34,7 +34,7 @@ export async function addBytecode(python: string, folder = SWARM_PACKAGE): Promi
 async function compile(python: string, cwd: string): Promise<void> {
   // Root must not leave root-owned files in a user's checkout.
   if ((await stat(cwd)).uid !== process.getuid?.()) return
-  await promisify(execFile)(python, ['-I', '-S', '-c', COMPILE_SCRIPT, Inside.swarm], {
+  await promisify(execFile)(python, ['-I', '-S', '-c', COMPILE_SCRIPT, SandboxPaths.swarm], {
     cwd,
     env: {},
     timeout: TIMEOUT_MS

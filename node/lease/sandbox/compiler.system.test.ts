@@ -1,13 +1,13 @@
 import test from 'ava'
 import { findEnvironment } from '../environment/environment.ts'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../machine/privileged/_sandboxes.ts'
 import { checkCompiler, COMPILE_PROGRAM, readCompilerReport } from './compiler.ts'
 import { readOnlyPaths, sandboxEnvironment } from './spec.ts'
 
 const environment = await findEnvironment()
 const here = environment === undefined ? undefined : await checkCompiler(environment)
-const reason = [await whyNot(), here === undefined ? 'needs Ray: swarm setup' : here.problem]
+const reason = [await unavailableReason(), here === undefined ? 'needs Ray: swarm setup' : here.problem]
   .filter((text) => text !== '')
   .join('; ')
 const real = reason === '' ? test.serial : test.serial.skip

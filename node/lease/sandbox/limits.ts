@@ -46,8 +46,8 @@ export function leaseLimits(memoryMib: number, cpus: number): Limits {
 }
 
 /**
- * The limits of a job that shares a unit with others. It may use all of the unit's idle capacity. More threads than
- * cores slow a job down, so it gets fewer threads the more jobs share the unit.
+ * The limits of a job that has a slot: a share of a unit that other jobs use too. It may use all of the unit's idle
+ * capacity. More threads than cores slow a job down, so it gets fewer threads the more jobs share the unit.
  */
 export function slotLimits(unit: Limits, slot: UnitOffer): Limits {
   return { ...unit, slot: { cpus: slot.cpus, threads: Math.max(slot.cpus, unit.cpus / (1 + neighboursOf([slot]))) } }

@@ -1,26 +1,28 @@
 /**
  * Defines the contents and environment variables of a lease's sandbox. `node/machine/privileged` creates the sandbox.
+ * The "managed environment" is the provider's own venv with Ray, and the "launcher" is the script that starts Ray in
+ * the sandbox.
  */
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { PythonEnvironment } from '../environment/python.ts'
 import { sitePackages } from '../environment/layer-names.ts'
 import { hasSshPackage, sshPackageFolder } from '../environment/ssh-package.ts'
-import { MANAGED_ONLY } from '../environment/startup-files.ts'
+import { MANAGED_ONLY_FLAGS } from '../environment/startup-files.ts'
 import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { type JobName, TUNNEL_LINK } from '../../machine/privileged/names.ts'
 import type { GpuDevice, Limits, Privileged, SandboxSpec } from '../../machine/privileged/verbs.ts'
 
 /**
- * Returns the prefix of every `Inside` path in this sandbox: '' if it has a mount namespace, otherwise a per-member
+ * Returns the prefix of every `SandboxPaths` path in this sandbox: '' if it has a mount namespace, otherwise a per-member
  * directory. Programs read it from `$SWARM_ROOT`, and Swarm's Python modules from `_swarm_root.py`.
  */
-export function rootOf({ privileged, name }: { privileged: Pick<Privileged, 'level'>; name: JobName }): string {
+export function sandboxRootOf({ privileged, name }: { privileged: Pick<Privileged, 'level'>; name: JobName }): string {
   return hasAbility(privileged, 'copies') ? privileged.sandboxRoot(name) : ''
 }
 
 /** Well-known paths inside a sandbox, relative to its root. */
-export const Inside = {
+export const SandboxPaths = {
   /**
    * The job's writable copy of the uploaded working directory. Every process of the lease can change, rename and delete
    * its files. Each member has its own copy.
@@ -70,7 +72,7 @@ export const Inside = {
 } as const
 
 /** Runs Swarm's own programs in a sandbox, whatever the job does to its venv. */
-export const RUNTIME_PYTHON = `${Inside.runtime}/bin/python`
+export const RUNTIME_PYTHON = `${SandboxPaths.runtime}/bin/python`
 
 /** The folder with the Python package `swarm`. */
 export const SWARM_PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
@@ -86,9 +88,9 @@ export function serviceVariables(
     SWARM_API: JOB_API_URL,
     // Under a root prefix, `data` can be a symlink, which `find` and `cp -r` do not enter. Its target has the same
     // name, so `data/../data` reaches it.
-    SWARM_DATA: root === '' ? Inside.data : `${root}${Inside.data}/..${Inside.data}`,
+    SWARM_DATA: root === '' ? SandboxPaths.data : `${root}${SandboxPaths.data}/..${SandboxPaths.data}`,
     SWARM_DATA_URL: `${JOB_API_URL}/data`,
-    SWARM_OUTPUT: root + Inside.output,
+    SWARM_OUTPUT: root + SandboxPaths.output,
     SWARM_STORAGE: `${JOB_API_URL}/storage`
   }
 }
@@ -101,9 +103,9 @@ export interface SandboxParts {
   name: JobName
   environment: PythonEnvironment
   limits: Limits
-  /** The leased GPUs that have device nodes. Fake GPUs claimed for tests have none. */
+  /** The leased GPUs that have device nodes. Fake GPUs, which a provider claims to have for tests, have none. */
   gpus: GpuDevice[]
-  /** The number of all leased GPU units, including claimed ones. */
+  /** The number of all leased GPU units, including fake ones. */
   gpuCount: number
   /** The host path of the working directory. It must exist, and may be filled until `attachWork` is called. */
   workDir: string
@@ -130,9 +132,9 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
     readOnly: readOnlyPaths(environment),
     venv: environment.path,
     binds: [
-      { hostDir: SWARM_PACKAGE, inside: Inside.swarm },
-      ...(dataDir === undefined ? [] : [{ hostDir: dataDir, inside: Inside.data }]),
-      ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: Inside.ssh }] : [])
+      { hostDir: SWARM_PACKAGE, inside: SandboxPaths.swarm },
+      ...(dataDir === undefined ? [] : [{ hostDir: dataDir, inside: SandboxPaths.data }]),
+      ...(hasSshPackage(environment) ? [{ hostDir: sshPackageFolder(environment), inside: SandboxPaths.ssh }] : [])
     ],
     workDir,
     argv: parts.isBare === true ? [root + RUNTIME_PYTHON, '-I', '-S', '-c', source] : managedCommand(source, root),
@@ -147,7 +149,7 @@ export function sandboxSpec(parts: SandboxParts, root = ''): SandboxSpec {
 
 /** Runs the source of one of Swarm's own programs in the managed environment. */
 export function managedCommand(source: string, root: string): string[] {
-  return [root + RUNTIME_PYTHON, ...MANAGED_ONLY, '-c', source]
+  return [root + RUNTIME_PYTHON, ...MANAGED_ONLY_FLAGS, '-c', source]
 }
 
 /** Further variables of the launcher and of the processes that Ray starts. */
@@ -173,21 +175,21 @@ const SYSTEM_PATH = ['/usr/local/bin:/usr/bin:/bin', ...['/usr/local/nvidia/bin'
 export function sandboxEnvironment(environment: PythonEnvironment, root = ''): Record<string, string> {
   // Only a mount can put the job's venv at the path of the managed environment.
   const managedBinPrefix = root === '' ? `${environment.path}/bin:` : ''
-  const venv = `${managedBinPrefix}${root}${Inside.environment}/bin`
+  const venv = `${managedBinPrefix}${root}${SandboxPaths.environment}/bin`
   return {
-    HOME: root + Inside.ray,
+    HOME: root + SandboxPaths.ray,
     USER: 'job',
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
     TMPDIR: `${root}/tmp`,
-    PATH: `${root}${Inside.swarm}/_swarm_bin:${venv}:${root}${Inside.ray}/.local/bin:${SYSTEM_PATH}`,
+    PATH: `${root}${SandboxPaths.swarm}/_swarm_bin:${venv}:${root}${SandboxPaths.ray}/.local/bin:${SYSTEM_PATH}`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.
     UV_LINK_MODE: 'copy',
     // Always set, because its default differs between Ray 2.58 and 2.61.
     RAY_AUTH_MODE: 'token',
     // A file, because a variable would show up in every job's environment.
-    RAY_AUTH_TOKEN_PATH: root + Inside.token,
+    RAY_AUTH_TOKEN_PATH: root + SandboxPaths.token,
     // Keeps Ray from sending usage statistics.
     RAY_USAGE_STATS_ENABLED: '0',
     // Members may differ in the patch version of Python.
@@ -229,7 +231,11 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
     NCCL_NET: 'Socket',
     // For Python interpreters other than the job's venv, which sets up its own path in `_swarm_site.py`.
     // `_swarm_startup` keeps these packages out of venvs that the job creates.
-    PYTHONPATH: [`${Inside.swarm}/_swarm_startup`, `${Inside.layer}/${sitePackages(environment)}`, Inside.swarm]
+    PYTHONPATH: [
+      `${SandboxPaths.swarm}/_swarm_startup`,
+      `${SandboxPaths.layer}/${sitePackages(environment)}`,
+      SandboxPaths.swarm
+    ]
       .map((path) => root + path)
       .join(':'),
     ...serviceVariables(root)
@@ -239,8 +245,8 @@ export function sandboxEnvironment(environment: PythonEnvironment, root = ''): R
 /**
  * Lists the leased MIG slices in `CUDA_VISIBLE_DEVICES`, since CUDA otherwise uses only the first one. Ray then assigns
  * these UUIDs instead of indexes. Whole GPUs need no list: unleased ones have no device node in the sandbox.
- * @param gpuCount the number of leased GPU units. If it includes claimed GPUs, no list is set, since Ray must count
- * those too.
+ * @param gpuCount the number of leased GPU units. If it includes fake GPUs for tests, no list is set, since Ray must
+ * count those too.
  */
 export function gpuEnvironment(gpus: readonly GpuDevice[], gpuCount: number, root = ''): Record<string, string> {
   // Without a mount namespace, the job may be able to access the host's GPUs.
@@ -298,7 +304,7 @@ export const NO_WORKER_PRESTART: Readonly<Record<string, string>> = { RAY_enable
  * In exchange, the output of new workers arrives up to half a second later, and the dashboard updates a member's
  * metrics only every 10 s.
  */
-export const RANKS_ENVIRONMENT: Readonly<Record<string, string>> = {
+export const PER_NODE_ENVIRONMENT: Readonly<Record<string, string>> = {
   ...NO_WORKER_PRESTART,
   RAY_LOG_MONITOR_MANY_FILES_THRESHOLD: '0',
   REPORTER_UPDATE_INTERVAL_MS: '10000',

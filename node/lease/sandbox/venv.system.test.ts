@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../machine/privileged/_sandboxes.ts'
 import { attachProblem } from '../../machine/privileged/mounts/attach.ts'
 import { makeWheels } from '../environment/_index.ts'
@@ -12,7 +12,8 @@ import { replacedPaths } from '../environment/layers/replaced.ts'
 import { readOnlyPaths } from './spec.ts'
 
 const environment = await findEnvironment()
-const reason = environment === undefined ? 'Ray is not installed' : (await whyNot()) || ((await attachProblem()) ?? '')
+const reason =
+  environment === undefined ? 'Ray is not installed' : (await unavailableReason()) || ((await attachProblem()) ?? '')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, Linux 5.12${reason === '' ? '' : `: ${reason}`}]`
 

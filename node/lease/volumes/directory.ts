@@ -12,7 +12,7 @@ import { isPresent } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { tryParseJson } from '../../core/text/json.ts'
-import { runAny } from '../../machine/privileged/host/command.ts'
+import { runUnchecked } from '../../machine/privileged/host/command.ts'
 import { removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 
 export const TRASH = 'removed'
@@ -86,7 +86,7 @@ export class VolumeDirectory {
   async measure(): Promise<void> {
     if (await this.isEmpty()) return void (this.record.sizeBytes = 0)
     const du = async (unit: string): Promise<number> =>
-      Number(/^\d+/.exec((await runAny(['du', '-sx', unit, '--', this.files])).stdout)?.[0] ?? 1)
+      Number(/^\d+/.exec((await runUnchecked(['du', '-sx', unit, '--', this.files])).stdout)?.[0] ?? 1)
     const [bytes, files] = await Promise.all([du('-B1'), du('--inodes')])
     this.record.sizeBytes = Math.max(bytes, files * MIN_BYTES_PER_FILE)
   }

@@ -5,7 +5,10 @@ import type { JobVolume } from '../../../protocol/market/volumes.ts'
 export const NO_DEFAULT_VOLUME = 'none'
 export const DEFAULT_VOLUME = { name: 'home-cache', path: '~/.cache' } as const
 export const MAX_JOB_VOLUMES = 16
-/** Jobs with restricted datasets get separate volumes, whose names end with a digest. */
+/**
+ * Jobs with restricted datasets, which only certain providers may receive, get separate volumes whose names end with a
+ * digest.
+ */
 export const VOLUME_NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,31}(@[0-9a-f]{8})?$/
 
 /** Paths that cannot be mount points: the sandbox's system directories, and Swarm's files in the home directory. */
@@ -31,7 +34,7 @@ export function mountPath(path: string, home = '/ray', cwd = '/work'): string {
   return posix.resolve(cwd, /^~(\/|$)/.test(path) ? home + path.slice(1) : path)
 }
 
-export function overlap(a: string, b: string): boolean {
+export function pathsOverlap(a: string, b: string): boolean {
   return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`)
 }
 
@@ -48,7 +51,9 @@ export function volumesProblem(
         `volume ${name} cannot be mounted at ${path}, which the sandbox uses`,
         `choose a path like /mnt/${name}, ~/${name} or ./${name}`
       ]
-    const other = volumes.slice(0, at).find((one) => one.name === name || overlap(resolve(one.path), resolve(path)))
+    const other = volumes
+      .slice(0, at)
+      .find((one) => one.name === name || pathsOverlap(resolve(one.path), resolve(path)))
     if (other !== undefined)
       return [`volumes ${other.name}:${other.path} and ${name}:${path} overlap`, 'give each its own name and directory']
   }

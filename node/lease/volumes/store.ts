@@ -43,7 +43,7 @@ export class VolumeStore {
   readonly #volumes = new Set<VolumeDirectory>()
   readonly #queue = new Queue()
   #bootId = ''
-  #published = ''
+  #lastPublishedJson = ''
   #timer: NodeJS.Timeout | undefined
   #sweeping: Promise<void> | undefined
 
@@ -66,7 +66,7 @@ export class VolumeStore {
       else await removeFolder(join(dir, id), join(dir, TRASH), 0)
     }
     for (const volume of this.#liveVolumes) if (volume.record.dirtyInBoot !== undefined) await volume.measure()
-    this.#published = JSON.stringify(this.held)
+    this.#lastPublishedJson = JSON.stringify(this.held)
     const sweep = async (): Promise<void> => {
       await this.sweep().catch(onError)
       this.#sweeping = undefined
@@ -121,15 +121,18 @@ export class VolumeStore {
   }
 
   async list(requester: PeerId): Promise<StoredVolume[]> {
-    return await this.#queue.run(async () => this.#volumesOf(requester).map(viewOf))
+    return await this.#queue.run(async () => this.#volumesOf(requester).map(toStoredVolume))
   }
 
-  /** Also removes the volume's variants for restricted datasets. Returns what it removed. */
+  /**
+   * Also removes the variants of the volume (`NAME@DIGEST`) that jobs with restricted datasets get. Returns what it
+   * removed.
+   */
   async remove(requester: PeerId, name: string): Promise<StoredVolume[]> {
     return await this.#mutate(async () => {
       const matching = this.#volumesOf(requester).filter(({ record }) => isVariantOf(record.name, name))
       for (const volume of matching) await volume.evict()
-      return matching.map(viewOf)
+      return matching.map(toStoredVolume)
     })
   }
 
@@ -172,8 +175,8 @@ export class VolumeStore {
         return await work()
       } finally {
         const held = JSON.stringify(this.held)
-        if (held !== this.#published) this.#options.onChange()
-        this.#published = held
+        if (held !== this.#lastPublishedJson) this.#options.onChange()
+        this.#lastPublishedJson = held
         for (const volume of this.#volumes) {
           if (!volume.isEvicted || volume.leases.size > 0) continue
           await volume.delete()
@@ -199,19 +202,22 @@ export class VolumeStore {
     let quotaBytes = this.maxBytes
     const nowMs = now()
     const unusedMs = ({ leases, record }: VolumeDirectory): number => (leases.size > 0 ? -1 : nowMs - record.usedAt)
-    const rank = ({ record }: VolumeDirectory): number => Number(isStranger(record.requester))
-    const owners: PeerId[] = []
-    for (const volume of this.#liveVolumes.sort((a, b) => rank(a) - rank(b) || unusedMs(a) - unusedMs(b))) {
+    const evictionTier = ({ record }: VolumeDirectory): number => Number(isStranger(record.requester))
+    const retainedRequesters: PeerId[] = []
+    for (const volume of this.#liveVolumes.sort(
+      (a, b) => evictionTier(a) - evictionTier(b) || unusedMs(a) - unusedMs(b)
+    )) {
       const { requester, sizeBytes } = volume.record
       const isTooMany =
-        owners.length >= MAX_VOLUMES || owners.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
+        retainedRequesters.length >= MAX_VOLUMES ||
+        retainedRequesters.filter((peer) => peer === requester).length >= MAX_VOLUMES_PER_REQUESTER
       const isUnused = sizeBytes === 0 && volume.leases.size === 0 && (await volume.isEmpty())
       const isTooLarge = sizeBytes > quotaBytes || idleBytes(volume) > diskBytes
       if (isUnused || isTooMany || isTooLarge || unusedMs(volume) > MAX_UNUSED_MS) await volume.evict()
       else {
         quotaBytes -= sizeBytes
         diskBytes -= idleBytes(volume)
-        owners.push(requester)
+        retainedRequesters.push(requester)
       }
     }
   }
@@ -236,7 +242,7 @@ export class VolumeStore {
   }
 }
 
-function viewOf({ record: { name, sizeBytes, usedAt }, leases }: VolumeDirectory): StoredVolume {
+function toStoredVolume({ record: { name, sizeBytes, usedAt }, leases }: VolumeDirectory): StoredVolume {
   return { name, sizeBytes, usedAt: Math.floor(usedAt), jobs: leases.size }
 }
 

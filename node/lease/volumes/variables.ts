@@ -1,5 +1,5 @@
 import { omitUndefined } from '../../core/given.ts'
-import { Inside } from '../sandbox/spec.ts'
+import { SandboxPaths } from '../sandbox/spec.ts'
 
 type Variables = Record<string, string>
 
@@ -17,6 +17,6 @@ export function cacheVariables(cacheDir: string, project: string, env: Readonly<
   return omitUndefined({
     HF_DATASETS_CACHE: datasets === undefined && isInCacheVolume(hub) ? `${hub}/datasets/${project}` : undefined,
     TORCH_EXTENSIONS_DIR:
-      extensions === undefined && isInCacheVolume(caches) ? `${Inside.ray}/.torch_extensions` : undefined
+      extensions === undefined && isInCacheVolume(caches) ? `${SandboxPaths.ray}/.torch_extensions` : undefined
   })
 }

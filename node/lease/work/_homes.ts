@@ -8,7 +8,7 @@ import type { ExecutionContext } from 'ava'
 import type { Endpoint, PathHints } from '../../../protocol/messages/messages.ts'
 import type { CandidateKind, PairView } from '../../network/paths/view.ts'
 import { Member, ownerName, tempFolder } from '../../machine/privileged/_lab.ts'
-import { run, runAny } from '../../machine/privileged/host/command.ts'
+import { run, runUnchecked } from '../../machine/privileged/host/command.ts'
 import { NETNS_FOLDER } from '../../machine/privileged/names.ts'
 import type { MemberOptions } from './_home-member.ts'
 
@@ -37,7 +37,7 @@ export class Homes {
   static async create(t: ExecutionContext, routers: Router[]): Promise<Homes> {
     const homes = new Homes(t, routers)
     t.teardown(async () => {
-      for (const name of homes.#namespaces.reverse()) await runAny(['ip', 'netns', 'del', name])
+      for (const name of homes.#namespaces.reverse()) await runUnchecked(['ip', 'netns', 'del', name])
     })
     await homes.#add('net')
     await homes.#ip('net', ['link add br0 type bridge', 'link set br0 up'])

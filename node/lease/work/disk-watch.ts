@@ -101,7 +101,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   const reserveFiles = Math.min(initialSpace.totalFiles * RESERVED_FILES_SHARE, initialSpace.freeFiles / 2)
   let fullChecks = 0
   const isFull = ({ freeMib, freeFiles }: DiskSpace): boolean => freeMib < reserveMib || freeFiles < reserveFiles
-  const explain = async ({ freeMib, freeFiles }: DiskSpace): Promise<{ usedMib: number; error: Error }> => {
+  const describeFullDisk = async ({ freeMib, freeFiles }: DiskSpace): Promise<{ usedMib: number; error: Error }> => {
     // Inodes are not counted per lease.
     if (freeMib >= reserveMib) {
       const error = new Error(`the disk of this host has inodes for only ${freeFiles} more files: create fewer files`)
@@ -125,7 +125,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
       return undefined
     }
     fullChecks += 1
-    const { usedMib, error } = await explain(space)
+    const { usedMib, error } = await describeFullDisk(space)
     return usedMib >= initialSpace.freeMib * CULPRIT_SHARE || fullChecks >= MAX_FULL_CHECKS ? error : undefined
   }
   let isChecking = false
@@ -144,7 +144,7 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   return {
     async look() {
       const space = await spaceOf(dir).catch(() => undefined)
-      return space !== undefined && isFull(space) ? (await explain(space)).error : undefined
+      return space !== undefined && isFull(space) ? (await describeFullDisk(space)).error : undefined
     }
   }
 }

@@ -6,11 +6,11 @@ import { testRegistry } from '../../files/images/_registry.ts'
 import { Images } from '../../files/images/images.ts'
 import { LayerStore } from '../image/layer-store.ts'
 import { testWork } from './_fakes.ts'
-import { arrivedText } from './parts/data.ts'
+import { downloadProgressText } from './parts/data.ts'
 
 test('the reason why nothing arrives fits into a heartbeat, however long the name of the image is', (t) => {
   const lineOf = (name: string): string =>
-    arrivedText({
+    downloadProgressText({
       progress: () => ({ name: `${name}@sha256:${'0'.repeat(64)}`, haveBytes: 1e9, sizeBytes: 4e9 }),
       waitsFor: 'ghcr.io does not answer'
     } as never)

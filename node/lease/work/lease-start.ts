@@ -1,6 +1,6 @@
 /**
- * Gets a member ready for its job's program: starts Ray unless that happens on demand, and lets the program start before
- * Ray is up where that is safe.
+ * Gets a member ready for its job's program: starts Ray unless that happens on demand, and lets the program start
+ * before Ray is up where that is safe. `parts` holds the lease's components, and the mesh is the job's private network.
  */
 import type { Effect } from '../../../protocol/effects.ts'
 import { preparingCause } from './parts/environment.ts'
@@ -54,8 +54,8 @@ export class LeaseStart {
     const token = Buffer.from(effect.token).toString('hex')
     // Pass the program's variables at Ray's start, because Ray logs any that are passed later. Fetch them only after
     // the folders exist, so that the fetch does not delay the mesh.
-    const fetched = steps.folders.then(async () => await parts.program.fetchEnv())
-    await Promise.all([fetched, steps.sandbox, steps.joined])
+    const envFetched = steps.folders.then(async () => await parts.program.fetchEnv())
+    await Promise.all([envFetched, steps.sandbox, steps.joined])
     const env = await parts.program.variables()
     this.#isAheadOfRay = !parts.setup.isWanted && !parts.ray.isOnDemand && this.#mayStartBeforeRay()
     let waitsOnlyForRay = false
@@ -78,8 +78,8 @@ export class LeaseStart {
       if (!parts.setup.isWanted) void this.#prestartProgram(prepared).catch(() => {})
       // Restore last: an earlier attempt's files are newer than those that the preparation writes.
       const restore = async (): Promise<void> => await parts.saving.restore()
-      const check = async (): Promise<void> => await this.#check()
-      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(check).then(restore)]
+      const checkPackages = async (): Promise<void> => await this.#checkPackages()
+      const all = [...inputs, parts.setup.isWanted ? prepared : prepared.then(checkPackages).then(restore)]
       // If one of them fails, `start` does too.
       if (this.#isAheadOfRay)
         void Promise.all([this.#earlyStartAllowed.promise, ...all]).then(
@@ -100,8 +100,8 @@ export class LeaseStart {
     const timing = { workerAhead, programAhead, hasRayPackage: hasRay.promise }
     // Without Ray, only the program has to wait for the image.
     const image = this.#options.lease.effect.withoutRay === true ? undefined : await parts.image.settings()
-    const caches = await parts.volumes.rayVariables(env)
-    const start = { role: effect.role, token, env: { ...env, ...caches, ...jobIdEnv }, image, ...timing }
+    const cacheVariables = await parts.volumes.rayVariables(env)
+    const start = { role: effect.role, token, env: { ...env, ...cacheVariables, ...jobIdEnv }, image, ...timing }
     // Fetching the job's Ray may have used up the start timeout, so progress reports extend it. Ray has its own deadline.
     const reportProgress = (): void => {
       const line = image === undefined ? "starting the job's Ray" : 'starting Ray in the image'
@@ -115,6 +115,7 @@ export class LeaseStart {
     this.#reportReady()
   }
 
+  /** Whether the job's command is a shell, `make` or an installer, which may install packages. */
   get #mayInstallPackages(): boolean {
     return /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(this.#options.lease.info()?.command?.[0] ?? '')
   }
@@ -132,8 +133,11 @@ export class LeaseStart {
     })
   }
 
-  /** Checks the job's packages. A strict job fails here, before it is started and billed. */
-  async #check(): Promise<void> {
+  /**
+   * Compares the installed packages with those that the project declares. With `--strict`, any difference fails the job
+   * here, before it is started and billed.
+   */
+  async #checkPackages(): Promise<void> {
     const { check, reports } = this.#options.parts
     const failure = await check.run()
     if (failure === undefined) return
@@ -168,8 +172,8 @@ export class LeaseStart {
     const { lease, parts } = this.#options
     const { isPerNode = false, wantsImage = false } = lease.info() ?? {}
     const isAlone = parts.network.members.length === 1 && !isPerNode
-    const isManaged = lease.effect.withoutRay !== true && !wantsImage && !parts.ray.mayBeOther
-    return isManaged && isAlone && lease.ray.lastStartWorked()
+    const usesProvidersRay = lease.effect.withoutRay !== true && !wantsImage && !parts.ray.mayBeOther
+    return usesProvidersRay && isAlone && lease.ray.lastStartWorked()
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * Runs one lease: sets up its network, sandbox, working directory, mesh and Ray, runs the program, and collects its
- * output.
+ * Runs one lease: sets up its network, sandbox, working directory, mesh (the tunnels to the other members) and Ray,
+ * runs the program, and collects its output. The provider's state machine drives it through effects.
  */
 import { hasAbility } from '../../machine/privileged/abilities.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
@@ -48,6 +48,7 @@ export class LeaseWork {
   readonly lease: LeaseKey
   readonly epoch: number
   readonly #options: LeaseWorkOptions
+  /** The lease's components. */
   readonly parts: ConnectedParts
   readonly #start: LeaseStart
   #sandbox: Promise<void> = Promise.resolve()
@@ -57,7 +58,7 @@ export class LeaseWork {
   #archive: Promise<void> = Promise.resolve()
   /** Resolves once the working directory is mounted in the sandbox. */
   #workDirMounted: Promise<void> = Promise.resolve()
-  #joined: Promise<void> = Promise.resolve()
+  #meshJoined: Promise<void> = Promise.resolve()
   #disk: Promise<DiskWatch> | undefined
   #stopping = new AbortController()
   /** Aborted when the grace period ends. */
@@ -119,9 +120,9 @@ export class LeaseWork {
     if (this.#stopping.signal.aborted) return
     switch (effect.type) {
       case 'joinMesh':
-        this.#joined = this.parts.network.join(effect)
+        this.#meshJoined = this.parts.network.join(effect)
         void this.#folders.then(() => this.#fetchExtras()).catch(() => {})
-        return this.parts.reports.watch(this.#joined, EndCause.preparing)
+        return this.parts.reports.watch(this.#meshJoined, EndCause.preparing)
       case 'changeMembers':
         this.parts.network.change(effect)
         this.parts.jobApi.moveStorage(effect.head)
@@ -200,7 +201,12 @@ export class LeaseWork {
   }
 
   async #startRay(effect: StartWork): Promise<void> {
-    const steps = { folders: this.#folders, sandbox: this.#sandbox, joined: this.#joined, work: this.#workDirMounted }
+    const steps = {
+      folders: this.#folders,
+      sandbox: this.#sandbox,
+      joined: this.#meshJoined,
+      work: this.#workDirMounted
+    }
     await this.#start.start(effect, steps)
   }
 
@@ -230,13 +236,13 @@ export class LeaseWork {
 
   /**
    * Stops the lease. Resolves, and reports `stopped`, once nothing of it is left on this host.
-   * @param pack whether to keep the output and log
-   * @param saving absent if nothing is worth saving
+   * @param keepResults whether to keep the output and log
+   * @param grace the grace period; absent if nothing is worth saving
    */
-  stop(pack: boolean, saving?: GracePeriod): Promise<void> {
-    // The node is shutting down, which cuts the grace period short.
-    if (this.#stopped !== undefined && !pack) this.#endGrace()
-    this.#stopped ??= this.#stop(pack, saving).catch((error: unknown) => {
+  stop(keepResults: boolean, grace?: GracePeriod): Promise<void> {
+    // A second stop that keeps no results means that the node is shutting down, which cuts the grace period short.
+    if (this.#stopped !== undefined && !keepResults) this.#endGrace()
+    this.#stopped ??= this.#stop(keepResults, grace).catch((error: unknown) => {
       this.#stopped = undefined
       this.parts.reports.emit('work:stop-failed', { reason: (error as Error).message })
       throw error
@@ -254,14 +260,14 @@ export class LeaseWork {
     this.#endGraceAfter(withinMs)
   }
 
-  /** Like `limitGrace`, but replaces the previous deadline, which each payment moves. */
+  /** Like `limitGrace`, for a paid lease. Replaces the previous such deadline, since each payment moves it. */
   setUnpaidDeadline(withinMs: number): void {
     clearTimeout(this.#unpaidTimer)
     this.#unpaidTimer = this.#endGraceAfter(withinMs)
   }
 
   #endGraceAfter(withinMs: number): NodeJS.Timeout {
-    // The snapshot before SIGTERM must leave the program most of the time.
+    // The job's files are saved once before SIGTERM. That must leave most of the grace period to the program.
     this.#maxFlushMs = Math.min(this.#maxFlushMs, withinMs / 3)
     return setTimeout(() => this.#endGrace(), withinMs).unref()
   }
@@ -277,36 +283,36 @@ export class LeaseWork {
     if (member !== undefined && peer !== this.#options.self) await this.parts.jobApi.closedAt(member.address, signal)
   }
 
-  async #stop(pack: boolean, saving: GracePeriod | undefined): Promise<void> {
+  async #stop(keepResults: boolean, grace: GracePeriod | undefined): Promise<void> {
     const { ray, privileged, name } = this.#options
     this.#stopping.abort()
     if (this.#isKilled) await ray.kill()
     this.parts.paths.end()
-    const measured = this.parts.usage.end()
+    const usageRecorded = this.parts.usage.end()
     if (this.parts.ray.isStarting && !this.#start.isAheadOfRay)
       this.parts.reports.emit('work:unready', { lastLines: await lastLines(this.parts.files.rayLog) })
     const outOfMemory = await this.parts.results.outOfMemory()
-    if (saving?.goesOn === true)
-      await this.parts.saving.flush(Math.min(saving.graceMs, this.#maxFlushMs), this.#graceOver.signal)
-    const graceOver = AbortSignal.any([this.#graceOver.signal, AbortSignal.timeout(saving?.graceMs ?? 0)])
-    this.parts.data?.endWaits(saving?.graceMs ?? SHORT_GRACE_MS)
-    const graceMs = this.#graceOver.signal.aborted ? 0 : (saving?.graceMs ?? SHORT_GRACE_MS)
+    if (grace?.goesOn === true)
+      await this.parts.saving.flush(Math.min(grace.graceMs, this.#maxFlushMs), this.#graceOver.signal)
+    const graceOver = AbortSignal.any([this.#graceOver.signal, AbortSignal.timeout(grace?.graceMs ?? 0)])
+    this.parts.data?.endWaits(grace?.graceMs ?? SHORT_GRACE_MS)
+    const graceMs = this.#graceOver.signal.aborted ? 0 : (grace?.graceMs ?? SHORT_GRACE_MS)
     await this.parts.program.stop(graceMs, this.parts.saving.isSignaled)
     await this.parts.setup.stopped()
-    if (saving?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, graceOver)
+    if (grace?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, graceOver)
     // A program that had to be killed may have left half a file.
-    if (saving?.goesOn === true && !graceOver.aborted) await this.parts.saving.finish(graceOver)
+    if (grace?.goesOn === true && !graceOver.aborted) await this.parts.saving.finish(graceOver)
     else await this.parts.saving.end()
     // Other ranks may still be saving, with the lead's Ray, storage and log.
-    if (saving !== undefined) await this.parts.program.ranksEnded(graceOver)
-    await this.#memberEnded(saving?.afterMember, graceOver)
+    if (grace !== undefined) await this.parts.program.ranksEnded(graceOver)
+    await this.#memberEnded(grace?.afterMember, graceOver)
     if (this.#unpaidTimer !== undefined) this.parts.reports.graceOver()
     this.#ended.abort()
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()
     await this.parts.jobApi.close()
-    const output = pack ? await this.parts.results.keepOutput() : undefined
-    await measured
+    const output = keepResults ? await this.parts.results.keepOutput() : undefined
+    await usageRecorded
     await this.parts.egress.close()
     await Promise.all([ray.stop({ destroys: false }), this.parts.network.stop()])
     await this.#sandbox.catch(() => {})
@@ -314,15 +320,15 @@ export class LeaseWork {
     await this.parts.environment.release()
     await this.parts.image.release()
     this.parts.network.release()
-    const [log] = await Promise.all([this.#closeFiles(pack), this.parts.volumes.release()])
+    const [log] = await Promise.all([this.#closeFiles(keepResults), this.parts.volumes.release()])
     const { lost } = this.parts.results
     this.parts.reports.stopped({ output, log, ...(outOfMemory && { outOfMemory }), ...(lost && { lost }) })
   }
 
-  /** Removes the lease's files. With `pack`, it first keeps the program's log, which it returns. */
-  async #closeFiles(pack: boolean): Promise<Blob | undefined> {
+  /** Removes the lease's files. With `keepResults`, it first keeps the program's log, which it returns. */
+  async #closeFiles(keepResults: boolean): Promise<Blob | undefined> {
     await this.parts.program.complete()
-    const log = pack && this.parts.program.hasWholeLog ? await this.parts.results.keepLog() : undefined
+    const log = keepResults && this.parts.program.hasWholeLog ? await this.parts.results.keepLog() : undefined
     await this.#archive.catch(() => {})
     await this.parts.data?.stop()
     await this.parts.files.remove()

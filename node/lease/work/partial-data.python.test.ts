@@ -10,12 +10,12 @@ import test, { type ExecutionContext } from 'ava'
 import { EndCause } from '../../../protocol/messages/messages.ts'
 import { systemClock } from '../../core/clock.ts'
 import { BlobCache } from '../../files/blob/cache.ts'
-import { type Holding, ListedSet, LocalSource } from '../../files/blob/source.ts'
+import { type ServedBlob, RemoteDataset, LocalSource } from '../../files/blob/source.ts'
 import { cacheOf, library, noise, scratch, writeSet } from '../../files/data/_sets.ts'
 import { JobApiServer } from '../../files/job-api/server.ts'
 import { listedModel } from '../../files/models/_hub.ts'
 import { Models } from '../../files/models/models.ts'
-import { dataCause, LeaseData, type LeaseDataOptions } from './parts/data.ts'
+import { endCauseOfDataError, LeaseData, type LeaseDataOptions } from './parts/data.ts'
 
 const MIB = 2 ** 20
 const FILE = 'model.safetensors'
@@ -40,14 +40,14 @@ async function hubModel(t: ExecutionContext, cacheBytes?: number, files: Record<
     sent.bytes += Number(last) - Number(first) + 1
     return false
   }
-  const relayed = new ListedSet(manifest, models.source(manifest))
-  return { hub, models, manifest, sent, relayed, own: new ListedSet(manifest), cache: await cacheOf(t, cacheBytes) }
+  const relayed = new RemoteDataset(manifest, models.source(manifest))
+  return { hub, models, manifest, sent, relayed, own: new RemoteDataset(manifest), cache: await cacheOf(t, cacheBytes) }
 }
 
 interface Member extends Pick<LeaseDataOptions, 'models' | 'hostPolicy'> {
   cache: BlobCache
   /** What the requester has. */
-  own: Holding
+  own: ServedBlob
   requester?: string
   isWhole?: boolean
 }
@@ -165,7 +165,7 @@ test('a full cache drops the layers of an earlier partition, and then names its 
   t.true(rangeFiles(model.cache).reduce((sum, file) => sum + statSync(file).size, 0) <= 6 * MIB)
   await t.throwsAsync(python(`w.read("${FILE}", ${3 * MIB}, ${5 * MIB})`), { message: /WeightsError/ })
   t.regex((await failed).message, /cache full.*--blob-cache/)
-  t.is(dataCause(await failed), EndCause.preparing)
+  t.is(endCauseOfDataError(await failed), EndCause.preparing)
 })
 
 test('a hub that fails once is asked again, and one that ignores ranges gives the right bytes', async (t) => {
@@ -201,7 +201,7 @@ test('without a hub, a member may send GGUF tensors, but no weights that nothing
 
 test("a local directory comes in chunks that are checked against the requester's digests", async (t) => {
   const set = await (await library(t)).hash(await writeSet(await scratch(t), FILES))
-  const own: Holding = {
+  const own: ServedBlob = {
     manifest: async () => set.sealed,
     bitfield: () => set.bitfield(),
     read: async (index) => (index === 1 ? noise(MIB, 9) : await set.read(index))

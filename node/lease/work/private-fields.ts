@@ -86,7 +86,10 @@ export function withoutVariables(env: Variables, names: readonly string[]): Vari
   return Object.fromEntries(Object.entries(env).filter(([name]) => !names.includes(name)))
 }
 
-/** Volumes are assigned per member, after the submission. A user's variable of the same name must not add any. */
+/**
+ * Replaces the volumes variable. Volumes are assigned per member after the job is submitted, and a user's variable of
+ * the same name must not add any.
+ */
 export function withVolumes(env: Variables, volumes: readonly JobVolume[]): Variables {
   return { ...withoutVariables(env, [Reserved.volumes]), ...encodeFields({ volumes: [...volumes] }) }
 }

@@ -26,9 +26,9 @@ export interface RankInfo {
 }
 
 export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: RankInfo): Record<string, string> {
-  const isAlone = env['WORLD_SIZE'] === '1'
-  const world = isAlone ? [] : addresses
-  const worldRank = isAlone ? 0 : rank
+  const trainsIndependently = env['WORLD_SIZE'] === '1'
+  const world = trainsIndependently ? [] : addresses
+  const worldRank = trainsIndependently ? 0 : rank
   return {
     SWARM_NODE_RANK: String(rank),
     SWARM_NUM_NODES: String(addresses.length),
@@ -54,7 +54,7 @@ function torchrunVariables(rank: number, [master = '127.0.0.1', ...others]: read
   }
 }
 
-/** Joins programs into one process group that would otherwise train independently on each member. */
+/** Variables that join the members' programs into one process group. Without them, each would train independently. */
 function trainingVariables(rank: number, nodes: number, gpus: number): Record<string, string> {
   return {
     // LLaMA-Factory, ms-swift and others pass it on to torchrun.

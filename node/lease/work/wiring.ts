@@ -1,4 +1,7 @@
-/** Creates the parts of one lease, and connects them. */
+/**
+ * Creates the parts of one lease, and connects them. Routes on `jobApi.own` serve the job's processes on this member,
+ * and those on `jobApi.mesh` serve the other members.
+ */
 import { SAVING_NOTE } from '../../files/transfer/log-notes.ts'
 import { join } from 'node:path'
 import { isGpu } from '../../../protocol/fit/units.ts'
@@ -14,7 +17,7 @@ import type { LeaseSignals } from './parts/context.ts'
 import { LeaseCheck } from './parts/preparation/check.ts'
 import { LeaseConda } from './parts/preparation/conda.ts'
 import { LeaseGpus } from './parts/gpus.ts'
-import { dataCause, LeaseData } from './parts/data.ts'
+import { endCauseOfDataError, LeaseData } from './parts/data.ts'
 import { LeaseJobApi } from './parts/job-api.ts'
 import { LeaseEgress } from './parts/egress.ts'
 import { LeaseEnvironment } from './parts/environment.ts'
@@ -37,13 +40,13 @@ import { LeaseResults } from './parts/results.ts'
 import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
-import { rootOf } from '../sandbox/spec.ts'
+import { sandboxRootOf } from '../sandbox/spec.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 import { breakpointRoute } from './breakpoint-route.ts'
 import { syncRoute } from '../../files/job-api/sync.ts'
 
-/** Adds the preparation steps, which depend on the other parts. */
+/** `LeaseParts` plus the preparation steps, which depend on the other parts. */
 export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
@@ -69,10 +72,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     emit,
     timeStep,
     folder: join(dir, name),
-    root: rootOf(options),
+    root: sandboxRootOf(options),
     onPreparing: (line: string) => reports.send({ type: 'preparing', line })
   }
   const files = new LeaseFiles(context)
+  // Publishes the state of the network paths between pairs of members.
   const paths = new PairFeed()
   const publishPaths = (): void => paths.publish(bandwidth.pairs())
   const network = new LeaseNetwork({
@@ -130,7 +134,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(syncRoute((reported) => reports.send({ type: 'syncReported', reported })))
   jobApi.own.add(
     new PackageIndex({
-      // Closed once the program runs: package names in requests could leak data from a job without egress.
+      // The package index closes once the program runs: package names in requests could leak data from a job without
+      // egress.
       access: () =>
         options.info()?.isRunning === true && !setup.isPending
           ? undefined
@@ -145,7 +150,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   preparation.add('project', project)
   // The program and the other members get datasets through the job API.
   const data =
-    bulk && new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(dataCause(error), error) })
+    bulk &&
+    new LeaseData({ ...context, bulk, onFailed: (error: Error) => reports.fail(endCauseOfDataError(error), error) })
   if (data !== undefined) {
     jobApi.own.add(data.route)
     jobApi.mesh.add(data.meshRoute)

@@ -21,62 +21,63 @@ export interface WorkRuntime extends WorkHandler {
   lease(job: JobId, attempt: number): LocalLease | undefined
   /** Applies the current power limits to the GPUs of running leases. Rejects if a GPU refuses. */
   limitPower(): Promise<void>
-  /** Kills the programs of all leases that are still saving their work after this time. */
+  /** Shortens the grace period of all leases: programs that are still saving their work after `withinMs` are killed. */
   limitGrace?(withinMs: number): void
   /** Stops the work of all leases without keeping their output. */
   close(): Promise<void>
 }
 
 export function createWork(options: WorkOptions): WorkRuntime {
-  const works = new Map<LeaseKey, LeaseWork>()
+  const workByLease = new Map<LeaseKey, LeaseWork>()
   const recentBandwidths: RecentBandwidths = new RecentMap(MAX_RECENT_BANDWIDTHS)
 
   const prepare = (effect: Extract<WorkEffect, { type: 'prepareWork' }>): void => {
-    if (works.has(effect.lease)) return
+    if (workByLease.has(effect.lease)) return
     const name = jobName(options.self, effect.job, effect.attempt)
     const ray = options.ray(effect.lease, (event) => work.onRay(event), effect.python)
     const info = (): LeaseInfo | undefined => options.leaseInfo(effect.lease)
     const work: LeaseWork = new LeaseWork({ ...options, ray, effect, name, info, recentBandwidths })
-    works.set(effect.lease, work)
+    workByLease.set(effect.lease, work)
     work.prepare()
   }
   const stop = (effect: Extract<WorkEffect, { type: 'stopWork' }>): void => {
-    const work = works.get(effect.lease)
+    const work = workByLease.get(effect.lease)
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
     if (effect.lost !== undefined) work.parts.program.lost(effect.lost)
     if (effect.kill === true) work.skipSigterm()
     if (effect.withinMs !== undefined) work.setUnpaidDeadline(effect.withinMs)
     const { graceMs, afterLead = false, afterMember, goesOn = false } = effect
-    const saving = graceMs && {
+    // How the program may save its work before it is killed. With `goesOn`, a later attempt may resume from it.
+    const graceOptions = graceMs && {
       graceMs: Math.min(graceMs, options.maxGraceMs ?? Infinity),
       afterLead,
       afterMember,
       goesOn
     }
-    void work.stop(effect.pack, saving || undefined).then(
+    void work.stop(effect.pack, graceOptions || undefined).then(
       () => {
-        if (works.get(effect.lease) === work) works.delete(effect.lease)
+        if (workByLease.get(effect.lease) === work) workByLease.delete(effect.lease)
       },
       // Retry a failed stop. The protocol retries stopping a lease, but not units that are only reserved.
-      () => void setTimeout(() => works.get(effect.lease) === work && stop(effect), RESTOP_MS).unref()
+      () => void setTimeout(() => workByLease.get(effect.lease) === work && stop(effect), RESTOP_MS).unref()
     )
   }
   return {
     handle(effect) {
       if (effect.type === 'prepareWork') return prepare(effect)
       if (effect.type === 'stopWork') return stop(effect)
-      const work = works.get(effect.lease)
+      const work = workByLease.get(effect.lease)
       if (work?.epoch === effect.epoch) work.handle(effect)
     },
-    lease: (job, attempt) => works.get(`${job}/${attempt}`)?.parts,
+    lease: (job, attempt) => workByLease.get(`${job}/${attempt}`)?.parts,
     async limitPower() {
-      await Promise.all([...works.values()].map((work) => work.limitPower()))
+      await Promise.all([...workByLease.values()].map((work) => work.limitPower()))
     },
     limitGrace(withinMs) {
-      for (const work of works.values()) work.limitGrace(withinMs)
+      for (const work of workByLease.values()) work.limitGrace(withinMs)
     },
     async close() {
-      await Promise.all([...works.values()].map((work) => work.stop(false).catch(() => {})))
+      await Promise.all([...workByLease.values()].map((work) => work.stop(false).catch(() => {})))
     }
   }
 }

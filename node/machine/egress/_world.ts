@@ -6,7 +6,7 @@
 import { createSocket } from 'node:dgram'
 import { createServer } from 'node:http'
 import { once } from 'node:events'
-import { answerTo, Code, readQuestion } from './dns-message.ts'
+import { encodeDnsResponse, Code, readQuestion } from './dns-message.ts'
 
 const addresses = process.argv.slice(2).filter((word) => !word.includes('='))
 const names = new Map(
@@ -29,7 +29,9 @@ if (names.size > 0) {
     if (question === undefined) return
     const address = question.type === 'A' ? names.get(question.name) : undefined
     const answer =
-      address === undefined ? answerTo(question, Code.unknown) : answerTo(question, Code.ok, [{ address, ttl: 60 }])
+      address === undefined
+        ? encodeDnsResponse(question, Code.unknown)
+        : encodeDnsResponse(question, Code.ok, [{ address, ttl: 60 }])
     socket.send(answer, from.port, from.address)
   })
   socket.bind(53, addresses[0])

@@ -27,12 +27,12 @@ export function readQuestion(packet: Buffer): (Question & { id: number }) | unde
  * Builds the response from scratch, so that no bytes from an upstream server reach the job. It includes as many
  * addresses as fit, and at least one.
  */
-export function answerTo(
+export function encodeDnsResponse(
   { id, ...question }: Question & { id: number },
   code: Code,
   answers: readonly RecordWithTtl[] = []
 ): Buffer {
-  // Each record repeats the name, which is encoded in its length plus 2 bytes, and has 14 more bytes.
+  // Each record repeats the name, whose encoding is 2 bytes longer than its text, and has 14 more bytes.
   const nameBytes = question.name.length + 2
   const maxAnswers = Math.floor((MAX_BYTES - 16 - nameBytes) / (nameBytes + 14))
   return encode({

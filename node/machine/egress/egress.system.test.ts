@@ -8,7 +8,16 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, Underlay, whyNot } from '../privileged/_lab.ts'
+import {
+  jobName,
+  probeTcp,
+  Member,
+  ownerName,
+  sandboxSpec,
+  tempFolder,
+  Underlay,
+  unavailableReason
+} from '../privileged/_lab.ts'
 import { run, runIn } from '../privileged/host/command.ts'
 import { namesOf } from '../privileged/names.ts'
 import type { EgressLink } from '../privileged/egress/egress.ts'
@@ -16,7 +25,7 @@ import { hostRules } from '../privileged/egress/egress-rules.ts'
 import { until } from '../privileged/host/wait.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 
-const reason = (await whyNot()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')
+const reason = (await unavailableReason()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')
 const it = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, python3${reason === '' ? '' : `: ${reason}`}]`
 

@@ -5,7 +5,7 @@ import test from 'ava'
 import { publicAddressTest } from '../privileged/egress/egress-ranges.ts'
 import { NameForwarder } from './name-forwarder.ts'
 import { decode, encode, type Question } from 'dns-packet'
-import { answerTo, Code, readQuestion } from './dns-message.ts'
+import { encodeDnsResponse, Code, readQuestion } from './dns-message.ts'
 
 const PUBLIC = '203.0.113.10'
 const NAMES: Record<string, string[]> = {
@@ -30,7 +30,7 @@ async function upstream(asked: string[]): Promise<Socket> {
     const name = question.name.toLowerCase()
     asked.push(name)
     const found = (NAMES[name] ?? []).map((address) => ({ address, ttl: 9 }))
-    socket.send(answerTo(question, found.length > 0 ? Code.ok : Code.unknown, found), from.port, from.address)
+    socket.send(encodeDnsResponse(question, found.length > 0 ? Code.ok : Code.unknown, found), from.port, from.address)
   })
   socket.bind(0, '127.0.0.1')
   await once(socket, 'listening')
@@ -94,7 +94,7 @@ test('an answer has as many addresses as fit into 512 bytes', (t) => {
     ['www.example.com', 15],
     [`${'long.'.repeat(30)}example.com`, 1]
   ] as const) {
-    const packet = answerTo({ id: 7, type: 'A', name }, Code.ok, found)
+    const packet = encodeDnsResponse({ id: 7, type: 'A', name }, Code.ok, found)
     t.true(packet.length <= 512)
     t.is(decode(packet).answers?.length, count)
   }

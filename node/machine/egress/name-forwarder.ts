@@ -8,7 +8,7 @@ import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { Resolver } from 'node:dns/promises'
 import { publicAddressTest } from '../privileged/egress/egress-ranges.ts'
-import { answerTo, Code, readQuestion } from './dns-message.ts'
+import { encodeDnsResponse, Code, readQuestion } from './dns-message.ts'
 
 /** The maximum number of queries in flight. Further ones are dropped, and the job's resolver retries. */
 const MAX_PENDING = 64
@@ -26,7 +26,7 @@ const VALID_NAME = /^[\w-]+(\.[\w-]+)+$/
 
 /** Options of `NameForwarder.open`. */
 export interface NameForwarderOptions {
-  /** The address and port on which it listens. Port 0 stands for any free one. */
+  /** The address and port to listen on. Port 0 picks a free port. */
   address: string
   port: number
   /** This host's own networks, as CIDRs or addresses. */
@@ -103,19 +103,19 @@ export class NameForwarder {
     }
   }
 
-  async #answer(question: Parameters<typeof answerTo>[0]): Promise<Buffer> {
+  async #answer(question: Parameters<typeof encodeDnsResponse>[0]): Promise<Buffer> {
     const { name, type } = question
-    if (!VALID_NAME.test(name) || LOCAL_NAMES.test(name)) return answerTo(question, Code.unknown)
+    if (!VALID_NAME.test(name) || LOCAL_NAMES.test(name)) return encodeDnsResponse(question, Code.unknown)
     // Jobs have only IPv4. Type 65 is the HTTPS record that browsers query.
-    if (['AAAA', 'UNKNOWN_65'].includes(type)) return answerTo(question, Code.ok)
-    if (type !== 'A') return answerTo(question, Code.refused)
+    if (['AAAA', 'UNKNOWN_65'].includes(type)) return encodeDnsResponse(question, Code.ok)
+    if (type !== 'A') return encodeDnsResponse(question, Code.refused)
     try {
       const found = await this.#resolver.resolve4(name, { ttl: true })
-      if (found.every(({ address }) => this.#isAllowed(address))) return answerTo(question, Code.ok, found)
+      if (found.every(({ address }) => this.#isAllowed(address))) return encodeDnsResponse(question, Code.ok, found)
       this.refused += 1
-      return answerTo(question, Code.refused)
+      return encodeDnsResponse(question, Code.refused)
     } catch (error) {
-      return answerTo(question, codeOf((error as NodeJS.ErrnoException).code))
+      return encodeDnsResponse(question, codeOf((error as NodeJS.ErrnoException).code))
     }
   }
 

@@ -20,30 +20,30 @@ export interface Allocation {
   pids: number
 }
 
-type Read = (file: string) => string
+type ReadFile = (file: string) => string
 
 /** @param read returns '' for a file that cannot be read */
-export function readAllocation(read: Read = readText, machineBytes: number = totalmem()): Allocation {
+export function readAllocation(read: ReadFile = readText, machineBytes: number = totalmem()): Allocation {
   const mounts = read('/proc/self/mountinfo')
   const selfCgroups = read('/proc/self/cgroup')
   // "No limit" is `max`, -1 or a missing file.
-  const lowest = (controller: string, limits: (file: Read) => Array<string | number | undefined>): number =>
+  const lowestLimit = (controller: string, limits: (file: ReadFile) => Array<string | number | undefined>): number =>
     Math.min(
       ...cgroupFolders(controller, mounts, selfCgroups)
         .flatMap((folder) => limits((name) => read(join(folder, name))).map(Number))
         .filter((limit) => limit > 0)
     )
-  const quota = lowest('cpu', (file) => {
+  const quota = lowestLimit('cpu', (file) => {
     const [quotaUs, periodUs] = file('cpu.max').split(' ')
     return [Number(quotaUs) / Number(periodUs), Number(file('cpu.cfs_quota_us')) / Number(file('cpu.cfs_period_us'))]
   })
-  const bytes = lowest('memory', (file) => [
+  const bytes = lowestLimit('memory', (file) => [
     ...['memory.max', 'memory.high', 'memory.limit_in_bytes'].map(file),
     // cgroup v1 also reports the limit of ancestors that a container cannot see.
     /^hierarchical_memory_limit (\d+)$/m.exec(file('memory.stat'))?.[1]
   ])
   const userPids = Number(/^Max processes +(\d+)/m.exec(read('/proc/self/limits'))?.[1] ?? Infinity)
-  const cgroupPids = lowest('pids', (file) => [file('pids.max')])
+  const cgroupPids = lowestLimit('pids', (file) => [file('pids.max')])
   return {
     cores: Math.min(affinityCores(read) || availableParallelism(), Math.round(quota * 1000) / 1000),
     memoryMib: Math.floor(Math.min(machineBytes, bytes) / MIB),
@@ -86,7 +86,7 @@ function unescaped(path: string): string {
  * The number of CPUs in the affinity mask, or 0 if unknown. The mask reflects cpusets. In a virtual machine it can list
  * more CPUs than are online.
  */
-function affinityCores(read: Read): number {
+function affinityCores(read: ReadFile): number {
   const allowed = /^Cpus_allowed_list:(.*)$/m.exec(read('/proc/self/status'))?.[1] ?? ''
   return Math.min(cpuCount(allowed), cpuCount(read('/sys/devices/system/cpu/online')))
 }

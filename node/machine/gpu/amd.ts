@@ -15,7 +15,7 @@ export interface AmdGpu {
   vramMib: number
   /** Version of the driver amdgpu. */
   driver: string
-  /** Such as `gfx942`. Packages for ROCm are built for some of them. */
+  /** The GPU architecture, such as `gfx942`. ROCm packages are built for specific ones. */
   architecture: string
   /** The number of its device node `/dev/dri/renderD<number>`. */
   renderMinor: number

@@ -32,14 +32,17 @@ interface NamedGpu {
   names: string[]
 }
 
-/** Returns the GPUs that the owner offers, and a message for each that cannot be offered. */
+/**
+ * Returns the GPUs that the owner offers, and a message for each that cannot be offered.
+ * @param gpuIds the owner's `--gpu-ids`, or undefined for all
+ */
 export function selectGpus(
   { gpus, amdGpus = [], visible }: MachineGpus,
   gpuIds: readonly string[] | undefined
 ): { offered: Gpu[]; problems: string[] } {
   const all: NamedGpu[] = [
     ...gpus.flatMap((gpu) =>
-      gpusOf(gpu).map((part) => ({ gpu: part, names: [String(gpu.index), gpu.uuid, part.unit] }))
+      leasableUnitsOf(gpu).map((part) => ({ gpu: part, names: [String(gpu.index), gpu.uuid, part.unit] }))
     ),
     ...amdGpus.map((gpu) => ({ gpu: amdGpu(gpu), names: [String(gpu.index), gpu.id] }))
   ]
@@ -79,12 +82,12 @@ function matchGpuIds(
 
 /** In WSL each job can use all GPUs, so only one is offered. */
 function limitToOneInWsl(gpus: Gpu[]): { offered: Gpu[]; hidden: string[] } {
-  const shared = gpus.filter(({ device }) => device?.driver === 'wsl')
-  if (shared.length < 2) return { offered: gpus, hidden: [] }
-  const [best, ...others] = shared.toSorted((a, b) => b.vramMib - a.vramMib)
+  const wslGpus = gpus.filter(({ device }) => device?.driver === 'wsl')
+  if (wslGpus.length < 2) return { offered: gpus, hidden: [] }
+  const [best, ...others] = wslGpus.toSorted((a, b) => b.vramMib - a.vramMib)
   const names = others.map(({ model }) => model.toUpperCase()).join(', ')
   return {
-    offered: gpus.filter((gpu) => gpu === best || !shared.includes(gpu)),
+    offered: gpus.filter((gpu) => gpu === best || !wslGpus.includes(gpu)),
     hidden: [
       `in WSL a job can use all GPUs of the machine, so only the ${best?.model.toUpperCase()} is offered and not: ${names}; --gpu-ids chooses another one`
     ]
@@ -95,7 +98,7 @@ function noSliceMessage({ index }: NvidiaGpu): string {
   return `GPU ${index} is in MIG mode and has no slice, so it is not offered: nvidia-smi mig -cgi … -C creates one`
 }
 
-function gpusOf(gpu: NvidiaGpu): Gpu[] {
+function leasableUnitsOf(gpu: NvidiaGpu): Gpu[] {
   const compute = gpu.computeCapability === '' ? {} : { compute: gpu.computeCapability }
   if (!gpu.migEnabled) {
     const device = { uuid: gpu.uuid, minor: gpu.minor, ...(gpu.isWsl === true ? { driver: 'wsl' as const } : {}) }

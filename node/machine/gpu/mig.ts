@@ -49,13 +49,14 @@ export function parseMigIds(xml: string): MigIds {
     const uuid = /<uuid>(GPU-[0-9a-f-]+)<\/uuid>/i.exec(gpu)?.[1]
     for (const rest of gpu.split('<mig_device>').slice(1)) {
       const [block = ''] = rest.split('</mig_device>', 1)
-      const number = (tag: string): number => Number(new RegExp(`<${tag}>\\s*(\\d+)`).exec(block)?.[1] ?? Number.NaN)
+      const readNumber = (tag: string): number =>
+        Number(new RegExp(`<${tag}>\\s*(\\d+)`).exec(block)?.[1] ?? Number.NaN)
       const found = {
-        gpuInstance: number('gpu_instance_id'),
-        computeInstance: number('compute_instance_id'),
-        vramMib: number('total')
+        gpuInstance: readNumber('gpu_instance_id'),
+        computeInstance: readNumber('compute_instance_id'),
+        vramMib: readNumber('total')
       }
-      if (Object.values(found).every(Number.isInteger)) ids.set(`${uuid}/${number('index')}`, found)
+      if (Object.values(found).every(Number.isInteger)) ids.set(`${uuid}/${readNumber('index')}`, found)
     }
   }
   return ids

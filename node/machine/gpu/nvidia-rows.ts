@@ -105,7 +105,7 @@ function readRow(values: readonly string[], machineMib: number): GpuRow | string
     computeCapability: rest.find((value) => /^\d+\.\d+$/.test(value)) ?? '',
     utilisationPct: /^\d+$/.test(utilisation) ? Number(utilisation) : undefined,
     migEnabled: mig === 'Enabled',
-    bus: shortBus(bus)
+    bus: normalizeBusAddress(bus)
   }
 }
 
@@ -132,12 +132,12 @@ function unreachableMessage(label: string, reason: string): string {
 
 /** Most GPUs with a corrupt infoROM work, so they are still offered. The GPU health test catches those that do not. */
 function corruptInforomMessage(bus: string, rows: readonly GpuRow[]): string {
-  const row = rows.find((row) => row.bus === shortBus(bus))
+  const row = rows.find((row) => row.bus === normalizeBusAddress(bus))
   const label = row === undefined ? `at ${bus}` : `${row.index} (${row.name})`
   return `GPU ${label} has a damaged infoROM, which holds its settings; it may still work, otherwise exclude it with --gpu-ids and have it repaired`
 }
 
 /** Normalizes a bus address, whose domain nvidia-smi writes with 4 or 8 digits. */
-function shortBus(bus: string): string {
+function normalizeBusAddress(bus: string): string {
   return bus.toLowerCase().replace(/^0+(?=[0-9a-f]{4}:)/, '')
 }

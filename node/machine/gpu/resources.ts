@@ -32,7 +32,7 @@ export interface Resources extends Units {
  * vendor's tool, which is seconds per GPU if the driver has to initialize them. Anything that cannot be detected counts
  * as absent, and is reported in `problems`.
  * @param dataDir the directory for archives and results, which need not exist yet
- * @throws GpuGrammarError if the claimed GPUs are not valid
+ * @throws GpuGrammarError if the list of fake GPUs for tests (`claimGpus`) is not valid
  */
 export async function detectResources(
   dataDir: string,

@@ -1,4 +1,4 @@
-/** Divides the cores and the memory of a machine among its GPUs and a unit for jobs that need no GPU. */
+/** Divides a machine's cores and memory among its GPU units and one CPU-only unit. */
 
 /** The largest share of the machine's memory that can be offered. The node and the system need the rest. */
 const MAX_MEMORY_SHARE = 0.9

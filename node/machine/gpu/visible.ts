@@ -56,7 +56,8 @@ export function visibleGpus({ gpus, amdGpus }: DetectedGpus, env: NodeJS.Process
 
 /**
  * Checks the visible GPUs against the count that a scheduler assigned. A privileged container sees all of the machine's
- * GPUs, and with CDI no variable says which are assigned.
+ * GPUs, and with CDI (the Container Device Interface) no variable says which are assigned. If `missing` is set, it is
+ * the reason why the machine must not offer anything.
  */
 export function assignedGpus(visible: VisibleGpus, count: number | undefined): VisibleGpus & { missing?: string } {
   if (count === 0) return { units: [], problems: [] }
@@ -101,7 +102,7 @@ function hasPrefix(name: string, prefix: string): boolean {
  * Parses a device list as CUDA does: it ends at the first entry that does not match exactly one device, and a duplicate
  * invalidates all of it.
  */
-function readList<T>(value: string, find: (entry: string) => T[]): Selection<T> {
+function parseDeviceList<T>(value: string, find: (entry: string) => T[]): Selection<T> {
   const selected: T[] = []
   for (const entry of entriesOf(value)) {
     if (entry === '' || indexIn(entry) < 0) break
@@ -132,7 +133,7 @@ function slicesNamed(entry: string, gpus: readonly NvidiaGpu[]): UnitId[] {
 /** Under a device cgroup, CUDA and `nvidia-smi` both number the accessible GPUs from 0. */
 function cudaUnits(value: string, gpus: readonly NvidiaGpu[], env: NodeJS.ProcessEnv): Selection<UnitId> {
   let indexMatchCount = 0
-  const selection = readList(value, (entry) => {
+  const selection = parseDeviceList(value, (entry) => {
     const numbered = gpus.filter(({ index }) => index === indexIn(entry))
     indexMatchCount += numbered.length
     const named = [...numbered, ...gpus.filter(({ uuid }) => hasPrefix(uuid, entry))]
@@ -216,7 +217,7 @@ function amdUnits(
   let units = containerVisible.map(({ id }) => id)
   for (const variable of variables)
     units = applyVariable(variable, units, (value) => {
-      const list = readList(value, (entry) =>
+      const list = parseDeviceList(value, (entry) =>
         devices.filter(({ uuid }, at) => at === indexIn(entry) || hasPrefix(uuid, entry))
       )
       devices = list.selected

@@ -9,14 +9,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findPrerequisites } from './capabilities.ts'
-import { run, runAny } from './host/command.ts'
+import { run, runUnchecked } from './host/command.ts'
 import { NETNS_FOLDER } from './names.ts'
 import { allPids, commandLine } from './host/process-table.ts'
 import type { SandboxSpec } from './verbs.ts'
 import { until } from './host/wait.ts'
 
 /** Why tests that need root and the host's tools cannot run here. Empty if they can. */
-export async function whyNot(): Promise<string> {
+export async function unavailableReason(): Promise<string> {
   if (process.platform !== 'linux') return 'needs Linux'
   // No trial job: a fault in the code of jobs has to fail tests, and not skip them.
   const { missing } = await findPrerequisites()
@@ -57,7 +57,7 @@ export async function probeTcp(
   const argv = ['timeout', String(seconds), 'bash', '-c', script]
   const inside = namespacePath === undefined ? [] : ['nsenter', `--net=${namespacePath}`]
   const [file = 'timeout', ...rest] = [...inside, ...argv]
-  const { code, stderr } = await runAny([file, ...rest])
+  const { code, stderr } = await runUnchecked([file, ...rest])
   if (code === 0) return 'open'
   return stderr.includes('refused') ? 'refused' : 'silent'
 }
@@ -98,7 +98,7 @@ export async function openDatagrams(namespacePath: string, port: number): Promis
 
 /** TCP ports on which something listens in a network namespace. */
 export async function listeningPorts(namespacePath: string): Promise<number[]> {
-  const { stdout } = await runAny(['nsenter', `--net=${namespacePath}`, 'ss', '-Hltn'])
+  const { stdout } = await runUnchecked(['nsenter', `--net=${namespacePath}`, 'ss', '-Hltn'])
   const ports = [...stdout.matchAll(/^\S+\s+\S+\s+\S+\s+\S+:([0-9]+)/gm)].map((match) => Number(match[1]))
   return [...new Set(ports)]
 }
@@ -155,7 +155,7 @@ export class Underlay {
   }
 
   async remove(): Promise<void> {
-    for (const name of [...this.hosts, this.bridge]) await runAny(['ip', 'netns', 'del', name])
+    for (const name of [...this.hosts, this.bridge]) await runUnchecked(['ip', 'netns', 'del', name])
   }
 }
 

@@ -5,9 +5,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { detectLayout } from './host/cgroup-layout.ts'
-import { findTool, runAny } from './host/command.ts'
+import { findTool, runUnchecked } from './host/command.ts'
 import { FIRST_UID, type JobName, NETNS_FOLDER, UAPI_FOLDER, UID_COUNT, uidOf } from './names.ts'
-import { allPids, commandLine, identify } from './host/process-table.ts'
+import { allPids, commandLine, identifyProcess } from './host/process-table.ts'
 import { relayTable } from './network/relay.ts'
 import { namesIn, readText } from './host/read.ts'
 
@@ -47,14 +47,14 @@ export async function leftovers(filter: LeftoverFilter = {}): Promise<string[]> 
 }
 
 async function links(filter: LeftoverFilter): Promise<string[]> {
-  const { stdout } = await runAny(['ip', '-o', 'link'])
+  const { stdout } = await runUnchecked(['ip', '-o', 'link'])
   const names = [...stdout.matchAll(/^[0-9]+: ([^:@\s]+)/gm)].map((match) => match[1] ?? '')
   return names.filter((name) => isJob(name, /^swe?([0-9a-fw][0-9a-f]{9})$/, filter)).map((name) => `link ${name}`)
 }
 
 async function tables(filter: LeftoverFilter): Promise<string[]> {
   if (findTool('nft') === undefined) return []
-  const { stdout } = await runAny(['nft', 'list', 'tables'])
+  const { stdout } = await runUnchecked(['nft', 'list', 'tables'])
   const names = stdout.split('\n').map((line) => line.split(' ').at(-1) ?? '')
   const isRelays = (name: string): boolean =>
     filter.owner === undefined ? name.startsWith(relayTable('')) : name === relayTable(filter.owner)
@@ -92,7 +92,7 @@ function cgroups(filter: LeftoverFilter): string[] {
 function processes(filter: LeftoverFilter): string[] {
   const users = filter.owner === undefined && filter.names === undefined ? undefined : usersOf(filter)
   return allPids()
-    .filter((pid) => identify(pid) !== undefined)
+    .filter((pid) => identifyProcess(pid) !== undefined)
     .flatMap((pid) => {
       const [file = '', flag = '', link = ''] = commandLine(pid)
       if (file.endsWith('wireguard-go') && isJob(link, /^sw([0-9a-fw][0-9a-f]{9})$/, filter))
@@ -150,5 +150,5 @@ function isWanted(job: string, { names, ready = false }: LeftoverFilter): boolea
 /** The real uid of a process. Undefined if it is gone or a zombie. */
 export function uidOfProcess(pid: number): number | undefined {
   const match = /^Uid:\t([0-9]+)/m.exec(readText(`/proc/${pid}/status`))
-  return match === null || identify(pid) === undefined ? undefined : Number(match[1])
+  return match === null || identifyProcess(pid) === undefined ? undefined : Number(match[1])
 }

@@ -1,6 +1,7 @@
 /**
- * The privileged operations that only some sandbox levels support, grouped into abilities. `Privileged` does not
- * declare them, so a caller has to use `hasAbility` or `requireAbility`.
+ * The privileged operations that only some sandbox levels support, grouped into abilities. A level is a sandbox
+ * implementation, chosen by the privileges that the host grants (see `LEVELS`). `Privileged` does not declare these
+ * operations, so a caller has to use `hasAbility` or `requireAbility`.
  */
 import type { EgressLink, EgressUsage } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
@@ -28,9 +29,9 @@ export interface Tunnels {
   setPeers(name: JobName, peers: TunnelPeer[]): Promise<void>
   peerStats(name: JobName): Promise<PeerStats[]>
   /**
-   * Shares the tunnel's UDP port with path probes. Non-WireGuard datagrams that arrive there are redirected to
-   * `probePort` on this host, and datagrams sent from `probePort` leave from the tunnel's port. Call it after
-   * `createNetwork`.
+   * Shares the tunnel's UDP port with path probes, which test network paths to a peer. Non-WireGuard datagrams that
+   * arrive there are redirected to `probePort` on this host, and datagrams sent from `probePort` leave from the
+   * tunnel's port. Call it after `createNetwork`.
    */
   openPaths(name: JobName, probePort: number): Promise<void>
   /**
@@ -102,15 +103,19 @@ interface Copies {
    */
   sandboxRoot(name: JobName): string
   /**
-   * If `readOnly` paths are copied rather than mounted, copies a managed environment in advance so that no job waits
-   * for it. This lasts until `keepReady(0)`.
+   * If a sandbox's `readOnly` paths are copied rather than mounted, copies a managed Python environment in advance so
+   * that no job waits for it. The copy lasts until `keepReady(0)` empties the warm pool.
    */
   prepareVenv(path: string): Promise<void>
-  /** If `binds` are copied rather than mounted, copies the files that were added to the host directory since. */
+  /**
+   * If a sandbox's `binds` are copied rather than mounted, copies the files that were added to the host directory since
+   * the last copy.
+   * @param inside the bind's path in the sandbox
+   */
   refreshBind(name: JobName, inside: string): Promise<void>
   /**
-   * Returns the actual locations of running builds' directories that were moved out of `below`. Symlinks replace them
-   * until `destroy`.
+   * A running build's directory may be moved out of `below`, and replaced by a symlink until `destroy`. Returns the
+   * actual locations of such directories.
    */
   movedFolders(below: string): string[]
 }

@@ -2,7 +2,7 @@
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { type CgroupLayout, detectLayout, memoryVersion } from './host/cgroup-layout.ts'
 import { attachProblem, mountProblem } from './mounts/attach.ts'
-import { findTool, lastLines, missingTools, runAny } from './host/command.ts'
+import { findTool, lastLines, missingTools, runUnchecked } from './host/command.ts'
 import { FULL_ISOLATION } from './isolation.ts'
 import { gateProblem } from './mounts/gate.ts'
 import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
@@ -14,13 +14,15 @@ import type { Capabilities } from './verbs.ts'
 const NEEDED_BITS = [7n, 12n, 21n]
 
 /**
- * Probes the host. Never rejects.
+ * Probes the host. Never rejects. In the result, each `...Missing` field is the reason why a feature is unavailable.
+ * The gate is the feature that blocks reads of dataset files until they are downloaded.
  * @param stateDir the parent of job directories. Without it, image support is not probed.
- * @param device with `none`, WireGuard is not needed
+ * @param device the kind of WireGuard device. With `none`, WireGuard is not needed, and jobs connect over libp2p
+ * streams.
  */
 export async function probe(layout: CgroupLayout, stateDir?: string, device?: DeviceKind): Promise<Capabilities> {
   const root = hasPrivilege()
-  const [needs, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
+  const [prerequisites, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
     findPrerequisites(layout, device !== 'none').then(testPrerequisites),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
@@ -28,7 +30,7 @@ export async function probe(layout: CgroupLayout, stateDir?: string, device?: De
     root && stateDir !== undefined ? libcForPackages(stateDir).catch(() => undefined) : undefined
   ])
   const isolation = device === 'none' && { isolation: { ...FULL_ISOLATION, network: 'streams' as const } }
-  return { root, ...needs, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
+  return { root, ...prerequisites, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
 }
 
 type CoreCapabilities = Pick<
@@ -53,7 +55,7 @@ export async function findPrerequisites(
   const bubblewrap = findTool('bwrap') !== undefined
   const cgroup = memoryVersion(layout)
   const tunAdvice = isContainer() ? 'start the container with --device /dev/net/tun' : 'modprobe tun'
-  const needs: Array<[isMissing: boolean, line: string]> = [
+  const checks: Array<[isMissing: boolean, line: string]> = [
     [!root, 'root: run as root, or give CAP_NET_ADMIN and CAP_SYS_ADMIN to the container'],
     [devices.length === 0, 'WireGuard: apt-get install wireguard-tools wireguard-go'],
     [root && wireguard === 'wireguard-go' && !hasTun(), `/dev/net/tun: ${tunAdvice}`],
@@ -61,7 +63,7 @@ export async function findPrerequisites(
     [cgroup === 'none', 'cgroups: mount cgroup2 at /sys/fs/cgroup with its memory controller']
   ]
   const missing = [
-    ...needs.flatMap(([isMissing, line]) => (isMissing ? [line] : [])),
+    ...checks.flatMap(([isMissing, line]) => (isMissing ? [line] : [])),
     ...nftMissing,
     ...missingTools('ip', 'nsenter', 'setpriv', 'python3')
   ]
@@ -94,7 +96,7 @@ const DEBIAN_LIB_DIRS: Readonly<Record<string, string>> = {
 export async function libcForPackages(stateDir: string): Promise<string | undefined> {
   if (!existsSync(DEBIAN_LIB_DIRS[process.arch] ?? '') || (await mountProblem('packages', stateDir)) !== undefined)
     return undefined
-  const { stdout } = await runAny(['getconf', 'GNU_LIBC_VERSION'])
+  const { stdout } = await runUnchecked(['getconf', 'GNU_LIBC_VERSION'])
   return /^glibc (\d+\.\d+)/.exec(stdout)?.[1]
 }
 
@@ -108,7 +110,7 @@ async function deviceKinds(root: boolean): Promise<DeviceKind[]> {
 async function nftablesProblem(root: boolean): Promise<string[]> {
   if (findTool('nft') === undefined) return ['nftables: apt-get install nftables']
   if (!root) return []
-  const { code, stderr } = await runAny(['nft', 'list', 'tables'])
+  const { code, stderr } = await runUnchecked(['nft', 'list', 'tables'])
   return code === 0 ? [] : [`nftables in the kernel: modprobe nf_tables (${lastLines(stderr)})`]
 }
 

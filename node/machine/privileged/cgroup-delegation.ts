@@ -35,8 +35,8 @@ export function delegatedFolder(mount: string, selfCgroups: string, env: NodeJS.
   // A privileged pod sees the host's hierarchy. Jobs placed at its root would escape the pod's limits.
   const path = env[DELEGATED] === 'container' ? '.*?' : '/.*\\.service'
   // A node that has restarted itself after an update is in the leaf already.
-  const unit = new RegExp(`^0::(${path})(?:/${LEAF})?$`, 'm').exec(selfCgroups)?.[1]
-  return env[DELEGATED] === undefined || unit === undefined ? undefined : join(mount, unit)
+  const serviceCgroup = new RegExp(`^0::(${path})(?:/${LEAF})?$`, 'm').exec(selfCgroups)?.[1]
+  return env[DELEGATED] === undefined || serviceCgroup === undefined ? undefined : join(mount, serviceCgroup)
 }
 
 /** Moves the service's processes into the leaf, and enables `controllers` for child cgroups. Idempotent. */

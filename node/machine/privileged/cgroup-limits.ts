@@ -21,6 +21,9 @@ const BASIC_DEVICES = ['c 1:3', 'c 1:5', 'c 1:7', 'c 1:8', 'c 1:9', 'c 5:0', 'c 
  */
 const EVICTION_MARGIN_MIB = 1024
 
+/**
+ * The settings of one job's cgroup. `slot` is set if the job shares a unit with other jobs, and holds its own share.
+ */
 export function jobSettings({ memoryMib, cpus, pids, slot }: Limits, devices: readonly string[]): CgroupSetting[] {
   return [
     ...ceilings(memoryMib, cpus),
@@ -33,7 +36,7 @@ export function jobSettings({ memoryMib, cpus, pids, slot }: Limits, devices: re
 }
 
 /** The combined limits of all jobs that share a unit. Each of them alone may use the whole unit. */
-export function poolSettings({ memoryMib, cpus }: Limits): CgroupSetting[] {
+export function sharedUnitSettings({ memoryMib, cpus }: Limits): CgroupSetting[] {
   return ceilings(memoryMib + EVICTION_MARGIN_MIB, cpus)
 }
 

@@ -6,10 +6,10 @@
 import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { delegatedFolder, moveIntoLeaf } from './cgroup-delegation.ts'
-import { type CgroupSetting, jobSettings, poolSettings } from './cgroup-limits.ts'
+import { type CgroupSetting, jobSettings, sharedUnitSettings } from './cgroup-limits.ts'
 import { PrivilegedError } from './error.ts'
 import { type CgroupLayout, type Controller, CONTROLLERS, detectLayout, readWords } from './host/cgroup-layout.ts'
-import { signalProcess, identify } from './host/process-table.ts'
+import { signalProcess, identifyProcess } from './host/process-table.ts'
 import { type JobUsage, readUsage } from './usage.ts'
 import type { Limits } from './verbs.ts'
 import type { JobName } from './names.ts'
@@ -29,7 +29,7 @@ const REMOVE_TIMEOUT_MS = 5_000
  * The parent cgroup of jobs that share a unit, which enforces the unit's combined limits. It is inside the node's
  * `swarm-<owner>` cgroup.
  */
-const POOL = 'packed'
+const SHARED_UNIT_CGROUP = 'packed'
 
 /**
  * Chooses where this process creates job cgroups: inside its service's cgroup if systemd delegated that, otherwise at
@@ -54,7 +54,10 @@ export function ownCgroups(
 /** The cgroup operations that a sandbox needs. Sandboxes without cgroups provide a substitute. */
 export type ProcessGroups = Pick<Cgroups, 'create' | 'procsFiles' | 'visibleFolders' | 'pids' | 'oomKills' | 'usage'>
 
-/** Makes, reads and removes the cgroups of jobs. `path` is always `swarm-<owner>/<name>`. */
+/**
+ * Creates, reads and removes the cgroups of jobs. `path` is always `swarm-<owner>/<name>`, where `owner` identifies the
+ * node.
+ */
 export class Cgroups {
   readonly layout: CgroupLayout
   readonly #earlier: Cgroups | undefined
@@ -68,17 +71,20 @@ export class Cgroups {
     this.#earlier = earlier
   }
 
-  /** Makes a job's cgroup in every hierarchy and sets its limits. `devices` are `c MAJOR:MINOR`. */
+  /**
+   * Creates a job's cgroup in every hierarchy and sets its limits. With `limits.slot`, the job shares a unit with other
+   * jobs. `devices` are `c MAJOR:MINOR`.
+   */
   create(path: string, limits: Limits, devices: string[]): void {
     try {
-      if (limits.slot !== undefined) this.#make(dirname(inPool(path)), poolSettings(limits))
-      this.#make(limits.slot === undefined ? path : inPool(path), jobSettings(limits, devices))
+      if (limits.slot !== undefined) this.#createWithSettings(dirname(sharedUnitPath(path)), sharedUnitSettings(limits))
+      this.#createWithSettings(limits.slot === undefined ? path : sharedUnitPath(path), jobSettings(limits, devices))
     } catch (cause) {
       throw new PrivilegedError('sandbox-failed', `cannot set up the job's cgroup: ${(cause as Error).message}`, cause)
     }
   }
 
-  #make(path: string, settings: readonly CgroupSetting[]): void {
+  #createWithSettings(path: string, settings: readonly CgroupSetting[]): void {
     for (const mount of this.#mounts()) {
       if (mount === this.layout.unified) this.#enableControllers(mount, path)
       mkdirSync(join(mount, path), { recursive: true })
@@ -94,7 +100,7 @@ export class Cgroups {
 
   /** Returns a job's cgroup path relative to the mounts. It checks the file system, so it also works after a crash. */
   locate(path: string): string {
-    return this.#mounts().some((mount) => existsSync(join(mount, inPool(path)))) ? inPool(path) : path
+    return this.#mounts().some((mount) => existsSync(join(mount, sharedUnitPath(path)))) ? sharedUnitPath(path) : path
   }
 
   /** `cgroup.procs` of each hierarchy. A process joins the job's cgroup by writing its pid to all of them. */
@@ -154,7 +160,7 @@ export class Cgroups {
     if (!(await until(() => this.#killOnce(path) && this.#removeOnce(path), REMOVE_TIMEOUT_MS, 4))) {
       throw new PrivilegedError('destroy-incomplete', `cgroup ${path} stays busy`)
     }
-    for (const parent of [dirname(inPool(path)), dirname(path)])
+    for (const parent of [dirname(sharedUnitPath(path)), dirname(path)])
       for (const mount of this.#mounts()) ignoreErrors(() => rmdirSync(join(mount, parent)))
   }
 
@@ -164,7 +170,7 @@ export class Cgroups {
    */
   jobs(owner: string): JobName[] {
     const names = this.#mounts().flatMap((mount) =>
-      ['', POOL].flatMap((pool) => namesIn(join(mount, `swarm-${owner}`, pool)))
+      ['', SHARED_UNIT_CGROUP].flatMap((pool) => namesIn(join(mount, `swarm-${owner}`, pool)))
     )
     return [...names, ...(this.#earlier?.jobs(owner) ?? [])]
   }
@@ -177,7 +183,7 @@ export class Cgroups {
     const unified = this.layout.unified === undefined ? undefined : join(this.layout.unified, this.locate(path))
     if (unified !== undefined) ignoreErrors(() => writeFileSync(join(unified, 'cgroup.kill'), '1'))
     const alive = this.pids(path)
-      .map(identify)
+      .map(identifyProcess)
       .filter((id) => id !== undefined)
     for (const id of alive) signalProcess(id, 'SIGKILL')
     const populated = unified !== undefined && /^populated 1$/m.test(readText(join(unified, 'cgroup.events')))
@@ -247,8 +253,8 @@ function writeSetting(file: string, value: string): void {
   }
 }
 
-function inPool(path: string): string {
-  return join(dirname(path), POOL, basename(path))
+function sharedUnitPath(path: string): string {
+  return join(dirname(path), SHARED_UNIT_CGROUP, basename(path))
 }
 
 /** Ignores errors, since a cgroup can disappear at any moment, and older kernels lack some files. */

@@ -4,17 +4,17 @@ import test from 'ava'
 import type { PrivilegedAt } from './abilities.ts'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
-import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, whyNot } from './_lab.ts'
+import { jobName, probeTcp, Member, ownerName, sandboxSpec, tempFolder, unavailableReason } from './_lab.ts'
 import { Cgroups } from './cgroup.ts'
 import { runIn } from './host/command.ts'
 import { leftovers } from './_leftovers.ts'
 import { type Names, namesOf, TUNNEL_LINK } from './names.ts'
 import { createPrivileged } from './privileged.ts'
-import { allPids, commandLine, identify, isAlive } from './host/process-table.ts'
+import { allPids, commandLine, identifyProcess, isAlive } from './host/process-table.ts'
 import type { TunnelPeer } from './verbs.ts'
 import { until } from './host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 
@@ -74,7 +74,7 @@ real(
         t.true(await until(() => isReached(names, state.path), 60_000, 1), moment)
         await member.end('SIGKILL')
         await job
-        const gone = () => cgroups.pids(names.cgroup).every((pid) => identify(pid) === undefined)
+        const gone = () => cgroups.pids(names.cgroup).every((pid) => identifyProcess(pid) === undefined)
         // Earlier, bwrap's own first process can stay behind and wait for its parent. It runs nothing, and the sweep
         // removes it.
         if ([PROGRAM_RUNS, SECOND_RUNS].includes(moment))
@@ -246,7 +246,7 @@ async function neighbour() {
   await privileged.setPeers(b.name, [a.peer])
   await privileged.setPeers(a.name, [{ ...b.peer, endpoint: { address: '127.0.0.1', port: b.port } }])
   const program = await privileged.createSandbox(sandboxSpec(a.name, work.path, { argv: ['/bin/sleep', '1000'] }))
-  const id = identify(program.pid)
+  const id = identifyProcess(program.pid)
   return {
     check: async () =>
       `${await probeTcp(a.names.namespacePath, '100.64.0.2')} ${id !== undefined && isAlive(id) ? 'open' : 'dead'}`,

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
-import { identifyAll, signalProcess } from './host/process-table.ts'
+import { identifyProcesses, signalProcess } from './host/process-table.ts'
 import { readText } from './host/read.ts'
 import type { MemoryReservation } from './verbs.ts'
 
@@ -80,7 +80,7 @@ export function jobMemory(cgroups: Cgroups): JobMemory {
       return [...stat.matchAll(fields)].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / 2 ** 20
     },
     killLargest(path) {
-      const [largest] = identifyAll(cgroups.pids(path))
+      const [largest] = identifyProcesses(cgroups.pids(path))
         .map((id) => ({ id, pages: Number(readText(`/proc/${id.pid}/statm`).split(' ')[1] ?? 0) }))
         .sort((a, b) => b.pages - a.pages)
       if (largest !== undefined) signalProcess(largest.id, 'SIGKILL')

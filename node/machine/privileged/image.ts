@@ -31,7 +31,11 @@ const NETWORK_FILES = ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf']
 /** A bind mount from the sandbox (`source`) into the image's root (`target`). */
 type SharedMount = [source: string, target: string, isFolder: boolean]
 
-/** The bind mounts from a sandbox into its image's root. */
+/**
+ * The bind mounts from a sandbox into its image's root.
+ * @param kept sandbox folders that collide with files of the image, each mapped to its real path in the image. Their
+ * entries are mounted one by one, so that the image's files stay visible.
+ */
 export async function sharedMounts(
   { gpus, binds = [] }: Pick<SandboxSpec, 'gpus' | 'binds'>,
   kept: ImageSpec['kept'] = {}
@@ -39,7 +43,7 @@ export async function sharedMounts(
   const folders = [...SHARED_FOLDERS, ...binds.map(({ inside }) => inside)].flatMap((path): SharedMount[] => {
     const targetDir = kept[path]
     if (targetDir === undefined) return [[path, path, true]]
-    return entriesOf(path, binds).map(([name, isFolder]) => [join(path, name), join(targetDir, name), isFolder])
+    return neededEntriesOf(path, binds).map(([name, isFolder]) => [join(path, name), join(targetDir, name), isFolder])
   })
   return [
     ...folders,
@@ -69,7 +73,7 @@ async function driverMounts(): Promise<SharedMount[]> {
 }
 
 /** The entries of a sandbox folder that an image's programs need: each name, and whether it is a folder. */
-function entriesOf(path: string, binds: NonNullable<SandboxSpec['binds']>): Array<[string, boolean]> {
+function neededEntriesOf(path: string, binds: NonNullable<SandboxSpec['binds']>): Array<[string, boolean]> {
   if (path === '/ray') return [['output', true]]
   const { hostDir } = binds.find(({ inside }) => inside === path) ?? {}
   const entries = hostDir === undefined ? [] : readdirSync(hostDir, { withFileTypes: true })

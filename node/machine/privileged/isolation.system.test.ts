@@ -1,13 +1,22 @@
 import { spawn } from 'node:child_process'
 import test from 'ava'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
-import { jobName, probeTcp, listeningPorts, Member, ownerName, tempFolder, Underlay, whyNot } from './_lab.ts'
+import {
+  jobName,
+  probeTcp,
+  listeningPorts,
+  Member,
+  ownerName,
+  tempFolder,
+  Underlay,
+  unavailableReason
+} from './_lab.ts'
 import { leftovers } from './_leftovers.ts'
 import { namesOf } from './names.ts'
 import type { PeerStats } from './verbs.ts'
 import { until } from './host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -1,12 +1,21 @@
-/** The sandbox levels. ARCHITECTURE.md says how to add one. */
+/**
+ * The sandbox levels: implementations of the sandbox with different strengths, for hosts that grant different
+ * privileges. ARCHITECTURE.md says how to add one.
+ */
 
-/** A group of privileged operations that a level supports completely or not at all. See `abilities.ts`. */
+/**
+ * A group of privileged operations that a level supports completely or not at all. `copies` means that folders are
+ * copied instead of mounted, and `gate` that reads of dataset files block until they are downloaded. See
+ * `abilities.ts`.
+ */
 export type Ability = 'tunnels' | 'egress' | 'egressFilter' | 'mounts' | 'copies' | 'gate' | 'power' | 'eviction'
 
 interface LevelDefinition {
   /** Its name in `swarm status`. */
   title: string
-  /** Relative to `host` in the data directory. Each level has its own records, which only it can clean up. */
+  /**
+   * Relative to the `host` folder in the data directory. Each level has its own records, which only it can clean up.
+   */
   stateDir: string
   abilities: readonly Ability[]
   /** The best protection possible at this level. A pool advertises it until a provider reports what its host allows. */
@@ -57,6 +66,7 @@ export interface Isolation extends Protection {
 }
 
 interface Protection {
+  /** How members connect: through WireGuard tunnels, or over libp2p streams. */
   network: 'wireguard' | 'streams'
   /** Jobs run with another uid than the node. */
   hasOwnUser: boolean

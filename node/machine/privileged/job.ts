@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
 import type { ProcessGroups } from './cgroup.ts'
-import { runAny } from './host/command.ts'
+import { runUnchecked } from './host/command.ts'
 import { Connector } from './network/connect.ts'
 import {
   type EgressLink,
@@ -23,7 +23,7 @@ import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobUsage, readTraffic } from './usage.ts'
 import type { HostShell } from './network/host-shell.ts'
 import type { NetShell } from './network/net-shell.ts'
-import { Paths } from './network/path.ts'
+import { TunnelPaths } from './network/path.ts'
 import type { JobRecord, Records } from './record.ts'
 import type { Queue } from './queues.ts'
 import { writeLibraryCache } from './sandbox/library-cache.ts'
@@ -39,13 +39,16 @@ const REAP_MS = 1000
 /** What all jobs of a node share. */
 export interface JobHost {
   cgroups: ProcessGroups
+  /** The helper process that mounts folders into running sandboxes. */
   attacher: Attacher
   hostShell: HostShell
+  /** On-disk records of each job's resources, for cleanup after a crash. */
   records: Records
-  /** Absent without root. */
+  /** Validates the host paths that callers name. Absent without root. */
   paths?: HostPaths
   /**
-   * Internet links are created and removed one at a time, since all jobs share an address range and the guard table.
+   * Internet links are created and removed one at a time, since all jobs share an address range and the nftables table
+   * that restricts forwarding.
    */
   egressQueue: Queue
 }
@@ -61,7 +64,10 @@ export class Job {
   #tunnel: JobTunnel | undefined
   /** Sandbox folders that already have a mount attached. */
   readonly #attached = new Set<string>()
-  /** The last connector is the active one. Earlier ones have exited, but their sockets may still be open. */
+  /**
+   * Helper processes that open sockets in the job's network namespace. The last one is active. Earlier ones have
+   * exited, but their sockets may still be open.
+   */
   readonly #connectors: Connector[] = []
 
   constructor(host: JobHost, names: Names, record: JobRecord) {
@@ -89,10 +95,10 @@ export class Job {
 
   /**
    * Takes ownership of a newly created network.
-   * @param shell the shell inside its namespace
+   * @param shell the long-running shell that runs commands inside its namespace
    */
   useNetwork(shell: NetShell): void {
-    const paths = new Paths(this.names, this.record.listenPort, (script) => this.#host.hostShell.nft(script))
+    const paths = new TunnelPaths(this.names, this.record.listenPort, (script) => this.#host.hostShell.nft(script))
     this.#tunnel = new JobTunnel(this.record.device, this.names, paths, shell)
   }
 
@@ -219,7 +225,8 @@ export class Job {
 
   /**
    * Mounts the root filesystem of the job's image. Idempotent. The job's changes to it are stored in the job's own
-   * folder.
+   * folder. `kept` lists sandbox folders that must not hide the image's files, and `belowWork` the image folders that
+   * become lower overlay layers of `/work`.
    */
   async attachImage({ store, layers, files, kept, belowWork = [] }: ImageSpec): Promise<void> {
     this.#requireSandbox()
@@ -301,7 +308,7 @@ export class Job {
   async diskUsageMib(): Promise<number> {
     const du: [string, ...string[]] = ['du', '-skx', '--', this.names.folder]
     const nsenterArgs = nsenterRootArgs(this.names)
-    const { stdout } = await runAny(nsenterArgs.length === 0 ? du : ['nsenter', ...nsenterArgs, '--', ...du])
+    const { stdout } = await runUnchecked(nsenterArgs.length === 0 ? du : ['nsenter', ...nsenterArgs, '--', ...du])
     return Math.ceil(Number(/^[0-9]+/.exec(stdout)?.[0] ?? 0) / 1024)
   }
 

@@ -23,7 +23,10 @@ import type { BuildSpec, NetworkSpec, SandboxProcess } from './verbs.ts'
 export interface PrivilegedOptions {
   /** A short hash of the node id, 1-16 lower-case letters or digits. Every name on the host contains it. */
   owner: string
-  /** This node's folder for records and job folders. Created with mode 0700 if it is missing. */
+  /**
+   * This node's folder for job folders and for the records that allow cleanup after a crash. Created with mode 0700 if
+   * it is missing.
+   */
   stateDir: string
   /** Limits the paths and ports of the full sandbox. Absent only in tests and in root's own self-checks. */
   policy?: Policy
@@ -130,7 +133,7 @@ export class Jobs implements JobHost {
     ])
   }
 
-  /** Starts a build, which is removed like a job. */
+  /** Starts a sandboxed build. It is recorded and destroyed in the same way as a job. */
   build(spec: BuildSpec): Promise<SandboxProcess> {
     return this.#enqueueWithNames(spec.name, async (names) => {
       if (this.#jobs.has(spec.name)) throw new PrivilegedError('bad-argument', `${spec.name} is the name of a job`)
@@ -152,8 +155,8 @@ export class Jobs implements JobHost {
   async sweep(keep: readonly JobName[]): Promise<JobName[]> {
     const all = await findJobs(this.#owner, this.#stateDir, this.cgroups, this.records)
     // Also spare the warm-pool network (`base`) that each kept job took.
-    const kept = await Promise.all(keep.map(async (name) => [name, (await this.records.read(name))?.base]))
-    const spared = new Set([...kept.flat(), ...this.#warmPool.names()])
+    const keptNames = await Promise.all(keep.map(async (name) => [name, (await this.records.read(name))?.base]))
+    const spared = new Set([...keptNames.flat(), ...this.#warmPool.names()])
     const names = all.filter((name) => !spared.has(name))
     const results = await Promise.allSettled(names.map((name) => this.destroy(name)))
     await emptyTrash(trashOf(this.#stateDir))
@@ -169,14 +172,14 @@ export class Jobs implements JobHost {
     const job = this.#jobs.get(name)
     const shell = job?.unusedShell
     if (job === undefined || shell === undefined || !this.#warmPool.isShort) return false
-    const base = this.records.get(job.record.base ?? '')
-    if (base === undefined) return false
+    const warmNetworkRecord = this.records.get(job.record.base ?? '')
+    if (warmNetworkRecord === undefined) return false
     await job.tunnel.closePaths()
-    await clearNetwork(base.device, job.names)
+    await clearNetwork(warmNetworkRecord.device, job.names)
     const { base: _, daemon: __, ...rest } = job.record
     await this.records.write(rest)
     this.#jobs.delete(name)
-    this.#warmPool.giveBack({ names: this.#names(base.name), record: base, shell })
+    this.#warmPool.giveBack({ names: this.#names(warmNetworkRecord.name), record: warmNetworkRecord, shell })
     return true
   }
 

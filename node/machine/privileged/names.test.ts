@@ -1,5 +1,5 @@
 import test from 'ava'
-import { variableBlock } from './sandbox/child.ts'
+import { encodeEnvironment } from './sandbox/child.ts'
 import { FIRST_UID, namesOf, UID_COUNT, uidOf } from './names.ts'
 
 test('names derive from owner and job, fit the limits of Linux, and contain nothing that a tool could misread', (t) => {
@@ -25,8 +25,9 @@ test('a job always gets the same uid, unless another job of the node has it', (t
 })
 
 test('an environment is passed on unchanged, and names that no program can get are refused', (t) => {
-  t.is(variableBlock({ A: `it's "$x"`, B: '' }), `A=it's "$x"\0B=\0`)
-  t.is(variableBlock({ 'my.var': '1', 'my-var': '2' }), 'my.var=1\0my-var=2\0')
-  for (const name of ['', 'A=B', 'A\0B']) t.throws(() => variableBlock({ [name]: '' }), { code: 'bad-argument' }, name)
-  t.throws(() => variableBlock({ A: '\0' }), { code: 'bad-argument' })
+  t.is(encodeEnvironment({ A: `it's "$x"`, B: '' }), `A=it's "$x"\0B=\0`)
+  t.is(encodeEnvironment({ 'my.var': '1', 'my-var': '2' }), 'my.var=1\0my-var=2\0')
+  for (const name of ['', 'A=B', 'A\0B'])
+    t.throws(() => encodeEnvironment({ [name]: '' }), { code: 'bad-argument' }, name)
+  t.throws(() => encodeEnvironment({ A: '\0' }), { code: 'bad-argument' })
 })

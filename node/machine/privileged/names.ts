@@ -25,7 +25,10 @@ export const UID_COUNT = 0x08000000
 /** Folder in which iproute2 keeps network namespaces. */
 export const NETNS_FOLDER = '/run/netns'
 
-/** Folder in which wireguard-go makes its UAPI sockets. All network namespaces of a mount namespace share it. */
+/**
+ * Folder in which wireguard-go creates its control sockets (UAPI, WireGuard's userspace API). All network namespaces of
+ * a mount namespace share it.
+ */
 export const UAPI_FOLDER = '/var/run/wireguard'
 
 /**

@@ -25,7 +25,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
   checkOwner(owner)
   const jobs = new Jobs(options)
   const relays = new Relays(owner, jobs.hostShell)
-  const guard = new MemoryGuard(jobMemory(jobs.cgroups))
+  const memoryGuard = new MemoryGuard(jobMemory(jobs.cgroups))
   const power = new PowerLimits(stateDir, smi)
   const egress = new EgressCheck()
   return withParsedArguments({
@@ -122,12 +122,12 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
 
     nameHosts: (name, hosts) => jobs.enqueue(name, async ({ names }) => writeHosts(names, hosts)),
     oomKills: async (name) => jobs.cgroups.oomKills(jobs.get(name).names.cgroup),
-    guardMemory: (name, reservation) => guard.watch(name, jobs.get(name).names.cgroup, reservation),
+    guardMemory: (name, reservation) => memoryGuard.watch(name, jobs.get(name).names.cgroup, reservation),
     usage: async (name) => jobs.get(name).usage(),
     diskUsageMib: async (name) => await jobs.get(name).diskUsageMib(),
 
     async destroy(name) {
-      guard.forget(name)
+      memoryGuard.forget(name)
       await jobs.destroy(name)
       await power.giveBack(name)
     },

@@ -1,7 +1,7 @@
 /**
  * A write-ahead record of each job's resources, in one small file. The file is written before the job's first
- * namespace, link, cgroup, table or file, and is removed last, so that a sweep after a crash at any moment finds
- * everything.
+ * namespace, link, cgroup, table or file, and is removed last. So the sweep, which cleans up after a crash, finds
+ * everything whenever the crash happened.
  */
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,6 +15,7 @@ const RECORD_VERSION = 1
 /** What a sweep has to know about a job's resources. All other names derive from owner and name. */
 export interface JobRecord {
   version: number
+  /** A short hash of the node ID. */
   owner: string
   name: JobName
   /** The job's unprivileged user and group. */

@@ -21,12 +21,12 @@ const amount = is.number(0, 2 ** 32)
 const largeAmount = is.number(0, Number.MAX_SAFE_INTEGER)
 const env = is.record(is.string, is.string)
 
-/** `HostPaths` validates it further when it is opened. */
+/** A path on the host. `HostPaths` validates it further when it is opened. */
 const hostPath = safeString
-/** Must be normalized, because root appends it to one of its own directories. */
+/** A path inside a sandbox or image. It must be normalized, because root appends it to one of its own directories. */
 const innerPath = is.text('a normalized absolute path', (path) => path === resolve('/', path))
 const venvPath = is.text('a path that stays in the venv', (path) => !/^\/|(^|\/)\.\.(\/|$)/.test(path))
-/** Restricted, because it becomes part of a mount's options. */
+/** A layer name. Its characters are restricted, because it becomes part of a mount's options. */
 const layer = is.pattern('the name of a layer', /^\w[\w.-]{0,254}$/)
 
 const endpoint = is.object<Spec.TunnelPath['to']>({ address: safeString, port })

@@ -1,16 +1,17 @@
 /**
- * Removes all of a job's resources. It needs only the job's name, so that a sweep works after a crash at any moment.
- * The order matters: processes and cgroups first, and the record last. In between, the files are removed in parallel
- * with the network: the namespace, a device that was not moved yet, tables on the host, and the daemon with its socket.
+ * Removes all of a job's resources. It needs only the job's name, so that a sweep (the cleanup of leftovers at startup)
+ * works after a crash at any moment. The order matters: processes and cgroups first, and the job's on-disk record last.
+ * In between, the files are removed in parallel with the network: the namespace, a WireGuard device that was not moved
+ * into it yet, nftables tables on the host, and the wireguard-go daemon with its socket.
  */
 import { basename, dirname, join } from 'node:path'
 import type { Cgroups } from './cgroup.ts'
-import { findTool, runAny } from './host/command.ts'
+import { findTool, runUnchecked } from './host/command.ts'
 import { deleteUnmovedDevice } from './network/device.ts'
 import { PrivilegedError } from './error.ts'
 import { type JobName, NAME_PATTERN, type Names } from './names.ts'
 import { deleteNamespace, namespacesOf } from './network/netns.ts'
-import { allPids, commandLine, identifyAll, type ProcessId, signalProcess } from './host/process-table.ts'
+import { allPids, commandLine, identifyProcesses, type ProcessId, signalProcess } from './host/process-table.ts'
 import type { Records } from './record.ts'
 import { removeFolder } from './host/remove-folder.ts'
 import { until } from './host/wait.ts'
@@ -19,6 +20,7 @@ import { namesIn } from './host/read.ts'
 
 /** What a teardown needs besides the job's names. */
 export interface TeardownOptions {
+  /** The job's wireguard-go process, if it has one. */
   daemon: ProcessId | undefined
   /** Names of the warm-pool network that the job took, if any. */
   base: Names | undefined
@@ -85,7 +87,7 @@ const KILL_MS = 2_000
  * after the sweep.
  */
 export async function killOrphanedTools(names: Names): Promise<void> {
-  const orphans = (): ProcessId[] => identifyAll(allPids().filter((pid) => isToolFor(names, commandLine(pid))))
+  const orphans = (): ProcessId[] => identifyProcesses(allPids().filter((pid) => isToolFor(names, commandLine(pid))))
   await until(() => {
     const alive = orphans()
     for (const id of alive) signalProcess(id, 'SIGKILL')
@@ -115,5 +117,5 @@ export async function findJobs(
 }
 
 async function deleteHostTable(names: Names): Promise<void> {
-  if (findTool('nft') !== undefined) await runAny(['nft', 'delete', 'table', 'inet', names.table])
+  if (findTool('nft') !== undefined) await runUnchecked(['nft', 'delete', 'table', 'inet', names.table])
 }

@@ -4,7 +4,7 @@ import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
-import { ownerName, tempFolder, whyNot } from './_lab.ts'
+import { ownerName, tempFolder, unavailableReason } from './_lab.ts'
 import { leftovers } from './_leftovers.ts'
 import { tool } from './host/command.ts'
 import { namesIn } from './host/read.ts'
@@ -12,7 +12,7 @@ import { until } from './host/wait.ts'
 import { tryJob } from './trial.ts'
 import type { Capabilities } from './verbs.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

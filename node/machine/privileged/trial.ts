@@ -9,7 +9,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { lastLines } from './host/command.ts'
-import { identify, isAlive } from './host/process-table.ts'
+import { identifyProcess, isAlive } from './host/process-table.ts'
 import { namesIn, readText } from './host/read.ts'
 import type { Job } from './job.ts'
 import { Jobs } from './jobs.ts'
@@ -35,7 +35,7 @@ export async function tryJob(device: DeviceKind): Promise<TrialFailure | undefin
   const name = randomBytes(5).toString('hex')
   const folder = join(
     TRIALS_DIR,
-    `swarm-trial-${owner}-${pidNamespace()}-${process.pid}-${identify(process.pid)?.startTime}`
+    `swarm-trial-${owner}-${pidNamespace()}-${process.pid}-${identifyProcess(process.pid)?.startTime}`
   )
   const jobs = new Jobs({ owner, stateDir: folder, device })
   let step: TrialFailure['step'] = 'tunnel'
@@ -70,8 +70,8 @@ async function tryPeer({ tunnel }: Job): Promise<void> {
 }
 
 /**
- * Why this job's connections cannot be routed over streams, or undefined if they can. The job must have the address
- * 100.64.0.1.
+ * Why this job's connections cannot be routed over libp2p streams (the alternative to WireGuard), or undefined if they
+ * can. The job must have the address 100.64.0.1.
  */
 export async function streamsProblem(job: Job): Promise<string | undefined> {
   const peerAddress = '100.64.0.3'

@@ -27,9 +27,12 @@ export interface Capabilities {
   limitsCpu?: boolean
   /** Where jobs have their folders, if not in the node's data directory. */
   scratch?: string | undefined
-  /** Defaults to the sandbox level's `atBest`. */
+  /**
+   * How jobs are isolated on this host. Defaults to the best protection of the sandbox level (`atBest` in
+   * `isolation.ts`).
+   */
   isolation?: Isolation
-  /** Why a job's connections cannot be routed over streams. Absent if they can. */
+  /** Why a job's connections cannot be routed over libp2p streams, the alternative to WireGuard. Absent if they can. */
   streamsMissing?: string
   /** Why no folder can be attached to a running sandbox, which building environments needs. Absent if it works. */
   attachMissing?: string
@@ -183,7 +186,8 @@ export interface SandboxSpec {
    */
   binds?: Array<{ hostDir: string; inside: string }>
   /**
-   * The entry of `readOnly` that `attachVenv` makes writable. `/env` links to it, and `/runtime` shows it unchanged.
+   * The entry of `readOnly` that `attachVenv` makes writable. `/env` links to it, and `/runtime` shows its original
+   * files.
    */
   venv?: string
   /**
@@ -219,7 +223,7 @@ export interface BuildSpec {
   logFile: string
 }
 
-/** An additional program in a running sandbox (the driver, the output archiver, the dashboard). */
+/** An additional program in a running sandbox (the job's main program, the output archiver, the dashboard). */
 export interface ExecSpec {
   argv: string[]
   env: Record<string, string>

@@ -1,4 +1,7 @@
-/** Runs a state machine on a real node, by connecting its driver to the journal, the clock and the effect handlers. */
+/**
+ * Runs a protocol state machine on a real node. A `Driver` feeds inputs to the state machine, and this class connects
+ * it to the journal, the clock and the effect handlers.
+ */
 import { Driver } from '../../../protocol/driver.ts'
 import { recordSummary } from '../../../protocol/journal.ts'
 import { MESSAGE_TTL_MS } from '../../../protocol/limits.ts'
@@ -54,7 +57,10 @@ export interface InterpreterOptions<S, R extends JournalRecord> {
   clocks?: PeerClocks
   /** Whether a message that came directly from its signer is exempt from the timestamp checks. Default: never. */
   isTimeless?: (state: S, message: Signed<Message>) => boolean
-  /** Whether a timer pauses while this process is suspended, so that peers are not blamed for that. Default: never. */
+  /**
+   * Whether a timer is a deadline for a peer. Such a timer pauses while this process is suspended, so that the peer is
+   * not blamed for the delay. Default: never.
+   */
   isDeadlineForOthers?: (state: S, key: string) => boolean
   /** See `OutboxOptions`. Default: none. */
   friends?: OutboxOptions['friends']

@@ -1,6 +1,6 @@
 /**
- * Runs the effects that use the network: signs and sends messages, publishes offers, stores adverts, and looks up
- * providers.
+ * Runs the effects that use the network: signs and sends messages, publishes offers, stores adverts (a provider's
+ * signed description of its resources), and looks up providers.
  */
 import type { Sign } from '../../../protocol/messages/envelope.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'

@@ -75,15 +75,15 @@ export function makeFile(
 
 /** Adds a maintainer's signature. @throws NetworkFileError if the key is not that of a maintainer */
 export function signFile(
-  parcel: NetworkFileBundle,
+  bundle: NetworkFileBundle,
   { peer, sign }: Pick<Identity, 'peer' | 'sign'>
 ): NetworkFileBundle {
-  const maintainers = [...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])]
+  const maintainers = [...bundle.file.keepers, ...(bundle.before?.file.keepers ?? [])]
   if (!maintainers.includes(peer))
     throw new NetworkFileError(
-      `${peer} is not a maintainer of the network ${parcel.file.network}, so this key cannot sign: pass a maintainer's key with --key`
+      `${peer} is not a maintainer of the network ${bundle.file.network}, so this key cannot sign: pass a maintainer's key with --key`
     )
-  return joinSignatures([parcel, { ...parcel, signatures: [sign(signedBytes(parcel))] }])
+  return joinSignatures([bundle, { ...bundle, signatures: [sign(signedBytes(bundle))] }])
 }
 
 /** Merges the signatures of separately signed copies. @throws NetworkFileError if their contents differ */

@@ -65,7 +65,7 @@ export function exchangeFiles(node: SwarmLibp2p, files: NetworkFiles) {
         await stream.close({ signal })
         peerVersion = response.version
         peerVersions.set(peer.toString(), peerVersion)
-        files.take(response.files.map(unpackFile).filter((parcel) => 'file' in parcel))
+        files.take(response.files.map(unpackFile).filter((bundle) => 'file' in bundle))
         if (response.exclusions.length > 0) files.takeList(new Uint8Array(response.exclusions))
       } catch (error) {
         stream.abort(error as Error)

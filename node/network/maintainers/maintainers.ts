@@ -24,7 +24,9 @@ export interface MaintainersOptions {
   /** The path from `--network-file`. */
   networkFile?: string | undefined
   folder: string
-  /** Whether third-party hosts may be contacted by default (`outside.ts`). */
+  /**
+   * The policy on contacting third-party hosts (`outside.ts`). If `closed` is set, they are not contacted by default.
+   */
   outside: Pick<Outside, 'closed'>
   /** For tests: replaces the network files that ship with Swarm. */
   shipped?: (network: string) => NetworkFileBundle[]
@@ -167,17 +169,17 @@ export class Maintainers {
   /** Imports a network file from the owner, and propagates it to peers. @throws NetworkFileError */
   publish(packed: Uint8Array): NetworkFileView {
     const files = this.#requireFiles()
-    const parcel = unpackFile(packed)
-    const problem = 'file' in parcel ? this.#import(files, parcel) : problemText(parcel)
+    const bundle = unpackFile(packed)
+    const problem = 'file' in bundle ? this.#import(files, bundle) : problemText(bundle)
     if (problem !== undefined) throw new NetworkFileError(`this network file cannot be used: ${problem}`)
     return this.view as NetworkFileView
   }
 
   /** Republishing the newest version is allowed, because it can supply a missing exclusion list. */
-  #import(files: NetworkFiles, parcel: NetworkFileBundle): string | undefined {
-    const isSame = Buffer.from(parcel.bytes).equals(files.parcel.bytes)
-    if (!isSame) return files.take([parcel])
-    if (parcel.list !== undefined) files.takeList(parcel.list)
+  #import(files: NetworkFiles, bundle: NetworkFileBundle): string | undefined {
+    const isSame = Buffer.from(bundle.bytes).equals(files.parcel.bytes)
+    if (!isSame) return files.take([bundle])
+    if (bundle.list !== undefined) files.takeList(bundle.list)
     return undefined
   }
 }

@@ -91,16 +91,16 @@ export class NetworkFiles {
   }
 
   /** Appends the versions that validly extend the chain. If none does, returns why the first was rejected. */
-  take(parcels: readonly NetworkFileBundle[]): string | undefined {
+  take(bundles: readonly NetworkFileBundle[]): string | undefined {
     const { verify } = this.#options
-    const newVersions = verifiedChain(this.parcel, parcels, verify).slice(1)
+    const newVersions = verifiedChain(this.parcel, bundles, verify).slice(1)
     if (newVersions.length === 0) {
-      const [first] = parcels
+      const [first] = bundles
       const problem = first && successorProblem(this.newest, first, verify)
       return problem && problemText(problem)
     }
-    for (const parcel of newVersions) {
-      const { list, ...signed } = parcel as NetworkFileBundle
+    for (const bundle of newVersions) {
+      const { list, ...signed } = bundle as NetworkFileBundle
       this.#chain.push(signed)
       if (list === undefined || !this.#matchesListHash(list)) this.#persist(signed)
       else this.takeList(list)
@@ -113,9 +113,9 @@ export class NetworkFiles {
   /** Stores the newest version's exclusion list. Returns false if its hash does not match. */
   takeList(list: Uint8Array): boolean {
     if (!this.#matchesListHash(list)) return false
-    const parcel = { ...this.parcel, list }
-    this.#chain = [...this.#chain.slice(0, -1), parcel]
-    this.#persist(parcel)
+    const bundle = { ...this.parcel, list }
+    this.#chain = [...this.#chain.slice(0, -1), bundle]
+    this.#persist(bundle)
     this.#readList()
     this.#notify(false)
     return true
@@ -158,8 +158,8 @@ export class NetworkFiles {
     if (Object.keys(this.#firstSeen).length > 0) this.#write(this.#seenFile, JSON.stringify(this.#firstSeen))
   }
 
-  #persist(parcel: NetworkFileBundle): void {
-    this.#write(`${parcel.file.network}-${parcel.file.version}.network`, packFile(parcel))
+  #persist(bundle: NetworkFileBundle): void {
+    this.#write(`${bundle.file.network}-${bundle.file.version}.network`, packFile(bundle))
   }
 
   #write(name: string, content: string | Uint8Array): void {
@@ -183,7 +183,7 @@ export class NetworkFiles {
     return names
       .filter((name) => name.startsWith(prefix) && /-\d+\.network$/.test(name))
       .map((name) => tryOrUndefined(() => unpackFile(readFileSync(join(this.#options.folder, name)))))
-      .filter((parcel) => parcel !== undefined && 'file' in parcel)
+      .filter((bundle) => bundle !== undefined && 'file' in bundle)
   }
 
   #readSeen(): FirstSeen {

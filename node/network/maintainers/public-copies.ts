@@ -5,7 +5,7 @@
  */
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { publicNameOf, signaturesOf, type SignedFile } from '../../../protocol/network/file.ts'
+import { dhtSaltOf, signaturesOf, type SignedFile } from '../../../protocol/network/file.ts'
 import { keyOfPeer, readFile } from '../../../protocol/network/file-wire.ts'
 import type { PublicDht } from '../p2p/public-dht/public-dht.ts'
 import type { PeerSource } from '../p2p/peer-source.ts'
@@ -34,7 +34,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
 
   /** Fetches each maintainer's signed copy of a version. */
   const fetchCopies = async (maintainers: readonly PeerId[], version: number): Promise<SignedFile[]> => {
-    const salt = new TextDecoder().decode(publicNameOf(files.newest.network, version))
+    const salt = new TextDecoder().decode(dhtSaltOf(files.newest.network, version))
     const values = await Promise.all(
       maintainers.map(
         async (maintainer) => await dht.get(keyOfPeer(maintainer) ?? new Uint8Array(), salt).catch(() => undefined)
@@ -66,7 +66,7 @@ export function createPublicCopies({ dht, files, verify, isPublic }: PublicCopie
   const store = async (): Promise<void> => {
     for (const { signed, before } of files.last(MAX_REPUBLISHED)) {
       const maintainers = [...new Set([...signed.file.keepers, ...before])]
-      const salt = new TextDecoder().decode(publicNameOf(signed.file.network, signed.file.version))
+      const salt = new TextDecoder().decode(dhtSaltOf(signed.file.network, signed.file.version))
       const copies = [...signaturesOf(signed, maintainers, verify)].map(async ([maintainer, signature]) => {
         const publicKey = keyOfPeer(maintainer) ?? new Uint8Array()
         await dht.put({ publicKey, salt, seq: signed.file.version, value: signed.bytes, signature })

@@ -14,10 +14,10 @@ export function readNetworkFile(path: string): NetworkFileBundle {
   } catch (cause) {
     throw new NetworkFileError(`the network file ${path} cannot be read: ${(cause as Error).message}`, { cause })
   }
-  const parcel = unpackFile(bytes)
-  if ('file' in parcel) return parcel
+  const bundle = unpackFile(bytes)
+  if ('file' in bundle) return bundle
   throw new NetworkFileError(
-    `${path} is not a valid network file: ${problemText(parcel)}. Ask the maintainer who sent it for another copy`
+    `${path} is not a valid network file: ${problemText(bundle)}. Ask the maintainer who sent it for another copy`
   )
 }
 
@@ -35,13 +35,13 @@ export function firstFiles(
   verify: Verify
 ): NetworkFileBundle[] {
   if (networkFile === undefined) return shipped(network)
-  const parcel = readNetworkFile(networkFile)
-  const fileNetwork = parcel.file.network
+  const bundle = readNetworkFile(networkFile)
+  const fileNetwork = bundle.file.network
   if (fileNetwork !== network)
     throw new NetworkFileError(
       `${networkFile} is the file of the network ${fileNetwork}, and this node is in ${network}: start it with --network ${fileNetwork}`
     )
-  const problem = signersProblem(parcel, parcel.file, verify)
-  if (problem === undefined) return [parcel]
+  const problem = signersProblem(bundle, bundle.file, verify)
+  if (problem === undefined) return [bundle]
   throw notFinished(networkFile, problem)
 }

@@ -12,5 +12,5 @@ const SHIPPED: Readonly<Record<string, readonly string[]>> = {}
 
 export function shippedFiles(network: string): NetworkFileBundle[] {
   const texts = ownValue(SHIPPED, network) ?? []
-  return texts.map((text) => unpackFile(Buffer.from(text, 'base64'))).filter((parcel) => 'file' in parcel)
+  return texts.map((text) => unpackFile(Buffer.from(text, 'base64'))).filter((bundle) => 'file' in bundle)
 }

@@ -141,7 +141,10 @@ export function createAddressRules(
   const rank = (address: Multiaddr): number => (preferred.has(withoutPeer(address)) ? -1 : dialRank(address))
   return {
     mayDial: (address: Multiaddr): boolean => allowed(address, isLocalCached),
-    /** The peer store filters a record again on each write, also while this host is away from that peer's LAN. */
+    /**
+     * Like `mayDial`, but private addresses need not be local. The peer store filters a record again on each write,
+     * even while this host is away from that peer's LAN.
+     */
     mayStore: (address: Multiaddr): boolean => allowed(address, () => true),
     /** Trusts the addresses that a configured DNS name resolved to. */
     trust: (addresses: readonly Multiaddr[]): void => {

@@ -124,7 +124,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
     },
     /**
      * Walks the DHT. After `WALK_TIMEOUT_MS`, or on failure, the result comes from the routing table. Results are
-     * cached for `CACHE_TTL_MS`, unless `fresh` is set.
+     * cached for `CACHE_TTL_MS`. `skipCache` ignores a cached result.
      */
     find: async (key: string, signal: AbortSignal, skipCache = false): Promise<Closest> => {
       const cached = cache.get(key)

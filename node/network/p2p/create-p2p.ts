@@ -281,7 +281,8 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     subscribe: (topics) => {
       const previousTopics = gossip.topics()
       gossip.subscribe(topics)
-      // Every settings change resubscribes. Only a new topic may restart the peering timer, or rounds would be delayed.
+      // Every settings change resubscribes. Only a new topic may restart the timer of the search for subscribers, or
+      // that search would keep being postponed.
       if (topics.some((topic) => !previousTopics.includes(topic))) topicPeering.wake()
     },
     onEnvelope: (handler) => {

@@ -172,7 +172,7 @@ async function metricsOf(registry: Registry | undefined): Promise<Pick<Libp2pOpt
 async function gossipMetricsOf(registry: Registry | undefined): Promise<GossipMetrics | undefined> {
   if (registry === undefined) return undefined
   const { gossipMetrics } = await import('./gossip/gossip-metrics.ts')
-  return (isOurs) => gossipMetrics(registry, isOurs)
+  return (isSubscribed) => gossipMetrics(registry, isSubscribed)
 }
 
 async function localDiscovery(network: NetworkKey): Promise<NonNullable<Libp2pOptions['peerDiscovery']>[number]> {

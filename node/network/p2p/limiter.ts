@@ -16,7 +16,10 @@ interface Peer {
   lastBadAt: number
 }
 
-/** A message costs one token per 2 KiB, because a Commit can contain 256 grants whose signatures all need checking. */
+/**
+ * A message costs one token per 2 KiB, because a `commit` message can contain 256 lease grants whose signatures all
+ * need checking.
+ */
 const BYTES_PER_TOKEN = 2048
 
 /** How long a peer counts as a suspect after an invalid message. */

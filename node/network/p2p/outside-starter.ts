@@ -34,7 +34,10 @@ export function toolAmong(ancestors: Iterable<Ancestor>): string | undefined {
   return undefined
 }
 
-/** The tool that has started this process. Fails closed: if the ancestors cannot be read, it assumes one. */
+/**
+ * The tool that has started this process. A confined node gets it from the data that was handed over at its start.
+ * Fails closed: if the ancestors cannot be read, it assumes a tool.
+ */
 export function startingTool(ancestors: Iterable<Ancestor> = ownAncestors()): string | undefined {
   try {
     return isConfined() ? handover()?.tool : toolAmong(ancestors)

@@ -1,5 +1,5 @@
 /**
- * The third-party hosts that a node contacts by default. Their addresses appear only in this file.
+ * The third-party hosts that a node contacts by default ("the outside"). Their addresses appear only in this file.
  *
  * Tests, benchmarks, examples and testnets must never reach them, so access is denied by default. Only `swarm start`
  * enables it, and only for a permanent node that a user started.
@@ -16,8 +16,8 @@ import { handover } from '../../machine/privileged/monitor/confined.ts'
 const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bt.ouinet.work:6881']
 const TEMPORARY_FOLDERS = ['/tmp', '/var/tmp', '/dev/shm', '/private/tmp']
 /**
- * Marks a process that a tool started. The variable survives a re-exec of the node, when the tool may have exited. It
- * is not a setting, so it has no SWARM_ prefix.
+ * Marks a process that a development tool, such as a test, started. The variable survives a re-exec of the node, when
+ * the tool may have exited. It is not a setting, so it has no SWARM_ prefix.
  */
 const TOOL_MARKER_VARIABLE = 'STARTED_BY_TOOL_OF_SWARM'
 

@@ -1,6 +1,6 @@
 /**
- * The network as the rest of the node sees it: envelopes, offers by gossip, adverts in the DHT, and streams.
- * `create-p2p.ts` implements it.
+ * The network as the rest of the node sees it: envelopes (signed messages), offers by gossip, adverts (providers'
+ * signed resource descriptions) in the DHT, and streams. `create-p2p.ts` implements it.
  */
 import type * as z from 'zod'
 import type { Stream } from '@libp2p/interface'

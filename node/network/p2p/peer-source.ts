@@ -1,7 +1,10 @@
 /** The interface of a peer discovery mechanism. */
 import type { Multiaddr } from '@multiformats/multiaddr'
 
-/** The joiner queries all sources concurrently and dials what they find. Results are unverified and may be junk. */
+/**
+ * `joining/joiner.ts` queries all sources concurrently and dials what they find. Results are unverified and may be
+ * junk.
+ */
 export interface PeerSource {
   /** Shown to the user, such as "the local network" or "the public DHT". */
   name: string

@@ -42,7 +42,7 @@ export async function bindUdp(port: number): Promise<Socket | undefined> {
   ] as const) {
     const socket = createSocket(type)
     try {
-      // An inherited socket emits the event during `bind`.
+      // Subscribe first: a socket that root has bound for a confined node emits the event synchronously, during `bind`.
       const listening = once(socket, 'listening')
       socket.bind(takeSocket('udp', host, port) ?? { port })
       await listening

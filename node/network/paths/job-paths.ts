@@ -1,6 +1,7 @@
 /**
- * Path discovery between this member of a job and the others, similar to Tailscale's disco. Pings find and measure
- * candidate endpoints. `pathOf` returns the endpoint to send a peer's tunnel traffic to, and those to accept it from.
+ * Path discovery between this member of a job and the others, similar to Tailscale's disco. This member and one other
+ * form a pair, with one WireGuard tunnel. Pings find and measure candidate endpoints. `pathOf` returns the endpoint to
+ * send a peer's tunnel traffic to, and those to accept it from.
  *
  * An endpoint belongs to one peer at a time, because tunnel traffic is attributed by source address. A peer that
  * answers pings there wins over one that only claims it.

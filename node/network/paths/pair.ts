@@ -61,6 +61,7 @@ export interface Candidate extends Endpoint, RelayLabel {
 export interface PairOptions {
   peer: PeerId
   ping: (to: Endpoint, onPong: (pong: PongInfo) => void, bytes?: number) => void
+  /** Called when a candidate responds to a ping. */
   onAnswer: (candidate: Candidate) => void
   /** Called when the active path changes. */
   onChoice: () => void
@@ -83,6 +84,7 @@ export class Pair {
   /** The time from the start of probing to the first pong. */
   #foundMs: number | undefined
   #nextBurstAt = 0
+  /** State of the rate limit on learned endpoints: the time at which the full burst is available again. */
   #learnBusyUntil = 0
   #burstBackoffMs = MIN_BURST_BACKOFF_MS
   #timer: NodeJS.Timeout | undefined

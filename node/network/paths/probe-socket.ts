@@ -9,8 +9,8 @@ import type { JobName } from '../../machine/privileged/names.ts'
 import { bindUdp, type DatagramPort, datagramPort } from './datagram-port.ts'
 
 /**
- * Used to test for an IPv6 default route. It is in the range of the peers' virtual endpoints, which IPv6 paths need a
- * route to (`node/machine/privileged/network/path.ts`).
+ * Used to test for an IPv6 default route. WireGuard addresses each peer at a virtual endpoint in this range, so IPv6
+ * paths need a route to it (`node/machine/privileged/network/path.ts`).
  */
 const IPV6_TEST_TARGET = { address: '2001:2::1', port: 1 }
 

@@ -46,7 +46,11 @@ export async function queryMappedAddress(
   }
 }
 
-/** Classifies the NAT. If only one STUN server answers, its alternate port serves as the second destination. */
+/**
+ * Classifies the NAT: `open` lets in replies from any port, `easy` keeps one mapping for all destinations, `hard`
+ * (symmetric) does not, and `none` means that UDP is unusable. If only one STUN server answers, its alternate port
+ * serves as the second destination.
+ */
 export async function classifyNat(
   port: DatagramPort,
   servers: readonly Endpoint[],

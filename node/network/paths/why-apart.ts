@@ -16,8 +16,8 @@ export interface ConnectionDiagnostics {
 }
 
 /**
- * Returns a short reason, or an empty string if this side sees no cause. The requester replaces "here" with this
- * provider's name.
+ * Returns a short reason, or an empty string if this side sees no cause. The requester replaces the word "here" in it
+ * with this provider's name.
  */
 export function explainNoConnection({ view, isFound, isInitiator, relays, refusals }: ConnectionDiagnostics): string {
   if (isFound) return isInitiator ? 'pings succeed but WireGuard gets no response: a firewall may block it' : ''

@@ -40,7 +40,7 @@ export type RelayNetwork = Pick<P2p, 'openRelayStream' | 'learn'>
 
 /**
  * Creates the function that joins relays for a job.
- * @param commit the signed envelope of the job's Commit message
+ * @param commit the envelope of the job's Commit, the requester's signed message that lists the job's members
  */
 export function relayJoiner(network: RelayNetwork, commit: Uint8Array): JoinRelay {
   return async (relay, peer, port, onMoved) => {

@@ -1,4 +1,7 @@
-/** Authorizes use of the tunnel relay. Only a job's members (its gang), as listed in the signed Commit, may use it. */
+/**
+ * Authorizes use of the tunnel relay. Only a job's members (its gang) may use it. They are listed in the Commit, the
+ * requester's signed message that confirms their leases.
+ */
 import { hash } from 'node:crypto'
 import { bodyDigest, openEnvelope, type Verify } from '../../../protocol/messages/envelope.ts'
 import { GRACE_MS, MAX_GRACE_MS, MAX_SKEW_MS } from '../../../protocol/limits.ts'
@@ -70,7 +73,9 @@ export class Gangs {
   }
 }
 
-/** Whether every listed member signed a grant for this attempt, so that a requester cannot list arbitrary peers. */
+/**
+ * Whether every listed member signed a lease grant for this attempt, so that a requester cannot list arbitrary peers.
+ */
 function isGranted({ from, body: { members, job, attempt } }: Signed<Commit>): boolean {
   return members.every(
     ({ peer, grant }) =>

@@ -1,6 +1,7 @@
 /**
- * A TURN-like UDP relay for the WireGuard tunnels of members that have no direct path. A public node serves only
- * members of a signed Commit. Each member requests its own allocation, and the relay pairs them by Commit and peer IDs.
+ * A TURN-like UDP relay for the WireGuard tunnels of members that have no direct path. A public node serves only the
+ * members that are listed in a job's Commit, a message signed by the requester. Each member requests its own
+ * allocation, and the relay pairs them by Commit and peer IDs.
  */
 import type * as z from 'zod'
 import { createHash, randomBytes } from 'node:crypto'

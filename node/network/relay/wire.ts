@@ -66,7 +66,7 @@ export function decodeBind(bytes: Uint8Array): Bind | undefined {
 export interface RelayRequest {
   /** The other member. */
   peer: string
-  /** The envelope of the Commit. */
+  /** The envelope of the job's Commit, the requester's signed message that lists the members. */
   commit: Uint8Array
 }
 

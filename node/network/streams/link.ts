@@ -1,5 +1,6 @@
 /**
- * Opens and accepts proxied TCP streams to and from one other member, over direct TLS if possible, or else over libp2p.
+ * Opens and accepts proxied TCP streams to and from one other member. Each runs over a carrier: a direct TLS socket if
+ * possible, or else a libp2p stream.
  */
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
@@ -15,8 +16,8 @@ import { MAX_STREAMS, type Session, type Sessions } from './sessions.ts'
 import { type Acceptor, dialTls, type StreamKey, streamKey } from './tls.ts'
 
 /**
- * A stream's destination: a latency test, the member's own mesh address, or the job's head address. It is not an IP
- * address, so a member can reach only the peer's own mesh addresses.
+ * A stream's destination: a latency test, the member's own mesh address, or the fixed address of the job's head node.
+ * It is not an IP address, so a member can reach only the peer's own mesh addresses.
  */
 export const Target = { ping: 0, member: 1, head: 2 } as const
 export type Target = (typeof Target)[keyof typeof Target]

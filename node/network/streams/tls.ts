@@ -30,7 +30,10 @@ export function streamKey(secret: Uint8Array, from: PeerId, to: PeerId): StreamK
   return { identity: derive('identity').toString('hex'), psk: derive('key') }
 }
 
-/** Handles the inbound streams that are authenticated with `key`. */
+/**
+ * Handles the inbound streams that are authenticated with `key`. The carrier is the TLS socket or libp2p stream that
+ * transports one of them.
+ */
 export interface Acceptor {
   key: StreamKey
   accept: (carrier: Duplex) => void

@@ -15,7 +15,10 @@ export interface Endpoint {
 /** How many addresses of one peer are considered. innernet has the same limit. */
 export const MAX_CANDIDATES = 10
 
-/** The benchmarking range, which our virtual endpoints use. */
+/**
+ * The benchmarking range. Swarm uses it for the fixed virtual endpoints that WireGuard sends to, which nftables
+ * redirects to the real ones.
+ */
 const VIRTUAL_ENDPOINT_RANGE = ipList(['198.18.0.0/15'])
 
 /**
@@ -39,16 +42,16 @@ export interface EndpointRules {
 }
 
 /** The addresses of a peer that this node may try, in the peer's order. */
-export function vetEndpoints(candidates: Endpoint[], vetting: EndpointRules): Endpoint[] {
-  const overlay = ipList(vetting.overlay ?? [])
+export function vetEndpoints(candidates: Endpoint[], rules: EndpointRules): Endpoint[] {
+  const overlay = ipList(rules.overlay ?? [])
   const seen = new Set<string>()
   return candidates.slice(0, MAX_CANDIDATES).filter(({ address, port }) => {
     const family = isIP(address)
     const key = `${address} ${port}`
     if (family === 0 || address.includes('%') || !Number.isInteger(port) || port < 1024 || port > 65535) return false
     if (seen.has(key) || isForbidden(address) || overlay.has(address)) return false
-    if (family === 6 && !vetting.hasIpv6) return false
-    if (ipKind(address) === 'loopback' && !vetting.allowLoopback) return false
+    if (family === 6 && !rules.hasIpv6) return false
+    if (ipKind(address) === 'loopback' && !rules.allowLoopback) return false
     seen.add(key)
     return true
   })

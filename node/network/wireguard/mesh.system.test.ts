@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import test from 'ava'
-import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../../machine/privileged/_lab.ts'
+import { jobName, probeTcp, ownerName, tempFolder, unavailableReason } from '../../machine/privileged/_lab.ts'
 import { namesOf } from '../../machine/privileged/names.ts'
 import { createPrivileged } from '../../machine/privileged/privileged.ts'
 import { generateWireguardKeys } from './keys.ts'
 import { allowedIps, HEAD_ADDRESS, JobMesh, MeshError, type MeshPeer, ownCidrs } from './mesh.ts'
 import { MeshPorts } from './ports.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

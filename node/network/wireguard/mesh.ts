@@ -52,6 +52,7 @@ export interface MeshPeer extends MemberAddresses, PathHints {
 export interface MeshOptions {
   privileged: Privileged
   name: JobName
+  /** The rules for validating peers' endpoints. */
   vetting: EndpointRules
   /**
    * Called once for each tunnel, when the peer's first authenticated packet has arrived. `ms` is the time since `open`.

@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram'
 import test from 'ava'
-import { runAny } from '../../machine/privileged/host/command.ts'
+import { runUnchecked } from '../../machine/privileged/host/command.ts'
 import { ownAddresses, vetEndpoints } from './endpoints.ts'
 import { generateWireguardKeys } from './keys.ts'
 import { MeshPortError, MeshPorts } from './ports.ts'
@@ -8,7 +8,9 @@ import { MeshPortError, MeshPorts } from './ports.ts'
 test('a public key is the same that wg derives from the private key', async (t) => {
   const { privateKey, publicKey } = generateWireguardKeys()
   t.is(privateKey.length, 32)
-  const wg = await runAny(['wg', 'pubkey'], `${Buffer.from(privateKey).toString('base64')}\n`).catch(() => undefined)
+  const wg = await runUnchecked(['wg', 'pubkey'], `${Buffer.from(privateKey).toString('base64')}\n`).catch(
+    () => undefined
+  )
   if (wg === undefined) t.log('wg is not installed: not compared with it')
   else t.is(wg.stdout.trim(), Buffer.from(publicKey).toString('base64'))
 })

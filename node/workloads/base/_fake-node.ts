@@ -7,7 +7,7 @@ import { type Duplex, duplexPair } from 'node:stream'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import { Invited } from '../../jobs/invitations/invited.ts'
+import { ServiceInvitations } from '../../jobs/invitations/invited.ts'
 import type { JobResult, JobSubmission, JobView, PortTarget } from '../../jobs/job.ts'
 import { createIdentity, createVerify } from '../../network/p2p/identity.ts'
 import { TransferError, type TransferErrorCode } from '../../files/transfer/errors.ts'
@@ -31,7 +31,7 @@ export class FakeNode implements ReplicaNode {
   readonly submitted: JobSubmission[] = []
   readonly identity = createIdentity()
   /** Reaches all fake nodes of this process. */
-  readonly invited = new Invited({
+  readonly invited = new ServiceInvitations({
     network: 'fake',
     p2p: { self: this.identity.peer, addrs: () => [], learn: () => {} },
     client: { service: async (peer, key) => await this.#visit(peer, key) },

@@ -1,4 +1,7 @@
-/** Workloads never upload their output directory. A program that looks for the user's files in it would succeed without them. */
+/**
+ * Warns about user files in a workload's output directory. That directory is never uploaded, so a program that looks
+ * for files in it would silently run without them.
+ */
 import { readdir } from 'node:fs/promises'
 import { isAbsolute, relative, sep } from 'node:path'
 import { isResultFolder } from '../../files/ignored-results.ts'

@@ -1,4 +1,7 @@
-/** Keeps `--only`, `--forget` and the rules of datasets in force for the jobs of a workload. */
+/**
+ * Keeps privacy restrictions in force for the jobs of a workload: `--only` (which providers may run a job), `--forget`
+ * (providers retain nothing of it), and the provider restrictions of datasets.
+ */
 import { ANYONE, isWithin } from '../../core/text/only.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ProgramJob } from './program-job.ts'
@@ -23,7 +26,7 @@ export function restrictions(rules: Iterable<string>): { restrictedBy?: string[]
 }
 
 /** The providers that a job may use: its `--only`, or else the setting `only` at the time of its submission. */
-export function ruleOf({ only, origin }: ProgramJob): string {
+export function allowedProvidersOf({ only, origin }: ProgramJob): string {
   return only ?? (origin?.setting || ANYONE)
 }
 
@@ -40,7 +43,8 @@ export function inheritPrivacy(service: ProgramJob, training: ProgramJob): Progr
 /** Whether jobs that were submitted as `previous` may violate the `--only` or `--forget` of `current`. */
 export function mayBeStricter(current: ProgramJob, previous: ProgramJob): boolean {
   return (
-    !isWithin(ruleOf(previous), ruleOf(current)) || (current.needs.forget === true && previous.needs.forget !== true)
+    !isWithin(allowedProvidersOf(previous), allowedProvidersOf(current)) ||
+    (current.needs.forget === true && previous.needs.forget !== true)
   )
 }
 
@@ -66,9 +70,10 @@ export function checkPrivacyKept(
   }
   // A setting that the user has chosen replaces an earlier setting, but not an earlier `--only`.
   const isWidened = (job: ProgramJob): boolean =>
-    (job.only !== undefined || !current.origin?.setting) && !isWithin(ruleOf(current), ruleOf(job))
+    (job.only !== undefined || !current.origin?.setting) &&
+    !isWithin(allowedProvidersOf(current), allowedProvidersOf(job))
   if (current.only === undefined && previous.every(isWidened))
-    refuse(`--only ${ruleOf(first)}`, `allow other providers with --only ${ruleOf(current)}`)
+    refuse(`--only ${allowedProvidersOf(first)}`, `allow other providers with --only ${allowedProvidersOf(current)}`)
   if (current.needs.forget !== true && previous.every(({ needs }) => needs.forget === true))
     refuse('--forget', 'choose another name')
 }

@@ -32,7 +32,8 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
 }
 
 /**
- * Removes `needs.packed`, for comparing jobs. It does not affect results, and in 0.3.0 the same command did not set it.
+ * Removes `needs.packed` (whether the job may share a unit with others), for comparing jobs. It does not affect
+ * results, and in 0.3.0 the same command did not set it.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
   return { ...job, needs: { ...job.needs, packed: undefined } }

@@ -9,6 +9,7 @@ import type { WorkloadCosts } from '../../jobs/costs/ledger.ts'
 
 export interface RunView {
   state: string
+  /** When the run was started. */
   openedAt: number
   /** Incremented on each change, so that `wait` can wait for the next one. */
   version: number
@@ -25,7 +26,7 @@ export interface Run<View> extends Workload {
   stop: () => void | Promise<void>
 }
 
-/** The singular and plural display name of each kind, and its CLI command. */
+/** For each kind: its singular (`one`) and plural (`all`) display name, and its CLI command. `steps` is a pipeline. */
 const KIND_LABELS = {
   study: { one: 'study', all: 'studies', command: 'tune' },
   map: { one: 'map', all: 'maps', command: 'map' },

@@ -11,6 +11,8 @@ const MB_PER_MIB = 1.048_576
 /**
  * Returns a text such as `needs a provider with 2 cores and 4 GB free: 1 that would fit is busy`. Empty if the job is
  * not waiting for such a reason.
+ * `job.funnel` summarizes the search for providers, with their refusals. `needs.packed` means that a job without GPUs
+ * may share a machine with other jobs.
  * @param jobs returns all jobs of this node
  */
 export function waitingText({ needs }: ProgramJob, job: JobView | undefined, jobs: () => readonly JobView[]): string {

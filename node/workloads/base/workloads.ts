@@ -59,8 +59,8 @@ export abstract class Workloads<E extends Workload, State> {
   }
 
   /**
-   * Makes all jobs of a workload use the same commit of each model that they load by name. A map that runs as a
-   * pipeline step keeps its pipeline's pins.
+   * Makes all jobs of a workload use the same commit of each model that they load by name. These pinned commits are
+   * stored in `file`. A map that runs as a pipeline step keeps its pipeline's pins.
    */
   protected withPins<Job extends ProgramJob>(name: string, job: Job, file = HUB_PINS_FILE): Job {
     return { ...job, origin: { pins: join(basename(this.root), name, file), ...job.origin } }

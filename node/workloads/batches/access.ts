@@ -1,4 +1,8 @@
-/** Routes a batch's requests to replicas of the service that serves its model, within the limits of its API key. */
+/**
+ * Routes the requests of a batch (OpenAI's Batch API) to replicas of the service that serves its model, within the
+ * limits of its API key. Batches use only spare capacity: the service's `spare` scheduler lists them, and its `place`
+ * method waits for a free slot at a replica.
+ */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Changes } from '../../core/changes.ts'
 import { errorBody, type Refusal } from '../base/api-errors.ts'
@@ -29,9 +33,12 @@ export interface AccessOptions {
   guest: Guest | undefined
   /** Finds the service that serves the model. Returns undefined while there is none. */
   find: () => Served | undefined
-  /** Lists the batch while it has no service. */
+  /** The registry in which the batch is listed while it has no service. */
   orphans: Pick<BatchRegistry, 'join'>
-  /** Rejects if the batch's input file belongs to a dataset that this replica may not receive. */
+  /**
+   * Checks the dataset rules, which restrict the providers that may receive a dataset. Rejects if the batch's input
+   * file belongs to a dataset that this replica may not receive.
+   */
   checkRules: (job: string) => Promise<void>
   metrics: ServiceMetrics
   view: () => BatchView
@@ -59,6 +66,7 @@ export class BatchDispatcher implements RequestRouter {
     return this.#waitReason
   }
 
+  /** Waits for a slot at a replica for one request. Resolves with undefined if the batch ends first. */
   async admit(): Promise<Admission | undefined> {
     const { find, guest, model, orphans } = this.#options
     while (!this.signal.aborted) {
@@ -71,7 +79,7 @@ export class BatchDispatcher implements RequestRouter {
       }
       // Check the key's limits before taking a slot: a batch that must wait needs no replica.
       const refusal = guest?.refusal
-      // A concurrency limit is not shown as a wait, because the batch still makes progress.
+      // A concurrency limit (`mostRequests`) is not shown as a wait, because the batch still makes progress.
       this.#waitReason = refusal?.mostRequests === undefined ? refusal?.message : undefined
       if (refusal !== undefined) {
         await this.#waitForLimit(refusal)

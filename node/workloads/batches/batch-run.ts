@@ -1,4 +1,8 @@
-/** Runs one batch: validates its input file, sends each request, and writes the output and error files. */
+/**
+ * Runs one batch of OpenAI's Batch API: validates its input file, sends each request, and writes the output and error
+ * files. A batch's `owner` is the digest of the API key that created it, or '' for local clients. A guest is a client
+ * with such a key.
+ */
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Semaphore } from '../../core/semaphore.ts'
@@ -29,15 +33,17 @@ const NO_LIMIT_MS = 86_400_000 * 20
 /** The delay before a retry when the disk is full. */
 const RETRY_MS = 1000
 
+/** The dependencies that all batches share. */
 export interface BatchParts {
   files: ClientFiles
+  /** Rejects if one of the paths belongs to a dataset that the job's providers may not receive. */
   admit: DatasetRules['admit']
   /** Finds the service that serves a model, among those that the batch's owner may use. */
   find: (model: string, guest: Guest | undefined) => Served | Refusal
-  /** Lists batches whose service was stopped. */
+  /** The registry that lists batches whose service was stopped. */
   orphans: Pick<BatchRegistry, 'join'>
   metrics: () => Promise<ServiceMetrics>
-  /** Undefined if the API key was removed. */
+  /** Looks up an API key by its digest. Resolves with undefined if the key was removed. */
   guest: (owner: string) => Promise<Guest | undefined>
 }
 
@@ -56,7 +62,7 @@ export class BatchRun implements Workload {
   readonly #state: SavedState<BatchRecord>
   readonly #results: Results
   readonly #stopped = new AbortController()
-  #access: BatchDispatcher | undefined
+  #dispatcher: BatchDispatcher | undefined
   #stopReason: StopReason | undefined
   #running: Promise<void> = Promise.resolve()
 
@@ -78,7 +84,7 @@ export class BatchRun implements Workload {
     const { batch } = this.#state.value
     if (hasEnded(batch)) return batch
     const { completed, failed, usage } = this.#results
-    const waits = this.#state.trouble || this.#access?.waits
+    const waits = this.#state.trouble || this.#dispatcher?.waits
     const request_counts = { ...batch.request_counts, completed, failed }
     return { ...batch, request_counts, usage, ...(waits === undefined ? {} : { waits }) }
   }
@@ -107,10 +113,10 @@ export class BatchRun implements Workload {
     await this.#running
   }
 
-  #stop(end: StopReason): void {
+  #stop(reason: StopReason): void {
     // Shutdown takes precedence: the node finishes the batch after its restart.
-    if (end === 'left') this.#stopReason = end
-    else this.#stopReason ??= end
+    if (reason === 'left') this.#stopReason = reason
+    else this.#stopReason ??= reason
     this.#stopped.abort()
   }
 
@@ -164,7 +170,7 @@ export class BatchRun implements Workload {
     const { id, endpoint, model: requestedModel, input_file_id: file } = this.batch
     const { signal } = this.#stopped
     const model = requestedModel ?? ''
-    const access = new BatchDispatcher({
+    const dispatcher = new BatchDispatcher({
       path: endpoint,
       model,
       guest,
@@ -182,19 +188,20 @@ export class BatchRun implements Workload {
         return { batch: id, key: guest?.record.name, total, done: completed + failed }
       }
     })
-    this.#access = access
+    this.#dispatcher = dispatcher
     const memory = new Semaphore(MAX_IN_FLIGHT_BYTES)
+    // Requests that are suspected of crashing replicas go through this queue, one at a time.
     const suspectQueue = new Queue()
     const inFlight = new Set<Promise<void>>()
     const run = async (request: BatchRequest, admission: Admission): Promise<void> => {
-      const result = await new LineRun(access, suspectQueue).run(request, admission)
+      const result = await new LineRun(dispatcher, suspectQueue).run(request, admission)
       if (result !== undefined) await this.#results.add(result)
     }
     try {
       for await (const request of readBatchRequests(files.path(file))) {
         if (this.#results.has(request.customId)) continue
         const bytes = Math.max(MIN_REQUEST_BYTES, request.body.length)
-        const admission = (await memory.acquire(bytes, NO_LIMIT_MS, signal)) ? await access.admit() : undefined
+        const admission = (await memory.acquire(bytes, NO_LIMIT_MS, signal)) ? await dispatcher.admit() : undefined
         if (admission === undefined) break
         const task: Promise<void> = run(request, admission).finally(() => {
           memory.release(bytes)
@@ -204,35 +211,35 @@ export class BatchRun implements Workload {
       }
       await Promise.all(inFlight)
     } finally {
-      access.close()
+      dispatcher.close()
     }
   }
 
   async #finish(): Promise<void> {
     const { input_file_id: file, request_counts: counts, status } = this.batch
     const isComplete = counts.completed + counts.failed === counts.total && status !== BatchStatus.cancelling
-    const end = this.#stopReason === 'expired' || this.#stopReason === 'cancelled' ? this.#stopReason : undefined
+    const stopReason = this.#stopReason === 'expired' || this.#stopReason === 'cancelled' ? this.#stopReason : undefined
     if (isComplete) await this.#save((batch) => ({ ...batch, status: BatchStatus.finalizing, finalizing_at: nowS() }))
-    else if (end !== undefined) await this.#failRemaining(this.#parts.files.path(file), NOT_EXECUTED[end])
+    else if (stopReason !== undefined) await this.#failRemaining(this.#parts.files.path(file), NOT_EXECUTED[stopReason])
     const { outputId, errorId } = this.#state.value
     const output_file_id = await this.#publish(outputId, this.#results.output, 'output')
     const error_file_id = await this.#publish(errorId, this.#results.errors, 'error')
     // The node resumes here after its restart.
     if (this.#stopReason === 'left') return
-    const ended = isComplete ? BatchStatus.completed : (end ?? BatchStatus.cancelled)
+    const finalStatus = isComplete ? BatchStatus.completed : (stopReason ?? BatchStatus.cancelled)
     const { request_counts, usage } = this.batch
     const results = { request_counts, usage, output_file_id, error_file_id }
-    await this.#save((batch) => ({ ...batch, ...results, status: ended, [`${ended}_at`]: nowS() }))
+    await this.#save((batch) => ({ ...batch, ...results, status: finalStatus, [`${finalStatus}_at`]: nowS() }))
     if (!hasEnded(this.#state.value.batch)) return
     for (const { path } of [this.#results.output, this.#results.errors]) await rm(path, { force: true })
   }
 
   async #failRemaining(path: string, error: { code: string; message: string }): Promise<void> {
-    let last: Promise<void> | undefined
+    let lastWrite: Promise<void> | undefined
     for await (const { customId } of readBatchRequests(path))
-      if (!this.#results.has(customId)) last = this.#results.add({ customId, error })
+      if (!this.#results.has(customId)) lastWrite = this.#results.add({ customId, error })
     // Results are written in order, so it is enough to wait for the last.
-    await last
+    await lastWrite
   }
 
   /** Adds a result file to the Files API and returns its ID, or null if it is empty. */

@@ -1,4 +1,7 @@
-/** The Batch API: files of requests that this node's services process when they have spare capacity. */
+/**
+ * The Batch API: files of requests that this node's services process when they have spare capacity. The `owner` of a
+ * batch is the digest of the API key that created it, or '' for local clients. A guest is a client with such a key.
+ */
 import { join } from 'node:path'
 import { BATCH_FILE_TTL_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'

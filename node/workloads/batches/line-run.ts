@@ -1,6 +1,6 @@
 /**
- * Retries one request of a batch until it has a result. It survives lost replicas, and detects requests that crash
- * them.
+ * Retries one request of a batch (one line of its input file) until it has a result. It survives lost replicas, and
+ * detects requests that crash them.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Queue } from '../../core/queues.ts'
@@ -19,7 +19,8 @@ const MAX_TRIES = 8
 const FIRST_WAIT_MS = 500
 const MAX_WAIT_MS = 60_000
 /**
- * A request that has lost this many replicas may be crashing them. Such suspect requests are then sent one at a time.
+ * If this many replicas were lost while handling a request, it may be crashing them. Such suspect requests are then
+ * sent one at a time.
  */
 const SUSPECT_AFTER_LOSSES = 2
 const MAX_LOSSES = 5
@@ -102,8 +103,8 @@ export class LineRun {
 }
 
 /**
- * Returns the body as single-line JSON. An error body that is not JSON is wrapped in an error object. @throws if a
- * successful response is not JSON
+ * Returns the body as single-line JSON. An error body that is not JSON is wrapped in an error object.
+ * @throws if a successful response is not JSON
  */
 function toJsonLine(bytes: Buffer, status: number): { body: string; fields: object } {
   const text = bytes.toString('utf8')

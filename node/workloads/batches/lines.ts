@@ -1,6 +1,6 @@
 /** Streams the lines of a file of any size. */
 import { createReadStream } from 'node:fs'
-import { asUtf8, withoutUtf8Mark } from '../../core/disk/text-file.ts'
+import { asUtf8, withoutUtf8Bom } from '../../core/disk/text-file.ts'
 
 const CHUNK_BYTES = 256 * 1024
 const NEWLINE = 0x0a
@@ -27,7 +27,7 @@ export function linesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
  */
 export async function* textLinesOf(path: string, maxBytes: number): AsyncGenerator<Line> {
   for await (const line of splitLines(asUtf8(readChunks(path), 'The input file'), maxBytes))
-    yield { ...line, bytes: line.bytes && withoutUtf8Mark(line.bytes) }
+    yield { ...line, bytes: line.bytes && withoutUtf8Bom(line.bytes) }
 }
 
 async function* readChunks(path: string): AsyncGenerator<Buffer> {

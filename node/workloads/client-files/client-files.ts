@@ -15,7 +15,7 @@ import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { createdMsOf, nextCreatedMs } from './creation-order.ts'
 
 const GIB = 1024 * 1024 * 1024
-/** The storage quotas: one for all local clients together, and one for each guest API key. */
+/** The storage quotas: one for all local clients together, and one for each guest (a client with an API key). */
 const MAX_LOCAL_BYTES = 20 * GIB
 const MAX_GUEST_BYTES = 2 * GIB
 /** How long batch files are kept, in seconds. It is the same as at OpenAI. */

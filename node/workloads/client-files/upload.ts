@@ -16,7 +16,11 @@ const MAX_TTL_S = BATCH_FILE_TTL_S
 /** Validates an uploaded file on disk. Throws a `RefusedError` if it cannot be used. */
 export type Check = (path: string, file: { filename: string; purpose: string }) => Promise<void>
 
-/** @throws RefusedError */
+/**
+ * Stores the request's file.
+ * @param owner the digest of the client's API key, or '' for local clients
+ * @throws RefusedError
+ */
 export async function receiveUpload(
   files: ClientFiles,
   request: Request,

@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { Attachment, JobResult, JobSubmission, JobView } from '../../jobs/job.ts'
 import { FakeNode, type Program } from '../base/_fake-node.ts'
-import { FrameReader, Received, Sent } from '../../files/transfer/shell-frames.ts'
+import { FrameReader, ReceivedFrameType, SentFrameType } from '../../files/transfer/shell-frames.ts'
 
 /** Plays a program that trains: writes to `output`, and rejects if it fails. */
 export type Trainer = (
@@ -81,12 +81,12 @@ export class TuningNode extends FakeNode {
   /** Takes a folder as the program for copies does in a job. */
   async attach(job: string): Promise<Attachment> {
     const reader = new FrameReader((letter, content) => {
-      if (letter === Sent.start) {
+      if (letter === SentFrameType.start) {
         const { argv } = JSON.parse(content.toString()) as { argv: string[] }
         this.copied.push({ job, folder: basename(argv.at(-1) ?? '') })
       }
-      if (letter !== Sent.inputEnd) return
-      connection.push(Buffer.concat([Buffer.from(Received.exit), Buffer.from([0, 0, 0, 1]), Buffer.from('0')]))
+      if (letter !== SentFrameType.inputEnd) return
+      connection.push(Buffer.concat([Buffer.from(ReceivedFrameType.exit), Buffer.from([0, 0, 0, 1]), Buffer.from('0')]))
     })
     const connection = new Duplex({
       read: () => {},

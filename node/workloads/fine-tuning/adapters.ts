@@ -1,4 +1,7 @@
-/** Ensures that every replica of a service has loaded the adapters that were fine-tuned for it. */
+/**
+ * Ensures that every replica of a service has loaded the LoRA adapters that were fine-tuned for it. A `setup` is a
+ * service's saved configuration.
+ */
 import { createHash } from 'node:crypto'
 import { readdir, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -52,7 +55,9 @@ export class Adapters {
   readonly #refused = new Set<string>()
   /** The most recent adapter error of each service. */
   readonly #lastError = new Map<string, string>()
-  /** Pending `untilLoaded` calls, keyed by model. */
+  /**
+   * The abort controller of each pending `untilLoaded` call, keyed by model. It is aborted if the adapter is refused.
+   */
   readonly #waiting = new Map<string, AbortController>()
   #changed = new AbortController()
 
@@ -139,8 +144,8 @@ export class Adapters {
     const results = await Promise.all(
       replicas.map(async ({ job }) => {
         for (const [model, folder] of adapters) {
-          const loading = await this.#load(setup, job, model, folder)
-          if (loading === 'unable' || loading === 'lost') return loading
+          const loadResult = await this.#load(setup, job, model, folder)
+          if (loadResult === 'unable' || loadResult === 'lost') return loadResult
         }
         return 'loaded'
       })
@@ -149,6 +154,11 @@ export class Adapters {
     return !results.includes('lost')
   }
 
+  /**
+   * Copies an adapter to a replica and loads it. Resolves with `unable` if the engine must restart to load adapters,
+   * and with `lost` if the attempt must be retried. `datasetRules.admit` throws a `PeopleError` if the replica's
+   * provider may not receive the adapter.
+   */
   async #load(setup: ServiceSetup, job: JobId, model: string, folder: string): Promise<AdapterLoadResult | 'lost'> {
     const handledModels = this.#handledModels.get(job) ?? new Set()
     this.#handledModels.set(job, handledModels)
@@ -163,15 +173,21 @@ export class Adapters {
         await sendFolder(this.#node, { job, rank }, folder, this.#closed.signal)
       const [path = ''] = await Promise.all(ranks.map(send))
       const sendRequest = connections.ask.bind(connections)
-      const loading = await loadAdapter(sendRequest, setup.tuning?.engine ?? 'vllm', model, path, this.#closed.signal)
-      if (loading === 'unable') {
+      const loadResult = await loadAdapter(
+        sendRequest,
+        setup.tuning?.engine ?? 'vllm',
+        model,
+        path,
+        this.#closed.signal
+      )
+      if (loadResult === 'unable') {
         this.#restarting.add(setup.name)
-        return loading
+        return loadResult
       }
       handledModels.add(model)
-      if (loading === 'loaded') this.#services.get(setup.name)?.addModel(job, model)
-      else this.#refuse(setup.name, model, loading.refused)
-      return loading
+      if (loadResult === 'loaded') this.#services.get(setup.name)?.addModel(job, model)
+      else this.#refuse(setup.name, model, loadResult.refused)
+      return loadResult
     } catch (error) {
       if (error instanceof PeopleError) {
         handledModels.add(model)
@@ -192,7 +208,11 @@ export class Adapters {
     this.#waiting.get(model)?.abort()
   }
 
-  /** Updates the service with a dataset of all adapters. Its replicas are replaced one by one, without downtime. */
+  /**
+   * Updates the service with a dataset of all adapters. Its replicas are replaced one by one, without downtime.
+   * `takenBack` is set if the service's last update failed and was rolled back, and `hasAnswered` once the updated
+   * service has responded.
+   */
   async #restartWithAdapters(setup: ServiceSetup, allAdapters: Map<string, string>): Promise<boolean> {
     const { name, job, takenBack, hasAnswered } = setup
     const root = join(this.#datasetsDir, name)
@@ -207,9 +227,9 @@ export class Adapters {
       return true
     }
     if (takenBack !== undefined && this.#lastDataset.get(name) === desiredPath) {
-      const running = currentPath === undefined ? [] : await readdir(currentPath).catch(() => [])
+      const currentFolders = currentPath === undefined ? [] : await readdir(currentPath).catch(() => [])
       for (const [model, folder] of adapters) {
-        if (running.includes(basename(folder))) continue
+        if (currentFolders.includes(basename(folder))) continue
         this.#refused.add(folder)
         this.#refuse(name, model, takenBack.failure)
       }

@@ -7,7 +7,10 @@ import { isHubAddress, isRepository } from '../../files/models/address.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import type { ModelFiles } from './memory.ts'
 
-/** Returns undefined unless the model's config is on a hub or in a local directory. */
+/**
+ * Takes the `fineTuning` section of a service file. Returns undefined unless the model's config is on a hub or in a
+ * local directory.
+ */
 export async function describeBase(
   data: Pick<DataNode, 'describe'>,
   { model, job }: TuningPlan

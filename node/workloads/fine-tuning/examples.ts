@@ -18,6 +18,7 @@ export const checkUpload: Check = async (path, { filename, purpose }) => {
 /**
  * Validates a file for a fine-tuning job, and resolves with warnings.
  * @param param the request field that refers to the file
+ * @param plan the service's `fineTuning` section. Its `program` is set if the service has a custom training script
  * @throws RefusedError
  */
 export async function checkForJob(files: ClientFiles, id: string, param: string, plan: TuningPlan): Promise<string[]> {

@@ -172,7 +172,10 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     throw new RefusedError(400, 'not_tunable', message, 'model')
   }
 
-  /** The directories of a service's adapters, keyed by model name. */
+  /**
+   * The directories of a service's adapters, keyed by model name. A cancelled job counts only if it saved an unfinished
+   * adapter.
+   */
   adaptersOf(setup: ServiceSetup): Map<string, string> {
     const serviceRuns = this.all.filter(
       ({ record: { job, service, base } }) =>

@@ -1,4 +1,8 @@
-/** Estimates the memory that `program/` needs to train a model. The sizes are calculated, not measured on GPUs. */
+/**
+ * Estimates the memory that the training program in `program/` needs for a model, both on one GPU and with a split,
+ * which divides the model's layers among several GPUs as pipeline stages. The sizes are calculated, not measured on
+ * GPUs.
+ */
 import { readFileSync } from 'node:fs'
 import type { Split } from '../../../protocol/fit/split.ts'
 import type { KnownModel } from '../../files/models/known-model.ts'
@@ -71,7 +75,7 @@ export function trainingMemory(model: ModelFiles, longestBytes: number, env: Var
   // Bytes per token. With gradient checkpointing, only one layer keeps all its activations, and the others keep their
   // input.
   const activations = 48 * hidden + 20 * intermediate
-  const input = 2 * hidden
+  const layerInputBytes = 2 * hidden
   const logits = vocabulary * BYTES_PER_LOGIT
   const { unsplit, split, inFlight } = tokensOf(longestBytes, env)
   const embeddingAndHeadBytes = (unquantizedBytes: number): number =>
@@ -82,11 +86,12 @@ export function trainingMemory(model: ModelFiles, longestBytes: number, env: Var
   return {
     unsplittable: whyUnsplittable(model, shape),
     gpuMib: byBits(
-      (bits) => memberMib(unsplit) + mib(layers * (layerBytes(bits, 2) + unsplit * input) + embeddingAndHeadBytes(2))
+      (bits) =>
+        memberMib(unsplit) + mib(layers * (layerBytes(bits, 2) + unsplit * layerInputBytes) + embeddingAndHeadBytes(2))
     ),
     stages: byBits((bits) => ({
       layers,
-      layerMib: mib(layerBytes(bits, 2) + inFlight * input),
+      layerMib: mib(layerBytes(bits, 2) + inFlight * layerInputBytes),
       memberMib: memberMib(split),
       firstMib: mib(2 * embedding),
       lastMib: mib(2 * embedding + split * logits)

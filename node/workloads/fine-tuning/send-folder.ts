@@ -6,10 +6,11 @@ import { pipeline } from 'node:stream/promises'
 import { writeTar } from '../../files/archive/write-tar.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { Inside } from '../../lease/sandbox/spec.ts'
-import { frame, FrameReader, Received, Sent } from '../../files/transfer/shell-frames.ts'
+import { SandboxPaths } from '../../lease/sandbox/spec.ts'
+import { frame, FrameReader, ReceivedFrameType, SentFrameType } from '../../files/transfer/shell-frames.ts'
 
-const COPY_SCRIPT = `${Inside.swarm}/_swarm_attach/files.py`
+/** `SandboxPaths` has the well-known paths in a sandbox. `SandboxPaths.ray` is the job's home directory. */
+const COPY_SCRIPT = `${SandboxPaths.swarm}/_swarm_attach/files.py`
 /** The end marker that the helper expects after the last file. */
 const END_MARKER = 'complete'
 /** The idle timeout, because a stalled provider would hold up the other replicas. */
@@ -35,8 +36,8 @@ export async function sendFolder(
     const exited = waitForExit(connection)
     exited.catch(() => {})
     addAbortSignal(AbortSignal.any([cancelSignal, idleAbort.signal]), connection)
-    const argv = ['python', '-I', COPY_SCRIPT, 'receive', Inside.ray, name]
-    connection.write(frame(Sent.start, JSON.stringify({ argv, variables: { _SWARM_PRINTS_ROOT: '1' } })))
+    const argv = ['python', '-I', COPY_SCRIPT, 'receive', SandboxPaths.ray, name]
+    connection.write(frame(SentFrameType.start, JSON.stringify({ argv, variables: { _SWARM_PRINTS_ROOT: '1' } })))
     const sent = pipeline(
       framesOf(dir, () => void timer.refresh()),
       connection,
@@ -44,9 +45,9 @@ export async function sendFolder(
     )
     // If the helper exits early, its error is more informative than the broken pipe.
     await Promise.race([sent, exited])
-    // A replica's members have different sandbox roots, but its engine gets one path for all. So the path is relative
-    // if there is a root.
-    return `${(await exited) ? '..' : ''}${Inside.ray}/${name}`
+    // A sandbox's paths may be under a root prefix (`$SWARM_ROOT`). It differs between a replica's members, but the
+    // engine gets one path for all of them. So the path is relative if there is a prefix.
+    return `${(await exited) ? '..' : ''}${SandboxPaths.ray}/${name}`
   } finally {
     clearTimeout(timer)
     connection.destroy()
@@ -63,21 +64,24 @@ async function* framesOf(dir: string, onChunk: () => void): AsyncGenerator<Buffe
   ]
   for await (const chunk of writeTar(dirname(dir), entries, { files: 0, bytes: 0, leftOut: [] })) {
     onChunk()
-    yield frame(Sent.input, chunk)
+    yield frame(SentFrameType.input, chunk)
   }
-  yield frame(Sent.input, END_MARKER)
-  yield frame(Sent.inputEnd)
+  yield frame(SentFrameType.input, END_MARKER)
+  yield frame(SentFrameType.inputEnd)
 }
 
-/** Resolves when the helper has exited successfully, with whether its sandbox has a root prefix. */
+/**
+ * Resolves when the helper has exited successfully, with whether its sandbox has a root prefix. The helper prints only
+ * that prefix to stdout.
+ */
 async function waitForExit(connection: Duplex): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>()
   let hasRoot = false
   let stderr = ''
   const reader = new FrameReader((frameType, content) => {
-    if (frameType === Received.errors) stderr = (stderr + content.toString()).slice(0, MAX_ERROR_CHARS)
-    hasRoot ||= frameType === Received.output
-    if (frameType !== Received.exit) return
+    if (frameType === ReceivedFrameType.errors) stderr = (stderr + content.toString()).slice(0, MAX_ERROR_CHARS)
+    hasRoot ||= frameType === ReceivedFrameType.output
+    if (frameType !== ReceivedFrameType.exit) return
     if (content.toString() === '0') resolve(hasRoot)
     else reject(new Error(stderr.trim() === '' ? 'the copy failed in the job' : stderr.trim()))
   })

@@ -29,6 +29,10 @@ export function withGpuSizing<Job extends Sizable>(job: Job, memory: TrainingMem
   return { ...job, env, needs: { ...needs, gpus }, ...(split && { split }) }
 }
 
+/**
+ * How to divide the model's layers among several GPUs. `data` names the dataset with the base model. Undefined if the
+ * model cannot be split.
+ */
 function splitOf(
   { stages, unsplittable }: TrainingMemory,
   bits: BaseBits,

@@ -52,7 +52,10 @@ async function readResultJson(file: string): Promise<unknown> {
   }
 }
 
-/** Copies an adapter's files. Resolves with false if there are no weights, which can be too large to be downloaded. */
+/**
+ * Copies an adapter's files. Resolves with false if there are no weights, for example because they were too large to
+ * download.
+ */
 export async function copyAdapter(from: string, into: string): Promise<boolean> {
   const entries = await readdir(from, { withFileTypes: true }).catch(() => [])
   const files = entries.filter((entry) => entry.isFile() && ADAPTER_FILE_PATTERN.test(entry.name))

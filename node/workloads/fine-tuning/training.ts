@@ -1,4 +1,7 @@
-/** Submits the Swarm job that trains an adapter. */
+/**
+ * Submits the Swarm job that trains an adapter. `plan` is the `fineTuning` section of the service file, and
+ * `plan.program` its custom training script, if it has one.
+ */
 import { copyFile, cp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -109,8 +112,8 @@ async function submit(
     output,
     waitMs: PROVIDER_WAIT_MS
   }
-  const longest = Math.max(...sets.map(({ longestBytes = 0 }) => longestBytes))
-  return (await node.submit(applyMemoryEstimate(plan, model, withTimeLimit(submission), longest))).job
+  const maxExampleBytes = Math.max(...sets.map(({ longestBytes = 0 }) => longestBytes))
+  return (await node.submit(applyMemoryEstimate(plan, model, withTimeLimit(submission), maxExampleBytes))).job
 }
 
 /** Validates an uploaded file, and converts it to the built-in program's format if necessary. */
@@ -139,8 +142,8 @@ function refuseIgnoredAdapter(command: readonly string[], model: ModelFiles | un
 }
 
 /**
- * Applies the memory estimate. It is valid only for the built-in program and requirements, because custom ones may lack
- * bitsandbytes.
+ * Applies the memory estimate. It is valid only for the built-in program, and only with the built-in requirements,
+ * because custom requirements may lack bitsandbytes.
  */
 function applyMemoryEstimate(
   plan: TuningPlan,

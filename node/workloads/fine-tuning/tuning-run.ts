@@ -42,7 +42,7 @@ export class TuningRun implements Workload {
     return this.#state.value
   }
 
-  /** The job as API clients see it. */
+  /** The job as API clients see it. `waits` says why its state cannot be saved at the moment, such as a full disk. */
   get job(): TuningJob {
     const { trouble, value } = this.#state
     const job = { ...value.job, ...costField(this.#parts.node.costs.of(this.folder.workload)) }
@@ -201,11 +201,14 @@ export class TuningRun implements Workload {
     const { job, service, suffix } = this.record
     const result = await readResult(output)
     await this.#logCounts(result)
-    const last = result.metrics.at(-1)
+    const lastMetrics = result.metrics.at(-1)
     const lastLoggedStep = this.folder.events().find(({ type }) => type === 'metrics')?.data?.['step'] ?? 0
     // The program exits right after its last progress report, which may therefore never have been sent.
-    if (last !== undefined && last.step > lastLoggedStep)
-      await this.#onStep(last.step, { train_loss: last.train_loss ?? null, total_steps: last.step })
+    if (lastMetrics !== undefined && lastMetrics.step > lastLoggedStep)
+      await this.#onStep(lastMetrics.step, {
+        train_loss: lastMetrics.train_loss ?? null,
+        total_steps: lastMetrics.step
+      })
 
     const model = modelName(job, service, suffix)
     if (!(await this.#saveAdapters(output, model, result, signal)))

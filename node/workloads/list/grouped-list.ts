@@ -68,26 +68,26 @@ export class GroupedList {
     }
   }
 
-  /** Returns at least the `count` newest rows after the cursor `before`, newest first. */
+  /** Returns at least the `count` newest rows that are older than the cursor `before`, newest first. */
   async #rows(query: JobQuery, before: Position | undefined, count: number): Promise<Row[]> {
     // The dashboard polls for active rows constantly, so avoid reading the files of ended workloads for them.
     const isActiveOnly = query.states?.every((state) => state === 'active') === true
     const { rows, unlisted } = await this.#workloads(isActiveOnly)
     const isOnPage = (row: Row): boolean => before === undefined || newestFirst(before, positionOf(row)) < 0
-    const find = async (within: string[], states = query.states): Promise<ListedJob[]> => {
+    const findJobs = async (within: string[], states = query.states): Promise<ListedJob[]> => {
       if (within.length === 0 || states?.length === 0) return []
       const jobQuery = { ...query, states, within, before: undefined, olderThan: before, limit: count }
       return (await this.#parts.node.listJobs(jobQuery)).jobs
     }
     // If a workload does not match the query, those of its jobs that match on their own are shown individually.
-    const hidden = rows.filter((row) => !rowMatches(row, query))
+    const unmatchedRows = rows.filter((row) => !rowMatches(row, query))
     const jobStates = query.states?.filter((state) => !WORKLOAD_STATES.has(state)) ?? []
     const liveStates = query.states?.filter((state) => state === 'active' || state === 'running') ?? []
     const found = await Promise.all([
-      find([NO_PARENT, ...unlisted, ...hidden.filter((row) => shouldSearchJobs(row, query)).map(parentKey)]),
-      find(hidden.map(parentKey), jobStates),
+      findJobs([NO_PARENT, ...unlisted, ...unmatchedRows.filter((row) => shouldSearchJobs(row, query)).map(parentKey)]),
+      findJobs(unmatchedRows.map(parentKey), jobStates),
       // A job that outlives its workload may still cost money.
-      find(hidden.filter((row) => !isActive(row)).map(parentKey), liveStates)
+      findJobs(unmatchedRows.filter((row) => !isActive(row)).map(parentKey), liveStates)
     ])
     return rowsOf([{ jobs: found.flat(), workloads: rows.filter((row) => rowMatches(row, query) && isOnPage(row)) }])
   }

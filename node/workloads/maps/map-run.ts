@@ -1,4 +1,8 @@
-/** Runs one map: assigns pieces to workers with `protocol/map`, and ends once every piece has succeeded or failed. */
+/**
+ * Runs one map: assigns pieces to workers (the jobs that run them) with `protocol/map`, and ends once every piece has
+ * succeeded or failed. A piece's phase is `open` until then, and `aside` if it has failed. A check re-runs a piece on
+ * another provider to verify its result.
+ */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Dispatcher } from '../../../protocol/map/dispatcher.ts'
@@ -53,6 +57,7 @@ export interface MapRunOptions {
 }
 
 export class MapRun implements Run<MapView> {
+  /** Resolves when the map has ended, or this node has stopped managing it. */
   readonly left: Promise<void>
   readonly #options: MapRunOptions
   readonly #state: SavedState<MapSetup>
@@ -64,6 +69,7 @@ export class MapRun implements Run<MapView> {
   readonly #timer: NodeJS.Timeout
   readonly #warnings: Set<string>
   readonly #resultWarnings: Set<string>
+  /** Why the results are incomplete, if the program misbehaved after its loop over `swarm.pieces()`. */
   #loopProblem: string | undefined
   #isEnding = false
   /** The number of check results that are being compared. The map cannot end until it is 0. */
@@ -153,17 +159,19 @@ export class MapRun implements Run<MapView> {
     const { pieces } = this.#collector.outcomes
     const workers = this.#workers.views
     const remaining = pieces.total(PiecePhase.open)
-    const ready = workers.filter(({ state }) => state === 'ready').length
+    const readyWorkers = workers.filter(({ state }) => state === 'ready').length
     const { meanMs } = this.#dispatcher
     const leftMs =
-      meanMs === undefined || ready === 0 || remaining === 0 ? undefined : Math.round((remaining * meanMs) / ready)
+      meanMs === undefined || readyWorkers === 0 || remaining === 0
+        ? undefined
+        : Math.round((remaining * meanMs) / readyWorkers)
     const remainingCosts = leftMs === undefined ? undefined : withUsage({}, this.#workers.billing, leftMs)
     return {
       name,
       command: this.setup.job.command,
       state: end?.state ?? MapState.running,
       reason: end?.reason ?? '',
-      note: this.#statusNote(ready),
+      note: this.#statusNote(readyWorkers),
       pieces: pieces.count,
       done: pieces.total(PiecePhase.done),
       failed: pieces.total(PiecePhase.aside),
@@ -200,7 +208,7 @@ export class MapRun implements Run<MapView> {
     this.#countCost()
     // Stop the jobs first: they are billed until they end, and a full disk can delay the remaining steps for a long
     // time.
-    const ended = this.#workers.end()
+    const jobsStopped = this.#workers.end()
     await this.#collector.finish()
     // Wait for the jobs to end, or a script's next job would find these providers busy.
     if (isComplete) await this.#workers.ended(JOB_STOP_MS)
@@ -217,10 +225,11 @@ export class MapRun implements Run<MapView> {
     const end = { ...outcome, at: Date.now(), pieces, done, failed, failures, ...costView(this.#spent), ...checks }
     await this.#state.changeWithRetry((setup) => ({ ...setup, warnings, resultWarnings, loopProblem, end }))
     this.#notify()
-    await ended
+    await jobsStopped
     await this.#close()
   }
 
+  /** Stops managing the map at node shutdown. Its jobs keep running. */
   async leave(): Promise<void> {
     if (this.#isEnding) return await this.#waitForEndOrClose()
     this.#isEnding = true
@@ -251,13 +260,13 @@ export class MapRun implements Run<MapView> {
   #onTick(): void {
     this.#countCost()
     const { maxCostMicro = Infinity, job } = this.setup
-    const unit = job.needs.limitUnit ?? CREDITS
-    const graceMs = unit === CREDITS ? 0 : billedGraceMs(job.times?.graceMs)
-    const endingMicro = withUsage({}, this.#workers.billing, JOB_STOP_MS + graceMs)[unit] ?? 0
+    const currency = job.needs.limitUnit ?? CREDITS
+    const graceMs = currency === CREDITS ? 0 : billedGraceMs(job.times?.graceMs)
+    const shutdownCostMicro = withUsage({}, this.#workers.billing, JOB_STOP_MS + graceMs)[currency] ?? 0
     if (this.#options.now() - this.#savedAt > COST_SAVE_INTERVAL_MS) this.#saveCost()
     const reserve = graceMs > 0 ? ', including the reserve for --grace' : ''
     // Stop early enough to cover the cost of shutting the jobs down.
-    if (endingMicro > 0 && (this.#spent[unit] ?? 0) + endingMicro >= maxCostMicro)
+    if (shutdownCostMicro > 0 && (this.#spent[currency] ?? 0) + shutdownCostMicro >= maxCostMicro)
       void this.end(
         MapState.stopped,
         `it reached --max-cost${reserve}: run the same command with a higher limit to resume`
@@ -293,16 +302,18 @@ export class MapRun implements Run<MapView> {
     })
   }
 
-  async #onResults(job: string, provider: string, answers: readonly DownloadedResult[]): Promise<void> {
+  async #onResults(job: string, provider: string, results: readonly DownloadedResult[]): Promise<void> {
     if (this.#checker.isWrong(provider)) return
     const finalResults: FinalResult[] = []
     const checks: DownloadedResult[] = []
     const unused: DownloadedResult[] = []
-    for (const answer of answers) {
+    for (const answer of results) {
       const { piece, exit, tookMs } = answer
       const isCheck = this.#checker.isCheck(piece)
       const tries = this.#dispatcher.triesOf(piece) + 1
       const end = { isFine: isCheck || exit === 0, tookMs }
+      // `late`: the piece is already finished, or no longer assigned to this worker. `again`: the piece failed, and
+      // will be retried.
       const verdict = this.#dispatcher.answer(job, piece, end, this.#options.now())
       if (verdict === 'late' || verdict === 'again') unused.push(answer)
       else if (isCheck) {
@@ -358,13 +369,14 @@ export class MapRun implements Run<MapView> {
     this.#options.onChange()
   }
 
-  #statusNote(ready: number): string {
-    const trouble = ready === 0 && this.#workers.trouble !== '' ? `the last worker ended: ${this.#workers.trouble}` : ''
+  #statusNote(readyWorkers: number): string {
+    const workerFailure =
+      readyWorkers === 0 && this.#workers.trouble !== '' ? `the last worker ended: ${this.#workers.trouble}` : ''
     return [
       this.#state.trouble,
       this.#collector.trouble || this.#workers.storeError,
       this.#checker.problem,
-      trouble,
+      workerFailure,
       this.#workers.waitsFor
     ]
       .filter((part) => part !== '')

@@ -23,7 +23,7 @@ import { costView, estimatedCost } from './results/costs.ts'
 import { runningJobs } from './workers/running-jobs.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
-import { checkPrivacyKept, restrictions, ruleOf, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { checkPrivacyKept, restrictions, allowedProvidersOf, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { MapState } from './state.ts'
 
@@ -51,6 +51,7 @@ export interface MapSubmission extends MapPlan {
   /** The absolute paths of extra directories whose files are packed as if they were at the top level of `dir`. */
   alsoFrom?: string[]
   env: Record<string, string>
+  /** Set if the map runs as a step of a pipeline. */
   step?: {
     /** The digest of the files that its program can use. */
     code: string | undefined
@@ -120,7 +121,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         step?.sources ??
         (await findSources(plan.inputs, { ...patternContext, warn, chunk: plan.chunk, header: plan.header }))
       warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(requestedJob.command))
-      const limits = {
+      const packOptions = {
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#copyWorkerFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.
@@ -133,41 +134,48 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
+      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
         const texts = [...Object.values(env), ...plan.inputs]
         const { command, project } = requestedJob
         const program = { dir, command, setup: requestedJob.setup, project, given: texts, inputs: inputFiles(sources) }
-        const code = step?.code ?? (await digestOfCode(program, archive, limits.without))
-        const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], limits.without)
+        const code = step?.code ?? (await digestOfCode(program, archive, packOptions.without))
+        const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], packOptions.without)
         const pinned = await pinJob(node, requestedJob)
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
         rules = restrictedBy
         const job = await pinPrices(node, pinned, audience, previous?.job)
+        // A digest of everything that determines a piece's result, except its input. Results are reused while it is the
+        // same.
         const identity = identityOf({ job, env, code }, sharedByPieces(plan))
         const setup = { ...plan, job, sources, warnings, identity, isNumbered, openedAt: Date.now() }
-        const isSame = previous !== undefined && previous.identity === identity
-        const current = this.get(name)
-        const isRunning = current !== undefined && current.setup.end === undefined
-        if (isRunning && isSame && settingsKey(previous) === settingsKey(setup) && ruleOf(previous.job) === ruleOf(job))
+        const hasSameIdentity = previous !== undefined && previous.identity === identity
+        const currentRun = this.get(name)
+        const isRunning = currentRun !== undefined && currentRun.setup.end === undefined
+        if (
+          isRunning &&
+          hasSameIdentity &&
+          settingsKey(previous) === settingsKey(setup) &&
+          allowedProvidersOf(previous.job) === allowedProvidersOf(job)
+        )
           return
-        if (isSame && step === undefined) {
+        if (hasSameIdentity && step === undefined) {
           const changed = await changesBetween(folder.archive, archive)
           warnings.push(...reuseWarnings('the map', changed, [], `swarm map remove ${name}`))
         }
         await makeResultFolder(output)
         // The running jobs have the previous program, or different pieces.
-        if (isRunning) await current.end(MapState.stopped, 'the command was run again')
-        await current?.left
+        if (isRunning) await currentRun.end(MapState.stopped, 'the command was run again')
+        await currentRun?.left
         this.drop(name)
         const results = new ResultFolder(folder.dir, plan)
         await results.upgrade()
         if (previous !== undefined && step === undefined && isOtherMap(previous, setup)) await results.markForBackup()
-        if (!isSame)
+        if (!hasSameIdentity)
           for (const file of ['journal', 'outputs', HUB_PINS_FILE]) await rm(join(folder.dir, file), { force: true })
-        if (!isSame) node.costs.remove(folder.workload)
-        const reused = isSame ? previous : undefined
+        if (!hasSameIdentity) node.costs.remove(folder.workload)
+        const reused = hasSameIdentity ? previous : undefined
         const saved = { ...setup, loopProblem: reused?.loopProblem, resultWarnings: reused?.resultWarnings }
         await folder.save(saved, { archive, env })
         await this.#start(saved, false)
@@ -312,8 +320,8 @@ function isOtherMap(previousSetup: MapSetup, currentSetup: MapSetup): boolean {
 }
 
 /**
- * The plan fields that only select the pieces, the output location or the cost limits. `job` is part of the identity
- * separately.
+ * The `MapPlan` fields that are left out of a map's identity, the digest that decides whether results can be reused.
+ * They only select the pieces, the output location or the cost limits. `job` is added to the identity separately.
  */
 const NON_IDENTITY_FIELDS = ['name', 'job', 'inputs', 'chunk', 'output', 'earlier', 'maxCostMicro', 'doneBy', 'check']
 

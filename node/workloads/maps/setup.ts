@@ -52,14 +52,17 @@ export interface PieceCounts {
   failed: number
 }
 
-/** The content of `map.json`. */
+/** The content of `map.json`: the configuration, and the map's saved state. */
 export interface MapSetup extends MapPlan {
   name: string
   openedAt: number
   sources: Source[]
   /** A digest of everything that determines a piece's result, except its input. Absent in maps from 0.3.0. */
   identity?: string | undefined
-  /** Only in maps of 0.4.0 and 0.5.0, whose jobs were not pinned. */
+  /**
+   * The job's requirements and dataset digests. Only in maps of 0.4.0 and 0.5.0, whose jobs did not record these
+   * themselves.
+   */
   contents?: Contents | undefined
   /** Whether the program may read the number of its piece. */
   isNumbered?: boolean | undefined
@@ -68,7 +71,7 @@ export interface MapSetup extends MapPlan {
    * `backupPrefixOf(output)`
    */
   earlier?: string | undefined
-  /** As in `MapView`. */
+  /** Warnings for the user, such as likely mistakes in the inputs or the program. */
   warnings?: string[] | undefined
   /** The warnings that concern piece results. They are kept as long as any of those results is reused. */
   resultWarnings?: string[] | undefined

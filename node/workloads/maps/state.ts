@@ -3,7 +3,7 @@ export const MapState = {
   running: 'running',
   /** All pieces have finished. Some may have failed. */
   completed: 'completed',
-  /** The user stopped it. */
+  /** It was stopped early, by the user or by its cost limit. */
   stopped: 'stopped',
   /** Its program does not work. */
   failed: 'failed'

@@ -18,8 +18,8 @@ import { MAX_PAGE, Pages } from './pages.ts'
 const MAX_JSON_BYTES = 1024 * 1024
 
 /**
- * A router with OpenAI-style errors. The gateway has already authenticated each request, and passes its owner in the
- * bindings.
+ * A router with OpenAI-style errors. The gateway has already authenticated each request, and passes its `owner` in the
+ * bindings: the digest of its API key, or '' for local clients.
  */
 function apiRoutes(): Hono<{ Bindings: RouteCaller }> {
   const jsonHeaders = { 'content-type': 'application/json' }
@@ -63,8 +63,8 @@ export function sharedRoutes(files: ClientFiles, batches: Batches): Hono<{ Bindi
 }
 
 /**
- * The routes for the node's owner only. They have a separate router, because otherwise a guest could reach them with a
- * path like `/v1/files/../models`.
+ * The routes for the user who runs this node. They have a separate router, because otherwise a guest (a client with an
+ * API key) could reach them with a path like `/v1/files/../models`.
  */
 export function ownerRoutes(tuning: FineTuning): Hono<{ Bindings: RouteCaller }> {
   const pages = new Pages()

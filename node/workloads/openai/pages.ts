@@ -73,13 +73,13 @@ export class Pages {
 
   /** Returns a list's IDs, with each deleted ID reinserted before the item that followed it. */
   #update(listKey: string, present: readonly string[]): string[] {
-    const last = this.#orders.get(listKey) ?? { ids: [], deleted: [] }
+    const previousOrder = this.#orders.get(listKey) ?? { ids: [], deleted: [] }
     const presentIds = new Set(present)
-    const missing = [...new Set([...last.deleted, ...last.ids])].filter((id) => !presentIds.has(id))
+    const missing = [...new Set([...previousOrder.deleted, ...previousOrder.ids])].filter((id) => !presentIds.has(id))
     const deleted = new Set(missing.slice(-MAX_DELETED))
     const deletedBefore = new Map<string, string[]>()
     let pendingDeleted: string[] = []
-    for (const id of last.ids) {
+    for (const id of previousOrder.ids) {
       if (deleted.has(id)) pendingDeleted.push(id)
       else if (presentIds.has(id) && pendingDeleted.length > 0) {
         deletedBefore.set(id, pendingDeleted)

@@ -12,7 +12,10 @@ import { unpayableText } from '../base/replicas/replica-progress.ts'
 
 /** How many times a step is retried after its provider is lost. */
 const MAX_LOSSES = 3
-/** The job ends after which the step can be retried on another provider immediately. */
+/**
+ * The job outcomes after which the step can be retried on another provider immediately. `unplaced` means that the job
+ * never started.
+ */
 const RETRYABLE_ENDS = ['lost', 'unplaced']
 const BEYOND_MAX_COST = "a new job could exceed the step's maxCost, so run the pipeline again to retry"
 
@@ -24,7 +27,7 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   const incomplete = providers.find(({ missing, reason }) => missing || reason !== '')
   if (end === 'succeeded' && incomplete !== undefined)
     return markFailed(endedStep, `its result is incomplete: ${incomplete.reason}`)
-  // A provider can decline to keep a result, as pool providers do. The result was then downloaded.
+  // A provider can decline to keep a result, as pool providers do. The result was then downloaded instead.
   const isOnlyAtProvider = step.isOnlyAtProvider && providers.every(({ folder }) => folder === '')
   if (end === 'succeeded') return { ...endedStep, phase: StepPhase.done, losses: 0, isOnlyAtProvider }
   if (end === 'stopped') return { ...endedStep, phase: StepPhase.stopped, reason: 'its job was stopped' }
@@ -70,9 +73,10 @@ export function afterMap(step: SavedStep, view: MapView): SavedStep {
   const ended = { ...step, pieces: { pieces, done, failed }, endedAt: Date.now() }
   if (state === MapState.stopped) return { ...ended, phase: StepPhase.stopped, reason: 'its map was stopped' }
   if (state === MapState.completed && failed === 0) return { ...ended, phase: StepPhase.done }
-  const [first] = failures
-  const why = first === undefined ? '' : `, the first of them ${first.input}: ${first.reason}`
-  const reason = state === MapState.failed ? view.reason : `${failed} of ${pieces} pieces failed${why}`
+  const [firstFailure] = failures
+  const firstFailureText =
+    firstFailure === undefined ? '' : `, the first of them ${firstFailure.input}: ${firstFailure.reason}`
+  const reason = state === MapState.failed ? view.reason : `${failed} of ${pieces} pieces failed${firstFailureText}`
   return { ...ended, phase: StepPhase.failed, reason }
 }
 

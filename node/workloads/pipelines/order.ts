@@ -92,9 +92,11 @@ function checkMapInputs(steps: readonly StepDependencies[]): void {
       throw orderError(
         `the results of the map ${name} are always downloaded to this machine: remove its \`result: provider\``
       )
-    const unknown = after.find((other) => !steps.some((step) => step.name === other))
-    if (unknown !== undefined)
-      throw orderError(`the map ${name} runs after ${unknown}, which is not a step: a map can only wait for steps`)
+    const unknownDependency = after.find((other) => !steps.some((step) => step.name === other))
+    if (unknownDependency !== undefined)
+      throw orderError(
+        `the map ${name} runs after ${unknownDependency}, which is not a step: a map can only wait for steps`
+      )
     const stepInputs = map.inputs.map(inputOfStep)
     const [first] = stepInputs
     if (stepInputs.some((input) => input?.step !== first?.step))

@@ -1,6 +1,6 @@
 /**
- * Takes a snapshot of a pipeline: packs and pins each step, and computes the key that decides whether its result can be
- * reused.
+ * Takes a snapshot of a pipeline: packs each step, pins it (fixes the versions of its requirements, image and datasets,
+ * and its prices), and computes the key that decides whether its result can be reused.
  */
 import { rm } from 'node:fs/promises'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -31,8 +31,10 @@ export type PackedStep = Pick<
 
 export interface PackedPipeline {
   packed: PackedStep[]
+  /** What was not uploaded, and why. */
   leftOut: string[]
   uploadWarnings: string[]
+  /** The dataset rules that restrict which providers may run the steps. */
   rules: string[]
 }
 

@@ -44,6 +44,7 @@ export interface StepSubmission {
   env: Record<string, string>
 }
 
+/** A pipeline as the user submits it. In type names, `Steps` stands for a pipeline. */
 export interface StepsSubmission {
   name: string
   steps: StepSubmission[]
@@ -66,7 +67,10 @@ export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
    * pipelines of 0.5.0.
    */
   inputList?: string | undefined
-  /** Only in pipelines of 0.4.0 and 0.5.0, whose jobs were not pinned. */
+  /**
+   * The step's requirements and dataset digests. Only in pipelines of 0.4.0 and 0.5.0, whose jobs did not record these
+   * themselves.
+   */
   contents?: Contents | undefined
   /**
    * Only in pipelines of 0.4.0 and 0.5.0: its `contents` had changed by the time it started, so `key` does not describe

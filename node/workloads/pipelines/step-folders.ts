@@ -8,7 +8,10 @@ import { ALL_RESULTS, backupPrefixOf } from '../maps/results/result-folder.ts'
 import { WrittenFiles } from '../base/reruns/written-files.ts'
 import type { SavedStep } from './setup.ts'
 
-/** Special `owner` values in the manifest, for entries that are not the program's files. */
+/**
+ * Each step has a manifest of the files that were written for it. These special `owner` values mark the entries that
+ * are not the program's files.
+ */
 const FOLDER_OWNER = 'folder'
 const LOG_OWNER = 'log'
 
@@ -88,8 +91,8 @@ export class StepFolders {
   }
 
   /**
-   * Backs up the results of a step that is no longer in the pipeline, because it may only be commented out. @returns
-   * warnings
+   * Backs up the results of a step that is no longer in the pipeline, because it may only be commented out.
+   * @returns warnings
    */
   async retire({ name, output, map }: SavedStep): Promise<string[]> {
     if (output === undefined) return []

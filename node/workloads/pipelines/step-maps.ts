@@ -66,11 +66,11 @@ export class StepMaps {
   async begin(step: SavedStep, { archive, sources, data, from, earlier, results }: StartParameters): Promise<MapView> {
     const { map, env, output = '', name, job, code } = step
     const { inputs = [], ...plan } = map ?? {}
-    const program = `${archive}-${name}`
+    const programDir = `${archive}-${name}`
     const { unpackArchive } = await import('../../files/archive/unpack.ts')
-    await rm(program, { recursive: true, force: true })
+    await rm(programDir, { recursive: true, force: true })
     try {
-      await unpackArchive(archive, program, { maxUnpackedBytes: Infinity })
+      await unpackArchive(archive, programDir, { maxUnpackedBytes: Infinity })
       return await this.#maps.begin({
         ...plan,
         name: this.nameOf(name),
@@ -83,10 +83,10 @@ export class StepMaps {
         inputs: from === undefined ? inputs : inputs.map((word) => inputOfStep(word)?.file ?? word),
         from: from ?? map?.from ?? '',
         dir: '',
-        alsoFrom: [program]
+        alsoFrom: [programDir]
       })
     } finally {
-      await rm(program, { recursive: true, force: true })
+      await rm(programDir, { recursive: true, force: true })
     }
   }
 

@@ -43,6 +43,7 @@ export interface StepRunOptions {
 }
 
 export class StepRun implements Run<StepsView> {
+  /** Resolves when the pipeline has ended, or this node has stopped managing it. */
   readonly left: Promise<void>
   readonly #options: StepRunOptions
   readonly #state: SavedState<StepsSetup>
@@ -90,7 +91,7 @@ export class StepRun implements Run<StepsView> {
         ...state,
         end: { state: StepsState.stopped, at: Date.now() },
         steps: state.steps.map((step) =>
-          isOpen(step) ? { ...step, phase: StepPhase.stopped, endedAt: Date.now() } : step
+          isUnfinished(step) ? { ...step, phase: StepPhase.stopped, endedAt: Date.now() } : step
         )
       }))
       this.#notify()
@@ -99,6 +100,7 @@ export class StepRun implements Run<StepsView> {
     await this.leave()
   }
 
+  /** Stops managing the pipeline. Its jobs keep running. */
   async leave(): Promise<void> {
     this.#detached.abort()
     await Promise.all(this.#stepTasks)
@@ -141,14 +143,16 @@ export class StepRun implements Run<StepsView> {
         }))
       )
       await this.#releaseResults()
-      const failed = steps.find(({ phase }) => phase === StepPhase.failed || phase === StepPhase.stopped)?.name
+      const failedStepName = steps.find(({ phase }) => phase === StepPhase.failed || phase === StepPhase.stopped)?.name
       await this.#state.changeWithRetry((state) => {
-        const changed = state.steps.map((step): SavedStep => {
+        const updatedSteps = state.steps.map((step): SavedStep => {
           if (next.start.includes(step.name)) return this.#markStarted(step)
           if (![...next.stop, ...next.skip].includes(step.name)) return step
-          return { ...step, phase: StepPhase.skipped, reason: `${failed} did not succeed`, endedAt: Date.now() }
+          return { ...step, phase: StepPhase.skipped, reason: `${failedStepName} did not succeed`, endedAt: Date.now() }
         })
-        return changed.some(isOpen) ? { ...state, steps: changed } : { ...state, steps: changed, end: endOf(changed) }
+        return updatedSteps.some(isUnfinished)
+          ? { ...state, steps: updatedSteps }
+          : { ...state, steps: updatedSteps, end: endOf(updatedSteps) }
       })
       // The node is shutting down. After its restart, it resumes the steps that are marked as running.
       if (this.#detached.signal.aborted) return
@@ -229,8 +233,12 @@ export class StepRun implements Run<StepsView> {
         from: await this.#folderOfInputs(step),
         results: resultPaths(this.setup.output, this.setup.steps)
       }
-      const source = this.setup.steps.find((other) => other.name === stepOfInputs(step))?.jobId
-      const origin = { ...step.job.origin, partOf: this.#workloadsOf(name), ...(source && { jobs: [source] }) }
+      const sourceJobId = this.setup.steps.find((other) => other.name === stepOfInputs(step))?.jobId
+      const origin = {
+        ...step.job.origin,
+        partOf: this.#workloadsOf(name),
+        ...(sourceJobId && { jobs: [sourceJobId] })
+      }
       const view = await maps.begin(
         { ...step, job: { ...step.job, origin } },
         { ...startParameters, earlier: folders.backupPrefixFor(name) }
@@ -239,8 +247,8 @@ export class StepRun implements Run<StepsView> {
       if (this.#step(name).phase !== StepPhase.running) await maps.stop(step)
       return view
     }
-    const first = (await maps.findStarted(step)) ?? (await begin())
-    const view = await maps.waitForEnd(name, first, signal, () => this.#notify())
+    const initialView = (await maps.findStarted(step)) ?? (await begin())
+    const view = await maps.waitForEnd(name, initialView, signal, () => this.#notify())
     if (view.state === MapState.running) return
     await this.#warn(view.warnings ?? [])
     await this.#change(name, (current) => afterMap(current, view))
@@ -302,16 +310,16 @@ export class StepRun implements Run<StepsView> {
   }
 
   /** Handles an input that was lost with its provider: re-runs the step that produced it, and then this one. */
-  async #rerunLostInput(name: string, lost: JobId): Promise<void> {
-    const producer = this.setup.steps.find(({ jobId }) => jobId === lost)
-    const reason = `the result of ${producer?.name ?? lost} was lost with its provider`
+  async #rerunLostInput(name: string, lostJobId: JobId): Promise<void> {
+    const producer = this.setup.steps.find(({ jobId }) => jobId === lostJobId)
+    const reason = `the result of ${producer?.name ?? lostJobId} was lost with its provider`
     await this.#state.changeWithRetry((state) => {
       const step = state.steps.find((one) => one.name === name)
       if (step?.phase !== StepPhase.running) return undefined
       const next = afterLostInput(step, producer, reason)
       const steps = state.steps.map((one): SavedStep => {
         if (one.name === name) return next
-        return one.jobId === lost && next.phase === StepPhase.waiting ? { ...one, phase: StepPhase.waiting } : one
+        return one.jobId === lostJobId && next.phase === StepPhase.waiting ? { ...one, phase: StepPhase.waiting } : one
       })
       return { ...state, steps }
     })
@@ -349,7 +357,7 @@ export async function stopWork(
   await Promise.all(stops)
 }
 
-function isOpen({ phase }: SavedStep): boolean {
+function isUnfinished({ phase }: SavedStep): boolean {
   return phase === StepPhase.waiting || phase === StepPhase.running
 }
 

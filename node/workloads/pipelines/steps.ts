@@ -160,13 +160,16 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         (await this.#hasResult(submission, previous, isWanted(step, packed) || isNeededLocally(step, packed)))
       // A map reruns only missing or changed pieces, so it keeps its output directory.
       const folder = step.map !== undefined && previous?.map !== undefined ? { output: previous.output } : {}
-      // A job that keeps running keeps its price ceiling, and so does a step for which no provider has responded.
+      // A job that keeps running keeps its price ceiling (`prices`), and so does a step for which no provider has
+      // quoted a price.
       const isStillRunning = isKept && previous.phase === StepPhase.running
       const prices = isStillRunning ? previous.job.prices : (step.job.prices ?? previous?.job.prices)
-      const priced = { ...step, job: { ...step.job, prices } }
+      const pricedStep = { ...step, job: { ...step.job, prices } }
       merged.set(
         step.name,
-        isKept ? { ...previous, ...priced } : { ...priced, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
+        isKept
+          ? { ...previous, ...pricedStep }
+          : { ...pricedStep, ...folder, phase: StepPhase.waiting, reason: '', losses: 0 }
       )
     }
     return packed.map(({ name }) => merged.get(name)!)
@@ -217,7 +220,8 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   }
 
   /**
-   * Removes the results of rerun or removed steps, even if a failure prevents new results.
+   * Removes the old results of steps that will be rerun or were removed, so that they do not remain if a failure
+   * prevents new results.
    * @returns warnings
    */
   async #removeResults(setup: StepsSetup, discardedSteps: readonly SavedStep[]): Promise<string[]> {

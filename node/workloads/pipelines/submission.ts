@@ -27,7 +27,10 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
   }
 }
 
-/** Resolves a step's datasets. A job's result may be stored on its provider, whereas a map's result is always local. */
+/**
+ * Resolves the datasets of a step that refer to other steps or jobs. A job's result may be stored on its provider,
+ * whereas a map's result is always local.
+ */
 export function dataOf({ job }: SavedStep, steps: readonly SavedStep[]): NonNullable<SavedStep['job']['data']> {
   return (job.data ?? []).map((dataset) => {
     const sourceName = jobInAddress(dataset.path ?? '')

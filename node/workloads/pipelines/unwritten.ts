@@ -1,6 +1,6 @@
 /**
- * A pipeline's inputs are pinned at submission, so it cannot read a path that an unfinished upstream job has yet to
- * write.
+ * A pipeline's inputs are snapshotted at submission, so it cannot read a path that an unfinished upstream job has yet
+ * to write.
  */
 import { isAbsolute } from 'node:path'
 import { isBucketUrl } from '../../files/buckets/address.ts'

@@ -46,7 +46,7 @@ interface OpenEndpoint {
 }
 
 export class ServiceAddress {
-  /** The API keys of guests. */
+  /** The API keys of guests, the people other than the owner who may use the services. */
   readonly keys: Keys
   readonly #options: ServiceAddressOptions
   readonly #file: StateFile<Access>
@@ -93,7 +93,10 @@ export class ServiceAddress {
     return (await this.#metrics?.of(service)) ?? []
   }
 
-  /** Admits a node that has an invitation. Returns the handler for its connection, or undefined if it is refused. */
+  /**
+   * Accepts a connection from a node that presents the key of a service invitation. Returns the handler for that
+   * connection, or undefined if it is refused.
+   */
   async admit(key: string, from: PeerId): Promise<((connection: Duplex) => void) | undefined> {
     const guest = await this.keys.find(key)
     if (guest?.admit(from) !== true) return undefined

@@ -30,6 +30,11 @@ interface ServiceSnapshot {
   version: number
 }
 
+/**
+ * `takenBack` is set if the last update was rolled back. `lacksRoom` means that no provider has capacity for the new
+ * version alongside the old one.
+ * @param origin the base URL of this node's services
+ */
 export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
   const { setup, models, replicas, scaler, spare, version } = service
   const {
@@ -43,7 +48,8 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     failure
   } = setup
   const { failedJob, lacksRoom, ready, costs } = replicas
-  // A replica without providers reserves part of the budget, but costs nothing.
+  // Counts only the replicas that have their providers (`isSettled`). The others reserve part of the budget, but cost
+  // nothing.
   const running = costs.filter(({ isSettled }) => isSettled)
   const currency = limitCurrency(setup.job.needs)
   return {
@@ -78,6 +84,7 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
   }
 }
 
+/** `resting`: the user scaled it to zero. `idle`: it currently needs no replicas. */
 function stateOf({ setup, replicas, scaler }: ServiceSnapshot): ServiceView['state'] {
   if (setup.failure !== undefined) return 'failed'
   if (isScaledToZeroByUser(setup)) return 'resting'
@@ -118,7 +125,7 @@ function progressOf({ setup, replicas, scaler }: ServiceSnapshot): string {
 }
 
 /** The error response for a request that no replica can take. */
-export function whyNone(service: ServiceSnapshot): Refusal {
+export function noReplicaError(service: ServiceSnapshot): Refusal {
   const { name, failure } = service.setup
   if (failure !== undefined)
     return { status: 503, code: 'service_failed', message: `the service ${name} failed: ${failure}` }

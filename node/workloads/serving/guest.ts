@@ -27,6 +27,7 @@ export interface KeyRecord extends z.infer<typeof KeySchema> {
 const MAX_BODIES_BYTES = 128 * 1024 * 1024
 
 export class Guest {
+  /** The memory quota for this guest's request bodies, in bytes. */
   readonly bodies = new Semaphore(MAX_BODIES_BYTES)
   readonly record: KeyRecord
   readonly #now: () => number

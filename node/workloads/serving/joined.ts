@@ -26,6 +26,7 @@ const MODELS_TIMEOUT_MS = 20_000
 /** A service of another node that this node may use. */
 export type JoinedView = z.infer<typeof JoinedSchema>
 
+/** Acts as both the service and its only replica, which stands for the inviting node. */
 export class JoinedService implements Served, Backend {
   readonly name: string
   /** The invitation in its original text form. */
@@ -59,7 +60,10 @@ export class JoinedService implements Served, Backend {
     return this.#models
   }
 
-  /** Only the name in the invitation counts as configured, since the user accepted it. */
+  /**
+   * Whether the user configured this model for the service. Only the name in the invitation counts, since the user
+   * accepted it.
+   */
   isGiven(model: string): boolean {
     return model === this.invitation.service
   }
@@ -73,6 +77,7 @@ export class JoinedService implements Served, Backend {
     return [this]
   }
 
+  /** Called if no replica is ready. A joined service cannot start one, so the request fails. */
   async hold(): Promise<Refusal> {
     return { status: 503, code: 'not_ready', message: `${this.name} cannot be reached` }
   }
@@ -81,10 +86,12 @@ export class JoinedService implements Served, Backend {
     // The inviting node is the only route to the service, so the next request tries it again.
   }
 
+  /** Whether the inviting node still accepts connections. */
   async isThere(): Promise<boolean> {
     return await this.#connections.isThere()
   }
 
+  /** Sends a request through the inviting node. */
   async ask(request: ReplicaRequest): Promise<IncomingMessage> {
     const { service, key } = this.invitation
     // `/v1` paths are routed by model there too. Other paths need the service's remote name as a prefix.

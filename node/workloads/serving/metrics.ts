@@ -93,11 +93,11 @@ export class ServiceMetrics {
     let sentAt: number | undefined
     let firstAt: number | undefined
     let lastAt = 0
-    const leave = (): void => this.#count(sentAt === undefined ? this.#waiting : this.#running, labels, -1)
+    const decrementCount = (): void => this.#count(sentAt === undefined ? this.#waiting : this.#running, labels, -1)
     this.#count(this.#waiting, labels, 1)
     return {
       sentTo: (replica) => {
-        leave()
+        decrementCount()
         labels = { ...labels, replica }
         sentAt ??= performance.now()
         this.#count(this.#running, labels, 1)
@@ -109,7 +109,7 @@ export class ServiceMetrics {
         lastAt = now
       },
       end: (reason, { prompt, completion }) => {
-        leave()
+        decrementCount()
         this.#finished.inc({ ...labels, finished_reason: reason })
         this.#prompt.inc(labels, prompt)
         this.#generated.inc(labels, completion)

@@ -4,7 +4,7 @@ import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from '../base/api-errors.ts'
-import { servesModel, viewOf, whyNone } from './description.ts'
+import { servesModel, viewOf, noReplicaError } from './description.ts'
 import type { Limits } from './gateway/backend.ts'
 import type { Backends } from './gateway/forward.ts'
 import { HeldRequests } from './gateway/held-requests.ts'
@@ -121,6 +121,7 @@ export class Service implements Backends, Workload {
     return knownModels(this.setup, this.ready(), this.#tunedModels)
   }
 
+  /** Whether the user configured this model for the service, as opposed to its server merely claiming the name. */
   isGiven(model: string): boolean {
     return servesModel(this.setup, model)
   }
@@ -144,13 +145,14 @@ export class Service implements Backends, Workload {
     const { min, max } = rangeOf(this.setup)
     const mayStart = max > 0 && (min === 0 || this.replicas.isPaused)
     if (!mayStart || this.setup.failure !== undefined || this.ready().length > 0) return this.whyNone()
-    const held = this.#held.wait(signal)
+    const replicaReady = this.#held.wait(signal)
     this.scaler.decideNow()
-    return await held
+    return await replicaReady
   }
 
+  /** The error response for a request that no replica can take. */
   whyNone(): Refusal {
-    return whyNone(this)
+    return noReplicaError(this)
   }
 
   /** @param origin the origin of the services' endpoint */
@@ -167,7 +169,8 @@ export class Service implements Backends, Workload {
   }
 
   /**
-   * Replaces the plan, and the program if a new one is given. Both are rolled back if the new version fails to start.
+   * Replaces the plan (the service's configuration), and the program if a new one is given. Both are rolled back if the
+   * new version fails to start.
    */
   async replace(nextPlan: (setup: ServiceSetup) => ServicePlan, program?: PackedProgram): Promise<void> {
     await this.#state.change(async (setup) => {
@@ -178,7 +181,10 @@ export class Service implements Backends, Workload {
     this.#onUserChange()
   }
 
-  /** Sets a dataset of the program, replacing any with the same name. */
+  /**
+   * Sets a dataset of the program, replacing any with the same name.
+   * @param madeFrom the paths that the dataset was copied from
+   */
   async setData(dataset: { name: string; path: string }, madeFrom?: string[]): Promise<void> {
     await this.replace((setup) => withData(setup, dataset, madeFrom))
   }
@@ -263,7 +269,7 @@ export class Service implements Backends, Workload {
   async #giveUp(failure: string): Promise<void> {
     const { generation, hasAnswered } = this.setup
     const previousSetup = hasAnswered === true ? undefined : await this.#rollback.read().catch(() => undefined)
-    // A rollback must not undo a stricter `--only` or `--forget`.
+    // A rollback must not undo stricter privacy settings (`--only` or `--forget`).
     const canRollBack = previousSetup !== undefined && !mayBeStricter(this.setup.job, previousSetup.job)
     const program = canRollBack ? await this.#rollback.program().catch(() => undefined) : undefined
     await this.#persist((setup) => rollBackOrFail(setup, generation, failure, program && previousSetup), program)

@@ -138,22 +138,24 @@ export class Services extends Workloads<Service, ServiceSetup> {
       const message = `a service ${name} already exists and does not serve ${namedAfter}: add --name with another name to start a second one, or with this name to update it`
       throw new WorkloadError('service', 'NAME_TAKEN', message)
     }
-    // Use a new pin file: an update resolves hub names again, and a rollback needs the earlier commits.
+    // A pin file records the commit that each hub model name resolved to. Use a new one: an update resolves the names
+    // again, and a rollback needs the earlier commits.
     const job = this.withPins(name, await withRequirementsText(plan.job), `hub-pins-${randomUUID()}.json`)
     const requestedPlan = { ...plan, job: withOrigin(this.#options.node, job, dir) }
     if (existing !== undefined) {
       checkPrivacyKept('service', name, requestedPlan.job, [existing.setup.job])
       checkTrainingPrivacy(requestedPlan, existing.setup, this.#options.node.jobs())
     }
-    // Validate now, so that a wrong name is not first reported by a fine-tuning job.
+    // Validate the training job's provider restrictions now, so that a wrong name in them is not first reported by a
+    // fine-tuning job.
     if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)
-    const limits = {
+    const packOptions = {
       maxBytes: this.#options.maxArchiveBytes(),
       without: [...without, ...(await separatelyUploadedPaths(requestedPlan.job))]
     }
     let rules: string[] = []
-    const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
+    const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
       const snapshot = await this.#pinInputs(requestedPlan)
       const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
       rules = restrictedBy
@@ -167,7 +169,8 @@ export class Services extends Workloads<Service, ServiceSetup> {
   }
 
   /**
-   * Pins the inputs of future replicas and fine-tuning jobs.
+   * Pins the inputs of future replicas and fine-tuning jobs: fixes the versions of their requirements, image and
+   * datasets.
    * @throws SwarmError
    */
   async #pinInputs<Plan extends ServicePlan>(plan: Plan): Promise<Plan> {

@@ -1,12 +1,14 @@
 /**
- * Pure state transitions of a service's setup. The service saves the result before acting on it. A result of undefined
- * means no change.
+ * Pure state transitions of a service's setup, which is its plan (the user's configuration) plus its saved state. The
+ * service saves the result before acting on it. A result of undefined means no change.
+ * Each update is a new generation. `earlier` lists the previous generations, `hasAnswered` says whether the current one
+ * has ever responded, and `takenBack` records an update that was rolled back.
  */
 import type { ServicePlan, ServiceSetup } from './setup.ts'
 
 /** Applies a change, such as a new replica count. Also clears `failure`, so that a failed service is retried. */
-export function applySetupChange({ failure: _, ...kept }: ServiceSetup, change: Partial<ServicePlan>): ServiceSetup {
-  return { ...kept, ...change }
+export function applySetupChange({ failure: _, ...setup }: ServiceSetup, change: Partial<ServicePlan>): ServiceSetup {
+  return { ...setup, ...change }
 }
 
 /** Scales the service to zero if its end time has passed. Returns undefined otherwise. */
@@ -24,10 +26,10 @@ export function withNewPlan(
   runningGenerations: ReadonlySet<number>
 ): ServiceSetup {
   const { name, openedAt, generation, takenBack, earlier = [], models = [], port, health, loadMs, job } = setup
-  const kept = earlier.filter((old) => runningGenerations.has(old.generation))
+  const stillRunning = earlier.filter((old) => runningGenerations.has(old.generation))
   const outgoing = { generation, port, health, loadMs, job }
   const nextGeneration = (takenBack?.generation ?? generation) + 1
-  return { ...plan, name, openedAt, generation: nextGeneration, earlier: [...kept, outgoing], models }
+  return { ...plan, name, openedAt, generation: nextGeneration, earlier: [...stillRunning, outgoing], models }
 }
 
 /**
@@ -35,7 +37,7 @@ export function withNewPlan(
  * @param sourcePaths the paths that the dataset was copied from
  */
 export function withData(
-  { failure: _, takenBack: _before, hasAnswered: _old, ...plan }: ServiceSetup,
+  { failure: _, takenBack: _takenBack, hasAnswered: _hasAnswered, ...plan }: ServiceSetup,
   dataset: { name: string; path: string },
   sourcePaths: string[] = []
 ): ServicePlan {
@@ -66,10 +68,10 @@ export function knownModels(
   ready: ReadonlyArray<{ models: readonly string[] }>,
   tunedModels: ReadonlySet<string> | undefined
 ): string[] {
-  const found = ready.length > 0 ? modelsOf(ready) : models.filter((name) => !isTuned(name))
+  const currentModels = ready.length > 0 ? modelsOf(ready) : models.filter((name) => !isTuned(name))
   const isMissing = (name: string): boolean =>
-    isTuned(name) && tunedModels?.has(name) !== false && !found.includes(name)
-  return [...found, ...models.filter(isMissing)]
+    isTuned(name) && tunedModels?.has(name) !== false && !currentModels.includes(name)
+  return [...currentModels, ...models.filter(isMissing)]
 }
 
 /**

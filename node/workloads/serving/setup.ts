@@ -27,12 +27,15 @@ export interface ServicePlan extends ReplicaSetPlan {
   tuning?: TuningPlan | undefined
 }
 
-/** The settings that can change without restarting replicas. */
+/** The settings that can change without restarting replicas. `mayPause` allows downtime during an update. */
 export type ServiceChange = Partial<Pick<ServicePlan, 'replicas' | 'parallelRequests' | 'mayPause' | 'endsAt'>>
 
 /** The content of `service.json`. */
 export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
-  /** Whether this generation has ever responded. The previous one is kept for rollback until then. */
+  /**
+   * Whether this generation (version of the service) has ever responded. The previous one is kept for rollback until
+   * then.
+   */
   hasAnswered?: boolean
   /** Set if the last update failed and was rolled back to this setup. The next update clears it. */
   takenBack?: { generation: number; failure: string }

@@ -1,4 +1,7 @@
-/** An update of a service replaces its replicas, but not the fine-tuning jobs that it has already submitted. */
+/**
+ * Checks the privacy settings (`--only` and `--forget`) of fine-tuning jobs when their service is updated. An update
+ * replaces the service's replicas, but not the fine-tuning jobs that it has already submitted.
+ */
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { inheritPrivacy, checkPrivacyKept, mayBeStricter } from '../base/privacy.ts'

@@ -66,9 +66,9 @@ export class Placement {
   }
 
   /**
-   * How many trials can have a job. Adverts can overstate capacity, because they outlive their providers and providers
-   * also serve other requesters. So once a job finds all providers busy, it keeps searching, and the other jobs are
-   * capped at the number that had a provider at that time.
+   * How many trials can have a job. Adverts (providers' announcements of their resources) can overstate capacity,
+   * because they outlive their providers and providers also serve other requesters. So once a job finds all providers
+   * busy, it keeps searching, and the other jobs are capped at the number that had a provider at that time.
    * @param placed how many jobs have a provider
    * @param searching the jobs that found all providers busy and are still searching
    */
@@ -119,7 +119,10 @@ export function noProviderText(name: string, reason: string): string {
   return `no provider accepted a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists the providers, and \`swarm tune resume ${name}\` resumes the study`
 }
 
-/** How many leases each matching provider could give if nobody else used it. Throws if the search fails. */
+/**
+ * How many leases each matching provider could give if nobody else used it. Throws if the search fails.
+ * @param audience the only providers that may learn of the study, if it is restricted to some. Undefined means any
+ */
 async function availableLeases(
   node: Pick<SwarmNode, 'providers'>,
   { needs }: ProgramJob,
@@ -135,6 +138,7 @@ async function availableLeases(
     if (audience !== undefined && !audience.includes(peer) && !audience.includes(poolOf)) continue
     const { name, units, versions } = advert
     const sharedUnit = sharedUnitFor(needs, units)
+    // Packing lets several jobs without GPUs share one machine.
     const isPacked = sharedUnit !== undefined && versions.features?.includes(Feature.packing) === true
     // A machine without GPUs has one unit.
     const leasesPerMachine = isPacked

@@ -1,6 +1,6 @@
 /**
- * Draws a study as SVG. The left panel has the value of each trial and the best value so far. The right panel has the reports
- * of each trial by step, and the rungs at which trials were stopped.
+ * Draws a study as SVG. The left panel has the value of each trial and the best value so far. The right panel has the
+ * reports of each trial by step, and the rungs: the steps at which ASHA stops the weaker trials early.
  */
 import { type Axis, axisOf, countAxis, rungAxis } from './axis.ts'
 import { shortNumber, summary } from './tables.ts'

@@ -1,4 +1,7 @@
-/** Starts a study's searcher, and queues the calls to it, because it can handle only one at a time. */
+/**
+ * Starts a study's searcher, which proposes hyperparameters, and queues the calls to it, because it can handle only one
+ * at a time.
+ */
 import { builtInSearchPoint } from '../../../protocol/tune/searcher.ts'
 import type { Params } from '../../../protocol/tune/space.ts'
 import type { Study, StudyPlan, Trial } from '../../../protocol/tune/study.ts'
@@ -38,7 +41,7 @@ export class SearcherQueue {
     await this.#calls.run(async () => await this.#startOnce())
   }
 
-  /** See `Searcher.ask`. */
+  /** Requests the hyperparameters for trial `number`. Undefined if the search space is exhausted. */
   async ask(number: number): Promise<Params | undefined> {
     return await this.#calls.run(async () => await (await this.#startOnce()).ask(number))
   }

@@ -78,13 +78,13 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const hint = `stop it with \`swarm tune stop ${name}\`, then run this command again`
         throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${hint}`)
       }
-      const limits = {
+      const packOptions = {
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await separatelyUploadedPaths(job)), output, existing?.output ?? output]
       }
       const notes = await outputNote(dir, output)
       let rules: string[] = []
-      const { leftOut, uploadWarnings } = await folder.pack(dir, limits, async ({ file: archive }) => {
+      const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
         const snapshot = await pinJob(node, job)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
@@ -127,17 +127,23 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   async #continue(setup: StudySetup, program?: PackedProgram, changed: readonly string[] = []): Promise<void> {
     const { name } = setup
     const folder = this.folder(name)
-    const current = this.get(name)
-    const isRunning = current?.view.state === 'running'
+    const currentRun = this.get(name)
+    const isRunning = currentRun?.view.state === 'running'
     const isChanged = changed.length > 0
-    if (isRunning && current?.end === undefined && !isChanged && settingsKey(current?.setup) === settingsKey(setup))
+    if (
+      isRunning &&
+      currentRun?.end === undefined &&
+      !isChanged &&
+      settingsKey(currentRun?.setup) === settingsKey(setup)
+    )
       return await folder.save(setup, program)
     // Its jobs keep running, and the next run reattaches to them.
-    await current?.leave()
+    await currentRun?.leave()
     this.drop(name)
     const previousRun = await this.#createRun(await this.read(name))
     const retry = shouldRetry(previousRun, isChanged)
     const retryNote = retry ? '; failed trials are retried' : ''
+    // A note for the user on what changed, and from which trial on.
     const renewed = `from trial ${previousRun.view.trials.length} on with the changed ${changed.join(', ')}${retryNote}`
     try {
       await folder.save(
@@ -151,7 +157,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
     const run = await this.#createRun(await this.read(name))
     const { state, trials, wanted } = run.view
     if (state === 'completed' && trials.length >= wanted && !retry && (await run.isOver())) return
-    // A waiting job would keep the old price limit or ceiling for minutes.
+    // Withdraw the jobs that still wait for a provider, because they would keep the old price limit or ceiling for
+    // minutes.
     const withdrawn = priceTermsOf(previousRun.setup) === priceTermsOf(setup) ? [] : await run.withdrawWaiting()
     this.#start(run, { retry, withdrawn })
   }

@@ -39,7 +39,10 @@ export interface StudyRunOptions extends Pick<SearcherQueueOptions, 'python' | '
   onChange: () => void
 }
 
-/** See the input `open` of `StudyInput`. */
+/**
+ * Options for `start`. `retry` reruns the trials that ended without a result. `byItself` means that the study is
+ * reopened automatically after a node restart, not by the user.
+ */
 export type StudyStart = Pick<Extract<StudyInput, { type: 'open' }>, 'retry' | 'byItself'> & {
   /** From `withdrawWaiting`. Their trials are submitted again. */
   withdrawn?: JobId[]
@@ -57,14 +60,17 @@ export class StudyRun implements Run<StudyView> {
   readonly #log: StudyLog
   readonly #jobs: TrialJobs
   readonly #timeouts: ReportTimeouts
+  /** The search algorithm. `ask` proposes a trial's parameters, and `tell` reports its result. */
   readonly #searcher: SearcherQueue
   readonly #placement = new Placement()
   /** The names of the tasks in progress. */
   readonly #tasks = new Set<string>()
   readonly #submitting = new Set<Promise<void>>()
   readonly #writeQueue = new Queue()
+  /** Aborted when `leave` is called. */
   readonly #leaving = new AbortController()
   readonly #left = Promise.withResolvers<void>()
+  /** A status line for the user. */
   #note = ''
   /** Starts at the current time, so that it keeps increasing across node restarts. */
   #version = Date.now()
@@ -184,7 +190,7 @@ export class StudyRun implements Run<StudyView> {
     try {
       this.#log.append(records)
     } catch (error) {
-      return this.#giveUp(`${this.#options.folder.dir} cannot be written (${(error as Error).message})`)
+      return this.#interruptForWriteError(`${this.#options.folder.dir} cannot be written (${(error as Error).message})`)
     }
     if (this.#study.end !== undefined) this.#searcher.finish()
     this.#notify()
@@ -196,7 +202,7 @@ export class StudyRun implements Run<StudyView> {
   #fail(error: unknown): void {
     const { message } = error as Error
     if (isStopping(error)) void this.leave().catch(() => {})
-    else if (isDiskFull(error)) this.#giveUp(`the disk cannot be written (${message})`)
+    else if (isDiskFull(error)) this.#interruptForWriteError(`the disk cannot be written (${message})`)
     else this.#dispatch({ type: 'fail', reason: message })
   }
 
@@ -204,7 +210,7 @@ export class StudyRun implements Run<StudyView> {
    * Interrupts the study when its journal cannot be written. Without the journal nothing can be recorded, not even a
    * failure.
    */
-  #giveUp(reason: string): void {
+  #interruptForWriteError(reason: string): void {
     this.#interrupt(
       `${reason}: free some space, then run \`swarm tune resume ${this.setup.name}\`; running trials continue meanwhile`
     )
@@ -324,6 +330,7 @@ export class StudyRun implements Run<StudyView> {
 
   /** Schedules a retry when no provider took a trial, and ends the study if that has lasted too long. */
   #onUnplaced(detail: string, view: JobView | undefined): void {
+    // Whether no trial is running.
     const isAlone = this.#study.trials.every(({ job }) => this.#jobs.view(job)?.phase !== JobPhase.running)
     const waitMs = this.#placement.recordMiss(Date.now(), isAlone)
     const reason = noProviderReason(detail, view)

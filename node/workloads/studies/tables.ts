@@ -96,10 +96,10 @@ export function summary(view: StudyView): string {
     `${countOf('completed')} completed, ${countOf('stopped')} stopped early, ${countOf('failed')} failed`
   ]
   if (asha !== undefined) parts.push(`${steps} of ${trials.length * asha.max} steps done`)
-  const lost = trials.reduce((sum, { losses }) => sum + losses, 0)
-  if (lost > 0)
+  const lostProviderCount = trials.reduce((sum, { losses }) => sum + losses, 0)
+  if (lostProviderCount > 0)
     parts.push(
-      `${lost} ${lost === 1 ? 'provider' : 'providers'} lost, ${trials.reduce((sum, { redone }) => sum + redone, 0)} steps repeated`
+      `${lostProviderCount} ${lostProviderCount === 1 ? 'provider' : 'providers'} lost, ${trials.reduce((sum, { redone }) => sum + redone, 0)} steps repeated`
     )
   return `${parts.join('; ')}.`
 }

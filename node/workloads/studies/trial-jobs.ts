@@ -36,7 +36,10 @@ export interface TrialJobsListener {
 /** How long a job keeps searching while all providers are busy. */
 const WAIT_MS = 5 * 60_000
 
-/** The events emitted when a job starts searching for a provider, or has found one. */
+/**
+ * The events emitted when a job starts searching for a provider, or has found one. In `job:driver-lost`, "driver" means
+ * the job's lead.
+ */
 const SEARCH_EVENTS = new Set(['job:offered', 'job:attempt-failed', 'job:planned', 'job:driver-lost'])
 
 export interface TrialJobsOptions {
@@ -81,11 +84,11 @@ export class TrialJobs {
     const { node, folder, setup } = this.#options
     const name = `${setup.name}-${trial.number}`
     const recordedJobs = new Set(study.trials.map(({ job }) => job))
-    const isOrphan = (one: JobView): boolean =>
-      one.name === name &&
-      one.submittedAt >= setup.openedAt &&
-      one.phase !== JobPhase.ended &&
-      !recordedJobs.has(one.job)
+    const isOrphan = (candidate: JobView): boolean =>
+      candidate.name === name &&
+      candidate.submittedAt >= setup.openedAt &&
+      candidate.phase !== JobPhase.ended &&
+      !recordedJobs.has(candidate.job)
     const orphan = node.jobs().find(isOrphan)
     if (orphan !== undefined) return { job: orphan.job, isFound: true }
     const env = { ...(await folder.env()), SWARM_TRIAL: this.#trialVariable(trial) }

@@ -1,7 +1,7 @@
 /**
- * Backfilling: when a packed job may overtake a queued job that needs more of the CPU unit than is free (README,
- * section 6.3). If it always could, the large job would starve. If it never could, a job queued behind an idle service
- * would block the machine.
+ * Backfilling: when a packed job (one that takes a slot, a share of the CPU unit) may overtake a queued job that needs
+ * more of the CPU unit than is free (README, section 6.3). If it always could, the large job would starve. If it never
+ * could, a job queued behind an idle service would block the machine.
  */
 import { isGpu } from '../../fit/units.ts'
 import { MAX_SLOTS_PER_REQUESTER, WAITING_MS } from '../../limits.ts'
@@ -42,8 +42,8 @@ export function backfillRule(
       packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
     return queued.some((other) => {
       const isBefore = other.priority === priority && isAhead(transition, other, ownEntry)
-      // The larger job goes first. Otherwise it could lose the lottery among strangers, after the unit had drained for
-      // it.
+      // The larger job goes first. Strangers are picked by lottery, so it could otherwise lose after the unit had
+      // drained for it.
       if (other.fits) return isBefore && other.againMono === undefined && isLarger(other.needs)
       return (isBefore || other.priority > priority) && needs.termMs > other.passingTermMs
     })
@@ -70,7 +70,7 @@ function queuedJobs(transition: Transition, settings: ProviderSettings): QueuedJ
       ...entry,
       fits: allocate(settings, entry.needs, taken) !== undefined,
       priority: priorityOf(transition, entry),
-      passingTermMs: passingTermMs(transition, settings, entry)
+      passingTermMs: maxOvertakingTermMs(transition, settings, entry)
     }))
 }
 
@@ -78,7 +78,7 @@ function queuedJobs(transition: Transition, settings: ProviderSettings): QueuedJ
  * The longest term of a job that may overtake this entry. If leases older than the entry block it anyway, that is the
  * longest of their terms, and otherwise 0.
  */
-function passingTermMs(transition: Transition, settings: ProviderSettings, entry: Waiting): number {
+function maxOvertakingTermMs(transition: Transition, settings: ProviderSettings, entry: Waiting): number {
   const olderLeases = rows(transition).filter(
     ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)
   )

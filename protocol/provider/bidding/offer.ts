@@ -85,9 +85,11 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   const select = (isEvictable?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
     unitsFor(transition, offered, request, body.needs, isEvictable)
   const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
-  // Prefer a free slot, which preempts no hold.
+  // A packed job shares the CPU unit. Prefer a free slot of it, which preempts no hold (another job's short
+  // reservation).
   const slot = body.needs.packed === true ? select() : undefined
-  // Also bid on the units of orphaned leases: only an Award ends such a lease, and an Award needs a bid first.
+  // Also bid on the units of orphaned leases, whose requester has stopped renewing: only an Award ends such a lease,
+  // and an Award needs a bid first.
   const units = slot ?? select(isPreemptible) ?? select((row) => isPreemptible(row) || isOrphan(transition, row))
   if (units === undefined) {
     const busy = busyReason(transition, request)
@@ -101,7 +103,8 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   }
   dequeue(transition, request)
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
-  // Speed notes reveal who has used this provider, so a stranger gets only those about its own program.
+  // Speed notes (requesters' signed speed measurements) reveal who has used this provider, so a stranger gets only
+  // those about its own program. Real nodes run edition 2; edition 1 exists for old simulation traces.
   const sharesAllNotes =
     transition.options.edition !== 2 ||
     isOwnerOrFriend(transition, from) ||

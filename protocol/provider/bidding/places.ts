@@ -53,7 +53,7 @@ export function reportQueuePosition(
   if (live.settings?.tellsPlaces !== true) return {}
   const queue = queuePositionsOf(live, transition.options.self, transition.at.monoMs).get(entry)
   if (queue === undefined) return {}
-  // A polling requester gets no updates, because one would postpone its next poll.
+  // A polling requester (`againMono` is its next poll) gets no updates, because one would postpone that poll.
   if (entry.againMono !== undefined) return { queue }
   // Send no update for a stranger's gossiped offer. In a large network, every busy provider would respond.
   if (via === 'gossip' && queue.place === undefined) return { queue }

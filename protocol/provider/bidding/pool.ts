@@ -51,6 +51,10 @@ export function onPoolReport(transition: Transition, input: PoolInput): void {
   runPoolStep(transition, (pool) => onPoolInput(pool, input))
 }
 
+/**
+ * Runs one step of the pool's state machine and emits its effects. The jobs in `pool.calls` get a Free message, which
+ * tells them to resend their offer.
+ */
 function runPoolStep(transition: Transition, step: (pool: PoolTransition) => void): void {
   const pool = poolTransitionOf(transition.state, transition.at.monoMs)
   if (pool === undefined) return

@@ -1,4 +1,8 @@
-/** When units become free, reserves them for the next queued requester and sends it Free (README, section 5.1). */
+/**
+ * When units become free, reserves them for the next queued requester and notifies it with a Free message (README,
+ * section 5.1). `share` is the share of time set aside for strangers, and `draw` is the random salt of the lottery
+ * among them.
+ */
 import { RESERVATION_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
@@ -164,7 +168,8 @@ export function unitsFor(
 
 /**
  * The reservations that block this attempt. The owner and friends override those of other peers. Multi-node jobs ignore
- * each other's reservations, since honoring them could deadlock; their gang hashes decide instead (README, section 6).
+ * each other's reservations, since honoring them could deadlock; instead, the attempt with the larger hash of its ID
+ * wins (README, section 6).
  */
 function blockingReservations(transition: Transition, request: Attempt, needs: Requirements): readonly Reservation[] {
   const { reservations } = queueOf(transition)
@@ -185,8 +190,9 @@ export function reservedMs(transition: Transition): number[] {
 }
 
 /**
- * Dequeues a job that got its hold. If it was served from the share of time reserved for strangers, starts charging
- * that share. Returns the introducer, if the reservation was due to an introduction.
+ * Dequeues a job that got its hold (the grant of units before a lease). If it was served from the share of time
+ * reserved for strangers, starts charging that share. Returns the introducer, if the reservation was due to an
+ * introduction (another peer lending its priority).
  */
 export function endWait(
   transition: Transition,

@@ -18,7 +18,10 @@ export type TrustTier = (typeof TRUST_TIERS)[number]
 
 type QueueEntry = Pick<Waiting, 'requester' | 'sinceMono'>
 
-/** Undefined for a peer of an open network, which is served by its allowance or by lottery. */
+/**
+ * Undefined for a peer of an open network, which is served by its allowance (priority usage earned in the reputation
+ * ledger) or by lottery.
+ */
 export function trustTierOf(
   { settings, isPrivate }: ProviderLive,
   self: PeerId,
@@ -37,7 +40,7 @@ function userOf({ settings }: ProviderLive, requester: PeerId): string {
 
 /**
  * Moves a requester to the back of its tier. A reservation counts even if it is not claimed, or a job that cannot start
- * would be first forever.
+ * would be first forever. Does nothing in protocol edition 1, which exists only for old simulation traces.
  */
 export function markServed(transition: Transition, requester: PeerId): void {
   const { live } = transition.state

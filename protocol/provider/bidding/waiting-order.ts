@@ -18,7 +18,9 @@ export interface NextInQueue {
   readonly entry: Waiting
   /** Whether it is a stranger that is served from the share of time reserved for strangers. */
   readonly isShare: boolean
-  /** Set if its priority comes from an introduction rather than its own allowance. */
+  /**
+   * Set if its priority comes from an introduction (another peer lending its allowance) rather than its own allowance.
+   */
   readonly introduced?: Introducer | undefined
 }
 

@@ -1,4 +1,8 @@
-/** The requester changes the members or the lead of a running attempt with a later Commit (README, section 9.6). */
+/**
+ * The requester changes the members or the lead of a running attempt with a later Commit message (README, section 9.6).
+ * In a Commit, `driver` is the lead, `head` runs Ray's head node, and `delegates` may sign renewals for the requester.
+ * A gang is the lead's state for an attempt.
+ */
 import { type Commit, EndCause, type MessageOf } from '../../messages/messages.ts'
 import { revisionOf, survivesLosses } from '../../messages/roster.ts'
 import { isLive, isRunning } from '../lease-phases.ts'
@@ -21,7 +25,7 @@ export function onAmendment(transition: Transition, row: LeaseRow, message: Mess
     return endLease(transition, row, EndCause.released, 'the job continues without this provider')
   // Only membership changes. The terms and the job's content stay as originally agreed.
   const commit = { ...previous, members, head, driver, delegates, amendment }
-  if (!isAllowed(transition, row, previous, commit)) return transition.drop(from, body, 'not a valid amendment')
+  if (!isValidAmendment(transition, row, previous, commit)) return transition.drop(from, body, 'not a valid amendment')
   transition.record({ type: 'provider/leaseAmended', lease, epoch, commit })
   noteLosses(transition, lease, amendment.lost)
   changeMesh(transition, row, previous, message)
@@ -30,7 +34,7 @@ export function onAmendment(transition: Transition, row: LeaseRow, message: Mess
   sendSyncStatus(transition, { ...row, commit })
 }
 
-function isAllowed(transition: Transition, row: LeaseRow, previous: Commit, commit: Commit): boolean {
+function isValidAmendment(transition: Transition, row: LeaseRow, previous: Commit, commit: Commit): boolean {
   const keepsMembers = previous.members.every(({ peer, index, replaces }, at) => {
     const member = commit.members[at]
     return member?.peer === peer && member.index === index && member.replaces === replaces

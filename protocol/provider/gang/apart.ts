@@ -52,7 +52,10 @@ export function restartTunnelClocks(transition: Transition, lease: string): void
   transition.updateMember(lease, { tunnels: { ...tunnels, ...changed } })
 }
 
-/** Ends the lease because `peer` is unreachable. A remote lead learns of it from the LeaseEnd. */
+/**
+ * Ends the lease because `peer` is unreachable, and names it in the `apart` field. A remote lead learns of it from the
+ * LeaseEnd.
+ */
 function endUnreachable(transition: Transition, row: LeaseRow, peer: PeerId, reason: string): void {
   const { self } = transition.options
   const cause = EndCause.notStarted
@@ -68,8 +71,8 @@ function endUnreachable(transition: Transition, row: LeaseRow, peer: PeerId, rea
  * this member's name.
  */
 function describePair(commit: Commit | undefined, self: PeerId, peer: PeerId, reason: string): string {
-  const nameOf = (one: PeerId): string => commit?.members.find((member) => member.peer === one)?.name || one
-  const pair = commit?.members.map((member) => member.peer).filter((one) => one === self || one === peer) ?? []
+  const nameOf = (peerId: PeerId): string => commit?.members.find((member) => member.peer === peerId)?.name || peerId
+  const pair = commit?.members.map((member) => member.peer).filter((peerId) => peerId === self || peerId === peer) ?? []
   const reasonText = reason.replaceAll(/\bhere\b/g, `at ${nameOf(self)}`)
   return `udp between ${pair.map(nameOf).join(' and ')}${reasonText === '' ? '' : `: ${reasonText}`}`
 }

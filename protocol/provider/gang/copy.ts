@@ -1,6 +1,6 @@
 /**
- * The backup copy of a result. The next delegate downloads it from the lead and stores it, in case the lead goes
- * offline.
+ * The backup copy of a result. Another member, the next in the Commit's `delegates`, downloads it from the lead
+ * (`driver`) and stores it, in case the lead goes offline.
  */
 import type { MessageOf } from '../../messages/messages.ts'
 import { REFETCH_MS } from '../../limits.ts'

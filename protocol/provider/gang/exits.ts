@@ -1,6 +1,7 @@
 /**
- * With `perNode` every member runs the command (README, section 9.2). Each member reports to the lead how its process
- * exited. The first failure decides the outcome. If all exit with 0, the attempt succeeds.
+ * With `perNode` every member runs the command (README, section 9.2). Each member reports to the lead (`commit.driver`)
+ * how its process exited. The first failure decides the outcome. If all exit with 0, the attempt succeeds. A `Gang` is
+ * the lead's state for the attempt.
  */
 import { outcomeOf } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, LOG_LIMIT_TEXT, RANK_START_MS } from '../../limits.ts'
@@ -68,7 +69,7 @@ export function settleExits(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.running || !gang.commit.perNode) return
   const exits = exitsOf(gang)
-  const loss = killedStage(gang)
+  const loss = lossFromKilledProcess(gang)
   if (loss !== undefined) return decideOutcome(transition, gang, loss)
   const failure = firstFailure(gang)
   const stillRunning = gang.commit.members.filter(({ peer }) => !exits.some((exit) => exit.peer === peer))
@@ -81,10 +82,11 @@ export function settleExits(transition: Transition, lease: string): void {
 }
 
 /**
- * If a process of a split model was killed, by its watchdog or externally, that counts as a lost member, so the job can
- * restart. It also explains the failures of the other members, even if those were reported first.
+ * If a process of a model that is split across members was killed, by its watchdog or externally, that counts as a lost
+ * member, so the job can restart. It also explains the failures of the other members, even if those were reported
+ * first.
  */
-function killedStage(gang: Gang): Outcome | undefined {
+function lossFromKilledProcess(gang: Gang): Outcome | undefined {
   // While a failed sandbox is kept for debugging, killing a process must not end that session.
   if (gang.commit.split === undefined || gang.held !== undefined) return undefined
   const killed = exitsOf(gang).find(

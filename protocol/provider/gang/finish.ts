@@ -1,4 +1,8 @@
-/** After the outcome: every member ends its lease, and the lead collects the outputs and sends the Result. */
+/**
+ * After the outcome: every member ends its lease, and the lead (`commit.driver`) collects the outputs and sends the
+ * Result. A `Gang` is the lead's state for the attempt. In names such as `keepOutputs` and `kept`, to keep means to
+ * download to this disk.
+ */
 import { outcomeOf } from '../../messages/make.ts'
 import { ANSWER_TTL_MS, BACKOFF_END_CAP_MS, LOST_MS, REFETCH_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
@@ -25,7 +29,7 @@ import { isAnyMemberPacking } from './preparing.ts'
 import { rankField } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { unbilledUsage } from '../units.ts'
-import { dropsOut } from '../lease/drop-out.ts'
+import { othersContinueWithoutSelf } from '../lease/drop-out.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
@@ -110,7 +114,7 @@ export function onWorkFailed(transition: Transition, row: LeaseRow, report: Repo
   const gang = transition.gang(row.lease)
   const { self } = transition.options
   if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(transition, gang, { cause, detail, lastLines }, self)
-  else if (gang !== undefined && !dropsOut(transition, row, cause))
+  else if (gang !== undefined && !othersContinueWithoutSelf(transition, row, cause))
     decideOutcome(transition, gang, outcomeOf(cause, detail, self, lastLines))
   const used = report.unbilled === true ? unbilledUsage(transition, row) : undefined
   endLease(transition, row, cause, detail, used === undefined ? {} : { used })
@@ -205,7 +209,10 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   return { ...outcome, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
 }
 
-/** The next surviving delegate, other than the requester, which needs no backup copy. */
+/**
+ * The member that stores the backup copy of the result: the next survivor in the Commit's `delegates`, other than the
+ * requester, which needs no backup copy.
+ */
 function copyHolder(transition: Transition, gang: Gang): PeerId | undefined {
   const { self } = transition.options
   const hasSurvived = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)

@@ -135,8 +135,8 @@ export function firstUnready(gang: Gang): PeerId | undefined {
 }
 
 /**
- * Journals the outcome, once. A failure whose sandbox is kept for debugging overrides `proposed`. Finish is then
- * retransmitted until every member has ended and the requester has responded.
+ * Journals the outcome, once. A failure whose sandbox is kept for debugging (`gang.held`) overrides `proposed`. Finish
+ * is then retransmitted until every member has ended and the requester has responded.
  */
 export function decideOutcome(transition: Transition, gang: Gang, proposed: Outcome): void {
   if (gang.outcome !== undefined) return
@@ -187,7 +187,10 @@ export function settleOutcome(transition: Transition, lease: string): void {
   decideOutcome(transition, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
 }
 
-/** Specific causes are kept. Any other, such as a provider's stop or restart, counts as the loss of the lead. */
+/**
+ * Specific causes are kept. Any other, such as a provider's stop or restart, counts as the loss of the lead
+ * (`driverLost`).
+ */
 function leadCause(cause: EndCause | undefined): EndCause {
   const specificCauses: Array<EndCause | undefined> = [
     EndCause.termOver,

@@ -1,6 +1,6 @@
 /**
- * Heartbeats between the lead, the other members and the requester, and how the lead finds lost members (README,
- * section 9).
+ * Heartbeats between the lead (`commit.driver`), the other members and the requester, and how the lead detects lost
+ * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
@@ -13,7 +13,7 @@ import { onMemberLost } from './finish.ts'
 import { sendLatest } from './gang.ts'
 import { inspectionField } from './inspection.ts'
 import { leavingField } from '../hours.ts'
-import { isKilled } from '../lease/drop-out.ts'
+import { shouldKillImmediately } from '../lease/drop-out.ts'
 import { canContinueWithout, isLost, sendMemberList } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { notePreparing, preparingField } from './preparing.ts'
@@ -34,10 +34,11 @@ export function onHeartbeatTimer(transition: Transition, row: LeaseRow): void {
   const started = row.startedMono !== undefined
   transition.updateMember(lease, { beatMono: monoMs, beats: started ? beats + 1 : 0 })
   if (stalled) {
-    resetSilenceTimeouts(transition, lease)
+    resetHeartbeatTimeouts(transition, lease)
     restartTunnelClocks(transition, lease)
   }
   const isLead = commit.driver === transition.options.self
+  // Whether a failed program's sandbox is being kept for debugging.
   const isInspected = transition.gang(lease)?.held !== undefined
   const toRequester = started
     ? beats % 2 === 1 || isInspected
@@ -46,7 +47,7 @@ export function onHeartbeatTimer(transition: Transition, row: LeaseRow): void {
   if (beats % SYNC_EVERY_BEATS === 1) sendSyncStatus(transition, row)
   transition.setTimer(timerKey('beat', lease), HEARTBEAT_EVERY_MS)
   const gang = transition.gang(lease)
-  if (gang !== undefined && gang.outcome === undefined) checkSilence(transition, gang)
+  if (gang !== undefined && gang.outcome === undefined) checkHeartbeatTimeouts(transition, gang)
   checkTunnels(transition, transition.row(lease) ?? row)
 }
 
@@ -106,7 +107,7 @@ export function announceStop(transition: Transition, lease: string): void {
 function stopsAllRanks(transition: Transition, row: LeaseRow): boolean {
   const { commit, ending } = row
   if (commit?.perNode !== true || commit.driver === transition.options.self || ending?.usage === undefined) return false
-  return ending.cause === EndCause.withdrawn && !isKilled(transition, row, ending.cause, false)
+  return ending.cause === EndCause.withdrawn && !shouldKillImmediately(transition, row, ending.cause, false)
 }
 
 function onMemberStopping(transition: Transition, gang: Gang, peer: PeerId): void {
@@ -127,19 +128,21 @@ function hearsLeadField(transition: Transition, { lease, commit }: LeaseRow): { 
   return driver !== transition.options.self && isHeard ? { hearsLead: true } : {}
 }
 
-function checkSilence(transition: Transition, gang: Gang): void {
+function checkHeartbeatTimeouts(transition: Transition, gang: Gang): void {
   const { lease, commit, ends } = gang
   const { self } = transition.options
   const others = commit.members
     .map(({ peer }) => peer)
     .filter((peer) => peer !== self && ends[peer] === undefined && !isLost(gang, peer))
   const { heard, cutOff } = transition.member(lease)
-  const silenceMs = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
+  const sinceLastMessageMs = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
   const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
-  const silent = others.filter((peer) => silenceMs(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs))
+  const silent = others.filter(
+    (peer) => sinceLastMessageMs(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs)
+  )
   const allSilent = others.length > 1 && silent.length === others.length
   if (allSilent !== cutOff) transition.updateMember(lease, { cutOff: allSilent })
-  if (cutOff && !allSilent) return resetSilenceTimeouts(transition, lease)
+  if (cutOff && !allSilent) return resetHeartbeatTimeouts(transition, lease)
   const [first] = silent
   const neverStarted = findNeverStarted(transition, gang)
   if (neverStarted !== undefined)
@@ -150,7 +153,7 @@ function checkSilence(transition: Transition, gang: Gang): void {
       EndCause.runtimeFailed,
       `rank ${rankOf(commit, neverStarted)} did not start its process`
     )
-  if (first === undefined || (allSilent && silent.some((peer) => silenceMs(peer) < LOST_ALL_MS))) return
+  if (first === undefined || (allSilent && silent.some((peer) => sinceLastMessageMs(peer) < LOST_ALL_MS))) return
   for (const peer of silent) {
     const currentGang = transition.gang(lease)
     if (currentGang === undefined || currentGang.outcome !== undefined) return
@@ -159,13 +162,13 @@ function checkSilence(transition: Transition, gang: Gang): void {
       currentGang,
       peer,
       EndCause.providerLost,
-      `silent for ${Math.round(silenceMs(peer) / 1000)} s`
+      `silent for ${Math.round(sinceLastMessageMs(peer) / 1000)} s`
     )
   }
 }
 
-/** Restarts all silence timeouts, because this peer itself was cut off or stalled. */
-function resetSilenceTimeouts(transition: Transition, lease: string): void {
+/** Restarts all heartbeat timeouts, because this peer itself was cut off or stalled. */
+function resetHeartbeatTimeouts(transition: Transition, lease: string): void {
   const { heard } = transition.member(lease)
   transition.updateMember(lease, {
     heard: Object.fromEntries(Object.keys(heard).map((peer) => [peer, transition.at.monoMs]))
@@ -176,7 +179,7 @@ function resetSilenceTimeouts(transition: Transition, lease: string): void {
  * Messages that a requester sends only after it has learned of the start. Other members confirm the start with the
  * `count` in their heartbeats.
  */
-const AFTER_START: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 'resultAck'])
+const START_CONFIRMING_MESSAGES: ReadonlySet<string> = new Set(['heartbeat', 'leaseRenew', 'resultAck'])
 
 /**
  * Records that a message arrived from a peer of this attempt. Some of the requester's messages also confirm Started or
@@ -197,7 +200,7 @@ export function noteHeard(transition: Transition, row: LeaseRow, from: PeerId, t
     !isMember &&
     gang.started !== undefined &&
     !confirmed.includes(from) &&
-    AFTER_START.has(type)
+    START_CONFIRMING_MESSAGES.has(type)
   if (confirmsStart) transition.updateMember(lease, { confirmed: [...confirmed, from] })
   const confirmsOutcome =
     gang.outcome !== undefined && (type === 'release' || type === 'leaseEndAck' || type === 'resultAck')

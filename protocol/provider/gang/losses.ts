@@ -1,7 +1,8 @@
 /**
  * With `minNodes` an attempt continues after the loss of a member if enough others are left (README, section 9.1). The
- * lead journals the loss, closes its tunnel to that member and sends the new member list. The others close their
- * tunnels too. A lost member that comes back finds itself in the list and ends its lease.
+ * lead (`commit.driver`) journals the loss, closes its tunnel to that member and sends the new member list. The others
+ * close their tunnels too. A lost member that comes back finds itself in the list and ends its lease. A `Gang` is the
+ * lead's state for the attempt.
  */
 import { BACKOFF_END_CAP_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
@@ -52,7 +53,8 @@ export function isKnownLost(transition: Transition, { lease }: LeaseRow, peer: P
 
 /**
  * Whether the attempt can continue without this member. With `perNode` every process is needed, unless the training is
- * fault-tolerant. Inspecting a failed program needs only the lead and the member on which it failed.
+ * fault-tolerant (`resilient`). Debugging a failed program in its kept sandbox (`gang.held`) needs only the lead and
+ * the member on which it failed.
  */
 export function canContinueWithout(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause): boolean {
   const { minNodes, perNode, head } = gang.commit

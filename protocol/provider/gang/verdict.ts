@@ -21,6 +21,7 @@ export function settleTraining(transition: Transition, lease: string): void {
   if (row === undefined || !isRunning(row.phase) || gang?.phase !== GangPhase.running || gang.held !== undefined) return
   const { excluded, isMajority } = largestPartition(transition, row, gang)
   const { disputeMono: previousDisputeMono } = transition.member(lease)
+  // Since when some training processes have excluded others. A minority's report is accepted only after `VERDICT_MS`.
   const disputeMono = excluded.length === 0 ? undefined : (previousDisputeMono ?? transition.at.monoMs)
   if (disputeMono !== previousDisputeMono) transition.updateMember(lease, { disputeMono })
   const isSettled = isMajority || isOverdue(transition, lease, disputeMono)
@@ -83,23 +84,23 @@ function judgeExits(transition: Transition, row: LeaseRow, gang: Gang): void {
   const exits = gang.exits?.filter(({ peer }) => peers.includes(peer)) ?? []
   const failure = exits.find(({ peer }) => hasFailed(gang, peer))
   if (exits.length < peers.length && !isOverdue(transition, row.lease, failure?.mono)) return
-  if (failure !== undefined) return fail(transition, gang, failure.outcome)
-  const first = gang.commit.members[0]?.peer ?? ''
-  const hasWeights = peers.some((peer) => peer === first || syncOf(transition, row.lease, peer).savedBy === peer)
+  if (failure !== undefined) return onProgramFailure(transition, gang, failure.outcome)
+  const rankZeroPeer = gang.commit.members[0]?.peer ?? ''
+  const hasWeights = peers.some((peer) => peer === rankZeroPeer || syncOf(transition, row.lease, peer).savedBy === peer)
   const originalCount = gang.commit.members.filter(isOriginal).length
   const outcome = hasWeights
     ? outcomeOf(
         EndCause.succeeded,
         `on ${peers.length === originalCount ? 'all' : `${peers.length} of`} ${originalCount} members`
       )
-    : outcomeOf(EndCause.providerLost, 'it had rank 0, and no other provider saved the weights', first)
+    : outcomeOf(EndCause.providerLost, 'it had rank 0, and no other provider saved the weights', rankZeroPeer)
   decideOutcome(transition, gang, outcome)
 }
 
 /**
  * Handles a program failure. If a member was lost earlier, the loss may have caused the failure, so the job restarts.
  */
-function fail(transition: Transition, gang: Gang, failure: Outcome): void {
+function onProgramFailure(transition: Transition, gang: Gang, failure: Outcome): void {
   const loss = lossesOf(gang).findLast(({ peer }) => !isReplacement(gang.commit, peer))
   if (loss === undefined) return inspectOrDecide(transition, gang, failure)
   const detail = `the program failed without it (${failure.detail})`

@@ -1,4 +1,8 @@
-/** Commits turn a hold into a lease. The Lease is sent in the same transition. */
+/**
+ * The requester's Commit message turns a hold (a short reservation of units) into a lease. The Lease is sent in the
+ * same transition. In a Commit, `driver` is the lead, `head` runs Ray's head node, and `delegates` may sign renewals
+ * for the requester.
+ */
 import { mismatch } from '../../fit/mismatch.ts'
 import { HEARTBEAT_EVERY_MS, TERMS_BOUNDS } from '../../limits.ts'
 import {
@@ -49,14 +53,14 @@ function commit(transition: Transition, row: LeaseRow, message: Signed<Commit>):
   const { monoMs: mono } = transition.at
   const { terms, driver } = message.body
   const digest = transition.options.commitDigest(message)
-  const isDriver = driver === transition.options.self
+  const isLead = driver === transition.options.self
   transition.record({
     type: 'provider/leaseGranted',
     lease,
     epoch,
     commit: message.body,
     digest,
-    driver: isDriver,
+    driver: isLead,
     mono
   })
   reportIntroductionUse(transition, row)

@@ -1,4 +1,4 @@
-/** Watches the deposit behind a lease that is paid through a channel. */
+/** Watches the on-chain deposit behind a lease that is paid through a payment channel. */
 import type { LeaseKey } from '../../effects.ts'
 import { type Channel, type ChannelFunds, type ChannelReport, MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { costMicro } from '../../payment/money.ts'

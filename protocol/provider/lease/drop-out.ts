@@ -17,8 +17,11 @@ export function presentMembers(transition: Transition, row: LeaseRow): Member[] 
   return row.commit?.members.filter(({ peer }) => !lost.includes(peer)) ?? []
 }
 
-/** Whether the other members continue if this lease ends now. */
-export function dropsOut(transition: Transition, row: LeaseRow, cause: EndCause): boolean {
+/**
+ * Whether the other members continue if this lease ends now. `resilient` is set once the training can survive the loss
+ * of a member, and `held` while a failed program's sandbox is kept for debugging.
+ */
+export function othersContinueWithoutSelf(transition: Transition, row: LeaseRow, cause: EndCause): boolean {
   const { outcome, held } = transition.gang(row.lease) ?? {}
   if (row.resilient !== true || outcome !== undefined || held !== undefined) return false
   if (cause === EndCause.released) return true
@@ -32,8 +35,16 @@ export function dropsOut(transition: Transition, row: LeaseRow, cause: EndCause)
  * Whether to kill the process without SIGTERM, because on SIGTERM Lightning and other frameworks would stop all ranks.
  * The files of a killed member are never used.
  */
-export function isKilled(transition: Transition, row: LeaseRow, cause: EndCause, afterLead: boolean): boolean {
-  return isReplacement(row.commit, transition.options.self) || (!afterLead && dropsOut(transition, row, cause))
+export function shouldKillImmediately(
+  transition: Transition,
+  row: LeaseRow,
+  cause: EndCause,
+  afterLead: boolean
+): boolean {
+  return (
+    isReplacement(row.commit, transition.options.self) ||
+    (!afterLead && othersContinueWithoutSelf(transition, row, cause))
+  )
 }
 
 /** The lead steps down without deciding an outcome. Its LeaseEnd makes the requester appoint a new lead. */

@@ -1,6 +1,6 @@
 /**
  * Ends a lease. First its processes must be confirmed dead. Then LeaseEnd is journalled and retransmitted until it is
- * acknowledged.
+ * acknowledged. `commit.driver` is the job's lead.
  */
 import {
   ANSWER_TTL_MS,
@@ -23,12 +23,12 @@ import {
   type Commit
 } from '../../messages/messages.ts'
 import { extractSpeedNote, recordSpeedNotes } from '../speed-notes.ts'
-import { reportIntroductionUse, worthOfUse } from '../introductions.ts'
+import { reportIntroductionUse, ledgerValueOfUsage } from '../introductions.ts'
 import { unitIds, elapsedUnitMs, maxUnsignedUnitMs, unitTimeOf } from '../units.ts'
 import type { LeaseRow, Usage } from '../state.ts'
 import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
-import { isKilled, resign } from './drop-out.ts'
+import { shouldKillImmediately, resign } from './drop-out.ts'
 import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from './paid-grace.ts'
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
@@ -70,7 +70,7 @@ export function endLease(
   transition.clearTimers(lease, 'phase', 'lapse', 'late', 'orphan', 'ready', 'withdraw', 'exited')
   for (const peer of Object.keys(transition.member(lease).tunnels))
     transition.clearTimer(timerKey('offer', lease, peer))
-  if (!isKilled(transition, row, cause, afterLead)) {
+  if (!shouldKillImmediately(transition, row, cause, afterLead)) {
     const stopping = transition.row(lease) ?? row
     if (usage !== undefined) beginPaidGrace(transition, stopping, graceMs(row.commit, cause))
     return stopWork(transition, stopping, usage !== undefined, afterLead)
@@ -90,7 +90,7 @@ export function endUnpaid(transition: Transition, row: LeaseRow, detail: string)
 
 /**
  * Requests that the work be stopped, and retries until that is confirmed: units must not be reused before the old
- * processes are dead (I1).
+ * processes are dead (invariant I1).
  * @param pack whether to pack the job's output
  */
 export function stopWork(transition: Transition, row: LeaseRow, pack: boolean, afterLead = false): void {
@@ -119,8 +119,8 @@ function lostMemberFields(transition: Transition, { lease }: LeaseRow): { lost?:
 }
 
 /**
- * The usage so far: the signed part, plus at most the lease TTL or the advance payment. Time after the lease has lapsed
- * is not billed.
+ * The usage so far: the signed part, plus at most the lease TTL or the advance (time that the requester agreed up front
+ * to pay for). Time after the lease has lapsed is not billed.
  */
 function usageOf(transition: Transition, row: LeaseRow): Usage {
   const { monoMs } = transition.at
@@ -242,7 +242,7 @@ export function onLeaseEndAck(transition: Transition, row: LeaseRow, message: Me
   const recordFields = { lease: row.lease, epoch: row.epoch, by: from, dispute: body.dispute }
   if (signature === undefined) transition.record({ type: 'provider/leaseAcked', ...recordFields })
   else {
-    const worthMs = worthOfUse(row, signature)
+    const worthMs = ledgerValueOfUsage(row, signature)
     const { by, unitMs = 0 } = row.introduced ?? {}
     const introduced = by === undefined ? {} : { introduced: { by, to: from, at: transition.options.self, unitMs } }
     transition.record({ type: 'provider/leaseAcked', ...recordFields, signature, worthMs, ...introduced })

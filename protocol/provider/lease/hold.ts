@@ -1,4 +1,7 @@
-/** Awards turn free units into a hold. The LeaseGrant is sent before anything is prepared. */
+/**
+ * A requester's Award message turns free units into a hold: a short reservation that its Commit later turns into a
+ * lease. The LeaseGrant is sent before anything is prepared.
+ */
 import { ANSWER_TTL_MS, ENDING_SOON_MS, HOLD_TTL_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { minorVersion, NO_RAY, versionsFor } from '../../fit/versions.ts'
@@ -35,7 +38,7 @@ export function onAward(transition: Transition, message: MessageOf<'award'>): vo
   const request = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
   const row = transition.row(leaseKey(body.job, body.attempt))
   const { round = 0 } = body
-  // A spare of this attempt can become a replacement in it.
+  // A spare provider, whose hold for this attempt was not used, can later be awarded as a replacement member in it.
   const isNewRound = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
   const existing = isNewRound ? undefined : row
   if (existing !== undefined && existing.requester === from)
@@ -254,9 +257,9 @@ function reclaimOrphans(transition: Transition, { body }: MessageOf<'award'>, se
 }
 
 /**
- * The epoch of the next hold (README, section 6). Using the wall clock as a floor keeps epochs increasing even after a
- * restore from a backup: a node grants far fewer than one hold per millisecond, so the clock exceeds all past epochs.
- * If the clock was also set back, epochs seen in other peers' messages are the floor.
+ * The epoch (fencing token) of the next hold (README, section 6). Using the wall clock as a floor keeps epochs
+ * increasing even after a restore from a backup: a node grants far fewer than one hold per millisecond, so the clock
+ * exceeds all past epochs. If the clock was also set back, epochs seen in other peers' messages are the floor.
  */
 export function nextEpoch(transition: Transition): number {
   const { table, live } = transition.state

@@ -1,6 +1,6 @@
 /**
- * The mesh of a lease: a tunnel for each pair of members. The member with the smaller SHA-256 of its peer id initiates
- * it.
+ * The mesh of a lease: a WireGuard tunnel for each pair of members. The member with the smaller SHA-256 of its peer id
+ * initiates it. The head is the member that runs Ray's head node.
  */
 import type { MeshMember } from '../../effects.ts'
 import type { Report } from '../../inputs.ts'
@@ -167,8 +167,8 @@ function pathHints({ relays = [], paths = 0, streams = 0 }: PathHints): PathHint
 }
 
 /**
- * The peer is configured on the WireGuard device, so the responder can answer. A fallback to streams reports this a
- * second time.
+ * The peer is configured on the WireGuard device, so the responder can answer. A fallback to libp2p streams reports
+ * this a second time.
  */
 export function onTunnelOpen(transition: Transition, row: LeaseRow, peer: PeerId): void {
   const tunnel = transition.member(row.lease).tunnels[peer]

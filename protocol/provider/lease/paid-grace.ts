@@ -1,4 +1,7 @@
-/** Paid grace periods: how a stopping lease is billed, and how long its program may keep running. */
+/**
+ * Paid grace periods: how a stopping lease is billed while its program saves its work, and how long that program may
+ * keep running. An advance is lease time that the requester agreed up front to pay for, without renewals.
+ */
 import { ASK_EVERY_MS, MAX_GRACE_MS } from '../../limits.ts'
 import { billedGraceMs, KILL_UNPAID_MS, sellsGrace } from '../../fit/paid-grace.ts'
 import { LeasePhase } from '../lease-phases.ts'
@@ -56,7 +59,7 @@ export function onGraceOver(transition: Transition, { lease }: LeaseRow): void {
     transition.updateMember(lease, { graceEndMono: Math.min(graceEndMono, transition.at.monoMs) })
 }
 
-/** Adds to the usage the part of the grace period that the advance payment covers, since it needs no renewal. */
+/** Adds to the usage the part of the grace period that the advance covers, since it needs no renewal. */
 export function withAdvancedGrace(transition: Transition, row: LeaseRow, usage: Usage): Usage {
   if (transition.member(row.lease).graceEndMono === undefined) return usage
   const { length } = row.grant.units

@@ -4,8 +4,8 @@ import type { Gang, LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 
 /**
- * A member's zero-based position in the signed member list. The head is first, so it has rank 0. A replacement has the
- * rank of the member that it replaces.
+ * A member's zero-based position in the signed member list. The member that runs Ray's head is first, so it has rank 0.
+ * A replacement has the rank of the member that it replaces.
  */
 export function rankOf(commit: Commit, peer: PeerId): number {
   const position = commit.members.findIndex((member) => member.peer === peer)

@@ -1,4 +1,8 @@
-/** Accepts and requests renewals of a running lease, and handles a lease that gets none. */
+/**
+ * Accepts and requests renewals of a running lease, and handles a lease that gets none. A renewal is a signature on the
+ * usage so far, by the requester or by a delegate (another member that may sign for it). A lease without one for its
+ * TTL lapses.
+ */
 import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
 import { endLease, endUnpaid, stopWork } from './ending.ts'
@@ -131,7 +135,7 @@ function unpaidDetail(transition: Transition, row: LeaseRow): string {
   return `no payment for ${Math.round(unsignedUnitMs / length / 1000)} s`
 }
 
-/** Ends an abandoned lease: one with no renewal and no message from the lead for `orphanMs`. */
+/** Ends an abandoned lease: one with no renewal and no message from the lead (`driver`) for `orphanMs`. */
 export function checkOrphan(transition: Transition, row: LeaseRow): void {
   if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return
   const { terms, driver } = row.commit

@@ -1,6 +1,6 @@
 /**
- * Takes a member from a connected mesh to Started: starts Ray, sends Ready, waits for the others, and sends Withdraw on
- * a timeout.
+ * Takes a member from a connected mesh to Started: starts Ray, sends Ready to the lead (`commit.driver`), waits for the
+ * others, and sends Withdraw on a timeout. The head is the member that runs Ray's head node.
  */
 import { WITHDRAW_MS } from '../../limits.ts'
 import type { MessageOf, Signed } from '../../messages/messages.ts'
@@ -78,7 +78,7 @@ export function onStarted(transition: Transition, row: LeaseRow, { from, body }:
   const { commit } = row
   if (commit === undefined || from !== commit.driver || from === transition.options.self) return
   if (isRunning(row.phase)) return confirmStarted(transition, row)
-  // A lead can get this member's Lease from the requester, without its Ready.
+  // A lead can get this member's Lease from the requester, and start without its Ready. So check the deposit here too.
   if (!isLive(row.phase) || !isFunded(transition, row)) return
   // The others started under an earlier Commit, and did not wait for a replacement.
   const isJoining = isReplacement(commit, transition.options.self)

@@ -1,4 +1,7 @@
-/** Forwards the status that the training processes of a job with `needs.sync` report (README, section 9.6). */
+/**
+ * With `needs.sync`, a job's training processes synchronize through Swarm and report their status. This module forwards
+ * it to the requester and the lead (`commit.driver`). See README, section 9.6.
+ */
 import type { MessageOf, PeerId } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncEvent, type SyncState } from '../../messages/sync.ts'
 import type { Gang, LeaseRow } from '../state.ts'

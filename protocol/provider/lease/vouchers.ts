@@ -1,4 +1,7 @@
-/** Stores payment vouchers, and checks whether they cover a renewal or a receipt. */
+/**
+ * Stores payment vouchers, and checks whether they cover a renewal or a receipt. A voucher is the requester's signature
+ * on the total that may be claimed from a payment channel.
+ */
 import type { PeerId } from '../../messages/messages.ts'
 import type { Voucher } from '../../messages/payment.ts'
 import { type Channel, WITHDRAW_DELAY_MS } from '../../payment/channel.ts'

@@ -1,4 +1,8 @@
-/** What a requester has spent, and what its leases may still cost. */
+/**
+ * What a requester has spent, and what its leases may still cost. A lease is paid either through a payment channel,
+ * with signed vouchers that draw on a deposit, or by a monthly statement. Amounts that end in `Micro` are in millionths
+ * of the currency.
+ */
 import type { JobId, PeerId } from '../../messages/messages.ts'
 import type { Currency, Payment } from '../../messages/payment.ts'
 import { type Channel, channelKey, MAX_UNPAID_MS } from '../../payment/channel.ts'
@@ -214,7 +218,7 @@ export function reservedUnitMs(lease: PaidLease): number {
   return Math.max(member.units.length * (MAX_UNPAID_MS + graceMs) - usedUnitMs, advanceUnitMs(lease) - signedUnitMs)
 }
 
-/** The usage up to which renewals only spend what the advance has reserved. */
+/** The usage that the advance payment already covers. Renewals up to it only spend reserved money. */
 export function prepaidUnitMs(lease: PaidLease): number {
   const { units, billedGraceMs = 0 } = lease.member
   return Math.max(0, advanceUnitMs(lease) - units.length * (MAX_UNPAID_MS + billedGraceMs))

@@ -67,8 +67,8 @@ export function remainingLimitMicro(
 }
 
 /**
- * The rest of a provider's trust ceiling after payments and reserves. Payment by statement has no ceiling, since the
- * user decides whether to pay each statement.
+ * The rest of a provider's trust ceiling (the most that it may be paid in total) after payments and reserves. Payment
+ * by monthly statement, which has no `chain`, has no ceiling, since the user decides whether to pay each statement.
  */
 export function remainingTrustMicro({ state }: Transition, peer: PeerId, { currency, chain }: Payment): number {
   if (chain === undefined) return Infinity
@@ -105,6 +105,7 @@ export function idleDeposits(
   }
 }
 
+/** The most that may still be spent at a provider, and which limit sets that amount (`by`). */
 export function allowanceAt(transition: Transition, peer: PeerId, payment: Payment): Allowance {
   const { currency, chain } = payment
   const limit: Allowance = { micro: remainingLimitMicro(transition, currency), by: 'limit' }
@@ -152,7 +153,7 @@ export function methodMismatch(
 export function ceilingMismatch({ spec }: Job, { priceMicroPerGpuHour, payment }: Price): Unpayable | undefined {
   const { prices = [], hasCeiling = false } = spec
   const highestMicro = highestPriceMicro(prices, payment?.currency)
-  // A ceiling that is only in a currency does not apply to credits, which cost no money.
+  // A ceiling that was set only in a real currency does not apply to credits, which cost no money.
   const applies = payment === undefined ? prices.some(({ currency }) => currency === undefined) : prices.length > 0
   if (!hasCeiling || !applies || priceMicroPerGpuHour <= highestMicro) return undefined
   const unit = payment?.currency ?? CREDITS

@@ -31,8 +31,8 @@ export function requestBenchmarks(
 }
 
 /**
- * Keeps bidding open if the job needs a bidder that is being measured. Other bidders are measured too, or a newcomer
- * would never get a job.
+ * Keeps bidding open if the job needs a bidder that is being benchmarked. Bidders are benchmarked even if the job has
+ * enough others (`hasGang`), or a newcomer would never get a job.
  */
 export function awaitsBenchmark(transition: Transition, job: Job, hasGang: boolean): boolean {
   const { bids, benchmarkMonoMs = transition.at.monoMs } = transition.live(job.job)

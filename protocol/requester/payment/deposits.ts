@@ -58,7 +58,7 @@ export function openChannels(transition: Transition, members: readonly Member[])
   for (const { grant } of members) {
     const { payment, channel } = paymentOf(transition, grant)
     if (payment === undefined || channel === undefined) continue
-    const empty = {
+    const emptyAccount = {
       channel,
       currency: payment.currency,
       signedMicro: 0,
@@ -66,7 +66,7 @@ export function openChannels(transition: Transition, members: readonly Member[])
       balanceMicro: 0,
       isWithdrawing: false
     }
-    const account = accountOf(transition.state, channel) ?? empty
+    const account = accountOf(transition.state, channel) ?? emptyAccount
     const { voucher } = grant.body
     // A valid voucher above the recorded total means that this node was restored from a backup.
     const wasRestored =
@@ -77,6 +77,7 @@ export function openChannels(transition: Transition, members: readonly Member[])
   }
 }
 
+/** Updates an account from the result of reading its channel on the blockchain. */
 export function noteChannel(transition: Transition, account: ChannelAccount, report: ChannelReport): void {
   const { channel } = account
   if (report.type === 'channelFailed')
@@ -113,7 +114,7 @@ export function topUp(transition: Transition, { channel, peer, payment }: PaidMe
   // Low channels share the available money in proportion to their prices, so that the deposits of one job last equally
   // long.
   const lowAccounts = outgoingChannels(transition.state).filter((each) => isLow(transition, each))
-  const sharing = lowAccounts.flatMap((each) => activeMembers(transition, each.channel))
+  const competingMembers = lowAccounts.flatMap((each) => activeMembers(transition, each.channel))
   const wantedMicro = leasesOn(transition.state, channel)
     .filter(isActive)
     .map(({ job, gang, member }) =>
@@ -124,7 +125,7 @@ export function topUp(transition: Transition, { channel, peer, payment }: PaidMe
     wantedMicro,
     remainingTrustMicro(transition, peer, payment),
     availableFor([account]),
-    shareOf(availableFor(lowAccounts), members, sharing)
+    shareOf(availableFor(lowAccounts), members, competingMembers)
   )
   const balanceMicro = account.signedMicro + reserveMicro(leasesOn(transition.state, channel)) + headroomMicro
   const isWorthFee =
@@ -155,11 +156,11 @@ export function plannedPayment(
     )
   const { hereMicro: heldMicro, elsewhereMicro } = idleDeposits(transition, peer, currency, chain)
   const others = members.flatMap((each) => (each.peer !== peer && each.bid.payment?.chain === chain ? each.bid : []))
-  const sharing = [bid, ...others]
+  const competingBids = [bid, ...others]
   const headroomMicro = Math.min(
     costOfMs([bid], depositMs(job, false)),
-    remainingCostMicro(job) - reserveOf(sharing),
-    shareOf(remainingLimitMicro(transition, currency) - elsewhereMicro - reserveOf(sharing), [bid], sharing)
+    remainingCostMicro(job) - reserveOf(competingBids),
+    shareOf(remainingLimitMicro(transition, currency) - elsewhereMicro - reserveOf(competingBids), [bid], competingBids)
   )
   const wantedMicro = Math.min(allowance.micro, headroomMicro + reserveOf([bid]))
   const isEnough = heldMicro >= costOfMs([bid], LOW_BALANCE_MS) + reserveOf([bid])
@@ -176,10 +177,10 @@ function depositMs({ spec: { needs } }: Job, hasStarted: boolean): number {
  * One channel's share of the available money. Unless the limit is nearly reached, one share is kept back for the next
  * provider.
  */
-function shareOf(freeMicro: number, leases: Rates, sharing: Rates): number {
-  const parts = costOfMs(sharing, MAX_DEPOSIT_MS) / costOfMs(leases, MAX_DEPOSIT_MS)
-  const minMicro = Math.min(freeMicro / parts, costOfMs(leases, 4 * LOW_BALANCE_MS))
-  return Math.floor(Math.max(minMicro, freeMicro / (parts + 1)))
+function shareOf(freeMicro: number, leases: Rates, competingLeases: Rates): number {
+  const shareCount = costOfMs(competingLeases, MAX_DEPOSIT_MS) / costOfMs(leases, MAX_DEPOSIT_MS)
+  const minMicro = Math.min(freeMicro / shareCount, costOfMs(leases, 4 * LOW_BALANCE_MS))
+  return Math.floor(Math.max(minMicro, freeMicro / (shareCount + 1)))
 }
 
 function isLow(transition: Transition, account: ChannelAccount): boolean {

@@ -46,7 +46,7 @@ export function obstacleIn(example = '', limitUnit?: string): string | undefined
     .replaceAll('USD', currency)
 }
 
-/** The explanation, with a command that can be copied. */
+/** The explanation of an obstacle, with the peer filled in so that its command can be copied. */
 export function obstacleAt(obstacle: Obstacle, peer: string): string {
   return OBSTACLES[obstacle].replace('PEER', peer)
 }

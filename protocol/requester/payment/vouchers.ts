@@ -1,4 +1,7 @@
-/** Books what a paid lease costs, and signs its vouchers. */
+/**
+ * Books what a paid lease costs, and signs its vouchers. A voucher lets a provider claim a cumulative total from the
+ * deposit in a payment channel. A lease without a channel is billed by monthly statement.
+ */
 import { UNIT_TIME_SLACK_MS } from '../../limits.ts'
 import type { UsageReceipt } from '../../messages/messages.ts'
 import type { Voucher } from '../../messages/payment.ts'

@@ -15,8 +15,8 @@ function outlastsSilence({ spec }: Job): boolean {
 }
 
 /**
- * How long the job may run without its requester: for its whole term if all members are known providers, unless the job
- * or the node's settings specify a timeout.
+ * How long the job may run without its requester (`orphanMs`). If all members are known providers, the job is
+ * unattended, and may run for its whole term. A timeout in the job or in the node's settings overrides that.
  */
 export function absenceTerms(transition: Transition, job: Job, members: PeerId[]): AbsenceTerms {
   const jobOrphanMs = job.spec.times?.orphanMs
@@ -33,7 +33,10 @@ export function maxSilenceField(job: Job, terms: Terms): Pick<Gang, 'maxSilenceM
   return { maxSilenceMs: terms.unattended === true ? terms.termMs + terms.retentionMs : terms.orphanMs }
 }
 
-/** Adds `survivesAbsenceMs` to the unpaid rows of a plan. */
+/**
+ * Adds `survivesAbsenceMs`, how long the job keeps running without its requester, to a plan's providers that charge no
+ * money.
+ */
 export function withAbsence(transition: Transition, job: Job, rows: PlanRow[]): PlanRow[] {
   if (job.spec.outlastsSilence === undefined) return rows
   const members = rows.filter(({ role }) => role === 'member').map(({ peer }) => peer)

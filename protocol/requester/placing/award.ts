@@ -1,6 +1,7 @@
 /**
- * Sends Awards to the providers in a plan, and collects their grants until there are enough for the whole gang (the
- * members of one attempt).
+ * Sends Awards to the providers in a plan. An Award asks a provider for a hold, a short reservation of its units, and
+ * the provider responds with a grant. Grants are collected until there are enough for the whole gang (the members of
+ * one attempt). Spares are extra providers that get an Award in case a member fails.
  */
 import { neighboursOf } from '../../fit/slots.ts'
 import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'

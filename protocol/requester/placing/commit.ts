@@ -1,4 +1,7 @@
-/** Sends the Commit, which turns the holds of all members into leases. */
+/**
+ * Sends the Commit, which turns the holds (short reservations of units) of all members into leases. A grant is a
+ * provider's signed confirmation of its hold.
+ */
 import { longestStartMs, MESSAGE_TTL_MS, PREPARING_FRESH_MS } from '../../limits.ts'
 import type {
   Commit,
@@ -53,7 +56,8 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
     return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: true })
   }
   const commit = commitOf(transition, uncommittedJob, grants)
-  // All members must show relays the same Commit, so redact it only if all support that. If the job was restricted
+  // Members present the Commit to relays. If the job's audience is restricted, they get a redacted copy for that
+  // (`relayCommit`). All must present the same one, so redact it only if all support that. If the job was restricted
   // after submission, some may be too old.
   const canRedact = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
   if (canRedact && transition.audience(uncommittedJob) !== undefined)
@@ -84,7 +88,7 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
   transition.scheduleRepeat(id)
 }
 
-/** The event fields with which the invariant checker verifies a split (invariant I16). */
+/** The event fields with which the invariant checker verifies how a model is split across members (invariant I16). */
 function splitFields({ spec }: Job, { split, members }: Commit): Record<string, unknown> {
   if (split === undefined) return {}
   return { split: spec.split, layers: split.layers, gpuMib: members.map(({ grant }) => gpuMib(grant.body.units)) }

@@ -1,4 +1,7 @@
-/** Applies a change of friends, bans and rules to the jobs that have not started yet. */
+/**
+ * Applies changes to friends, bans and audience rules (which providers may run a job) to the jobs that have not started
+ * yet.
+ */
 import type { Contacts } from '../../contacts.ts'
 import type { AudienceRule } from '../../job-spec.ts'
 import { outcomeOf } from '../../messages/make.ts'
@@ -17,8 +20,12 @@ export function onJobRules(transition: Transition, id: JobId, rules: readonly Au
   const { jobs, addedRules } = transition.state
   const added = rules.filter(({ label }) => jobs[id]?.spec.only?.some((existing) => existing.label === label) !== true)
   if (added.length === 0) return
-  const kept = Object.entries({ ...addedRules, [id]: added }).filter(([job]) => jobs[job] !== undefined)
-  transition.record({ type: 'requester/viewChanged', volatile: true, change: { addedRules: Object.fromEntries(kept) } })
+  const rulesOfKnownJobs = Object.entries({ ...addedRules, [id]: added }).filter(([job]) => jobs[job] !== undefined)
+  transition.record({
+    type: 'requester/viewChanged',
+    volatile: true,
+    change: { addedRules: Object.fromEntries(rulesOfKnownJobs) }
+  })
   failDisallowedAttempts(transition)
 }
 

@@ -1,4 +1,7 @@
-/** Handles Free, by which a busy provider announces that it has reserved units for a job (README, section 5.1). */
+/**
+ * Handles the Free message, by which a previously busy provider announces that it has reserved units for a queued job
+ * (README, section 5.1).
+ */
 import { RefusalCode } from '../../messages/messages.ts'
 import type { MessageOf, PeerId } from '../../messages/messages.ts'
 import { refusal } from '../../messages/make.ts'
@@ -24,7 +27,8 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
     // The provider's response to the Award is still pending.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
   }
-  // If the split fails, the job is offered again unsplit at once, and must keep its queue position.
+  // The job's model is being offered as a split across providers. If that fails, the job is offered again unsplit at
+  // once, and must keep its queue position.
   if (job?.state === JobState.offered && isSplit(job)) return
   transition.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
   // The provider was ruled out while the job waited, and may have been the only one worth waiting for.

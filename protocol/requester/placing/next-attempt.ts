@@ -13,9 +13,10 @@ import { isSplit } from '../split.ts'
 /** Uses the valid bids that are left from the last offer if they suffice, else sends a new offer (README section 5). */
 export function nextAttempt(transition: Transition, id: JobId): void {
   const job = transition.job(id)
-  // After a restart the bids are stale and include the lost provider. After a fallback they are for other requirements.
+  // After a restart the bids are stale and include the lost provider. After a switch to fallback requirements
+  // (`relaxed`) they are for the old requirements.
   if (restartsOf(job) > 0 || job.relaxed === job.attempt) return openOffer(transition, id)
-  // A provider that fits the whole model may have appeared.
+  // The model was split across providers, but one that fits the whole model may have appeared.
   if (isSplit(job)) return openOffer(transition, id)
   const bids = remainingBids(transition, job)
   const choice = bids.length >= job.spec.needs.nodes ? chooseGang(transition, job, bids) : undefined

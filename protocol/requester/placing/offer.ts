@@ -1,11 +1,14 @@
-/** Publishes a job's offer, and collects the bids. */
+/**
+ * Publishes a job's offer, and collects the bids. A `Funnel` holds the statistics of this search. A split is a job
+ * whose model is divided by layers across several providers.
+ */
 import { needsOtherRay } from '../../fit/features.ts'
 import {
   BID_GRACE_MS,
   RESTART_SEARCH_MS,
   ENOUGH_BIDS,
   GOSSIP_GRACE_MS,
-  MAX_ASKED,
+  MAX_DIRECT_OFFERS,
   MAX_BUSY_MS,
   OFFER_TTL_MS
 } from '../../limits.ts'
@@ -63,14 +66,15 @@ export function submitJob(transition: Transition, command: Extract<Command, { ty
 /** Begins a new attempt with a new offer. */
 export function openOffer(transition: Transition, id: JobId, isSplitOffer = false): void {
   const attempt = transition.job(id).attempt + 1
-  // A straggler's replacement has already bid for this attempt, and would ignore the same offer by gossip.
+  // A provider that is to replace a slow member has already bid for this attempt, and would ignore the same offer by
+  // gossip.
   const earlyBids = Object.values(transition.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
   transition.record({ type: 'requester/offered', job: id, attempt, ...(isSplitOffer && { isSplit: true }) })
   const job = transition.job(id)
   const audience = transition.audience(job)
   if (audience !== undefined) return offerPrivately(transition, job, audience)
   const needs = payingNeeds(transition, job)
-  const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
+  const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
   const oneIn = oneInFor(needs.nodes, transition.state.networkNodes)
   publish(transition, job, oneIn)
   transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit })
@@ -91,7 +95,9 @@ export function openOffer(transition: Transition, id: JobId, isSplitOffer = fals
 }
 
 function volumeHolders({ state, context }: Transition, { spec }: Job): PeerId[] {
-  return (spec.volumeHolders ?? []).filter((peer) => peer !== context.self || state.offering).slice(0, MAX_ASKED)
+  return (spec.volumeHolders ?? [])
+    .filter((peer) => peer !== context.self || state.offering)
+    .slice(0, MAX_DIRECT_OFFERS)
 }
 
 /** Asks the allowed providers directly. Gossip and a DHT lookup would show the job's requirements to others. */
@@ -147,7 +153,8 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
     name: message.body.name,
     fault: bidFault(job.spec.needs, message.body) ?? paymentMismatch(transition, job, message.from, message.body)?.code
   })
-  // The provider's owner cannot see the ceiling in the offer, and wants to know how many jobs the price turns away.
+  // The offer does not show the job's price ceiling. Send a refusal, so that the provider's owner can see how many jobs
+  // the price turns away.
   const tooExpensive = ceilingMismatch(job, message.body)
   if (tooExpensive !== undefined) transition.send(message.from, refusal('bid', message.body, tooExpensive))
   const nodes = job.spec.needs.nodes
@@ -252,7 +259,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
     ([peer]) => !isRuledOut(job, peer) && transition.allows(job, peer) && !isUnfitPool(transition, job, peer)
   )
   if (transition.live(id).calledBy !== undefined)
-    // Only the sender of Free was asked, so try all providers before giving up.
+    // Only one provider was asked, after it announced free units (`calledBy`), so try all providers before giving up.
     return retryAttempt(transition, id, {
       failure: undefined,
       counted: false,
@@ -268,6 +275,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   const isTooFew = isSplit(job) && bids.length + busy.length < 2
   if (busy.length > 0 && !isTooFew && mayWait(transition, job)) {
     waitForBusy(transition, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(transition, job), funnel })
+    // The providers whose refusal says that they have queued the job.
     const queueingProviders = busy
       .filter(([, { line = 0 }]) => line > 0)
       .toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs)

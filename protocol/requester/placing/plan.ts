@@ -1,4 +1,7 @@
-/** Chooses the providers for an attempt, and records them as its plan. */
+/**
+ * Chooses the providers for an attempt (its gang), and records them as its plan. The chosen providers then get an
+ * Award, which asks them to reserve units.
+ */
 import { BID_VALID_MS, MAX_PLANS } from '../../limits.ts'
 import type { JobSpec } from '../../job-spec.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
@@ -39,7 +42,7 @@ export interface PlanChoice {
   ranked: RankedBid[] | undefined
   /** How many of them are needed. */
   nodes: number
-  /** The layers by rank, if the job is split. */
+  /** The number of layers per rank, if the job's model is split across providers. */
   layers?: number[]
   excludedByVersions: number
   excludedByUdp: number
@@ -68,7 +71,7 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
       wallMs
     )
   )
-  const trusted =
+  const reliableBids =
     rankings[0]?.filter(
       (row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)
     ) ?? []
@@ -82,9 +85,9 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
         unfiltered?.ranked
           .slice(0, nodes)
           .some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) === true
-      const choice = risky ? (chooseGroup(trusted, nodes, needs, failedToConnect) ?? unfiltered) : unfiltered
+      const choice = risky ? (chooseGroup(reliableBids, nodes, needs, failedToConnect) ?? unfiltered) : unfiltered
       if (choice === undefined) continue
-      const others = choice.ranked.slice(nodes).filter((row) => trusted.includes(row))
+      const others = choice.ranked.slice(nodes).filter((row) => reliableBids.includes(row))
       const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
       return {
         ...choice,
@@ -114,19 +117,23 @@ function splitChoice(
   excludedByFailure: number
 ): PlanChoice {
   const survivors = earlierStages(job).map(({ peer }) => peer)
-  const trusted = unfailed.filter(
+  const reliableBids = unfailed.filter(
     ({ peer }) =>
       survivors.includes(peer) || failedAgoMs(transition.state.pastFailures, peer, transition.at.wallMs) === undefined
   )
   const { members, layers = [] } =
-    splitOf(transition, job, trusted) ?? splitOf(transition, job, unfailed) ?? splitOf(transition, job, usable) ?? {}
+    splitOf(transition, job, reliableBids) ??
+    splitOf(transition, job, unfailed) ??
+    splitOf(transition, job, usable) ??
+    {}
   return { ranked: members, nodes: layers.length, layers, excludedByVersions: 0, excludedByUdp: 0, excludedByFailure }
 }
 
 /** The ranker's inputs: what this peer knows of the providers' speeds, and the user's preferences. */
 export function viewFor({ state, at, context }: Transition, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
   const { prefer, doneBy } = spec
-  // In an untrusted network, Sybil identities could forge any number of speed notes.
+  // Bids carry speed notes, which are other requesters' measurements of the provider. In an untrusted network
+  // (`onlyProved`), Sybil identities could forge any number of them.
   const trustedBids = context.onlyProved ? [] : bids
   const reportedRuns = trustedBids.flatMap(({ peer, bid: { speeds: notes = [] } }) =>
     notes
@@ -288,8 +295,8 @@ function linkTo(members: readonly RankedBid[], peer: PeerId, links: PastLinks): 
   const measuredLinks = members.flatMap((member) => linkBetween(links, peer, member.peer) ?? [])
   const worst = worstOf(measuredLinks)
   if (worst === undefined) return {}
-  const complete = measuredLinks.filter(({ mbps }) => mbps !== undefined || worst.mbps === undefined)
-  return { link: { ...worst, peers: complete.length } }
+  const comparableLinks = measuredLinks.filter(({ mbps }) => mbps !== undefined || worst.mbps === undefined)
+  return { link: { ...worst, peers: comparableLinks.length } }
 }
 
 function roleAt(position: number, nodes: number): PlanRow['role'] {

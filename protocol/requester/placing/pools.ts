@@ -72,7 +72,7 @@ export function waitForPools(
   const { nodes } = job.spec.needs
   const live = transition.live(job.job)
   if (funnel.pools === undefined || job.spec.dryRun) return false
-  // Only the sender of Free was asked, and other providers may be free.
+  // Only one provider was asked, after it announced free units (`calledBy`). Others may be free too.
   if (live.calledBy !== undefined) return false
   const pools = poolsOf(transition, job).filter((pool) => isPatient || !isOverdue(transition, job, pool))
   const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))

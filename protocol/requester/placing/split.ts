@@ -1,4 +1,7 @@
-/** Splits a model by layers across several providers when it fits no single one (README, section 5.5). */
+/**
+ * Splits a model by layers across several providers when it fits no single one (README, section 5.5). One member's
+ * range of layers is a stage.
+ */
 import { gpuMib, layerCapacity } from '../../fit/split.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Funnel } from '../../market/funnel.ts'
@@ -11,7 +14,7 @@ import { failedToConnectIn, hasFailed } from '../apart.ts'
 import type { Job, PlanRow } from '../job.ts'
 import { obstacleIn } from '../payment/obstacles.ts'
 import { asSplit, earlierStages, isSplit, modelOf } from '../split.ts'
-import { mismatchWords, refusalLabel } from '../../market/refusal-words.ts'
+import { rewordMismatch, refusalLabel } from '../../market/refusal-words.ts'
 import type { Transition } from '../transition.ts'
 
 const MIB = 1024 * 1024
@@ -103,7 +106,7 @@ function describeExcluded(
 ): string {
   const exclusions = Object.entries(refused).map(([code, count]) => {
     const example = examples[code as RefusalCode] ?? ''
-    const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : mismatchWords(example)
+    const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : rewordMismatch(example)
     return `${count} × ${refusalLabel(code)}${why === '' ? '' : ` (${why})`}`
   })
   if (bids.some(({ bid }) => bid.largerGpuBusy === true)) exclusions.push('larger GPUs that are busy')

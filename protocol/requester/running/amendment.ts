@@ -1,4 +1,7 @@
-/** Changes the members and the lead of a fault-tolerant training run (README, section 9.6). */
+/**
+ * Changes the members and the lead (`driver` in fields) of a fault-tolerant training run (README, section 9.6). The
+ * requester does so with an amendment: a new revision of the Commit, the message that lists an attempt's members.
+ */
 import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { type Commit, EndCause, type Loss, type Member, type PeerId } from '../../messages/messages.ts'
 import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
@@ -26,7 +29,7 @@ export function presentMembers(job: Job, { members, lost, attempt }: Gang): Gang
   return members.filter(({ peer }) => lost?.[peer] === undefined && job.ends[endKey(attempt, peer)] === undefined)
 }
 
-function heardMembers(transition: Transition, job: Job, gang: Gang): GangMember[] {
+function recentlyHeardMembers(transition: Transition, job: Job, gang: Gang): GangMember[] {
   const { heard } = transition.live(job.job)
   return presentMembers(job, gang).filter(({ peer }) => transition.at.monoMs - (heard[peer] ?? -Infinity) <= HEARD_MS)
 }
@@ -38,8 +41,8 @@ function heardMembers(transition: Transition, job: Job, gang: Gang): GangMember[
 export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
   const gang = gangOf(job)
   if (gang?.commit === undefined || gang.sync?.started !== true || gang.members[0]?.peer === peer) return false
-  const training = presentMembers(job, gang).filter((member) => isOriginal(member) || member.hasJoined)
-  return canSpare(training, peer, job.spec.needs.minNodes)
+  const trainingMembers = presentMembers(job, gang).filter((member) => isOriginal(member) || member.hasJoined)
+  return canSpare(trainingMembers, peer, job.spec.needs.minNodes)
 }
 
 /**
@@ -53,7 +56,7 @@ export function failOver(transition: Transition, job: Job, silenceDetail: string
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
   const detail = end !== undefined && end.output === undefined ? end.detail : silenceDetail
-  if (detail === undefined || !canSpare(heardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
+  if (detail === undefined || !canSpare(recentlyHeardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
     return false
   amend(transition, job, gang, {
     loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) }
@@ -98,8 +101,8 @@ export function amend(
 
 function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Member[]): Commit {
   const originals = presentMembers(job, gang).filter(isOriginal)
-  const next = heardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
-  const driver = gang.lost?.[gang.driver] === undefined || next === undefined ? gang.driver : next.peer
+  const nextLead = recentlyHeardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
+  const driver = gang.lost?.[gang.driver] === undefined || nextLead === undefined ? gang.driver : nextLead.peer
   const lost = Object.entries(gang.lost ?? {}).map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
   const commit: Commit = {
     ...gang.commit,

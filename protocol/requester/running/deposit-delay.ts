@@ -1,7 +1,7 @@
 /**
- * Retries a deposit that the chain or its RPC endpoint delays, until the job's start deadline or until the deposit
- * succeeds or fails for good. Until a lease starts, its channel is polled, since the first read may have shown a
- * deposit that was being refunded.
+ * Retries a deposit into a payment channel when the blockchain or its RPC endpoint delays it. Retries last until the
+ * job's start deadline, or until the deposit succeeds or fails for good. Until a lease starts, its channel is polled,
+ * since the first read may have shown a deposit that was being refunded.
  */
 import { outcomeOf } from '../../messages/make.ts'
 import { EndCause } from '../../messages/messages.ts'

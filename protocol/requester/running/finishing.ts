@@ -1,4 +1,7 @@
-/** The end of a job: Finish, Result, and the loss of the lead. */
+/**
+ * Handles the end of a job: the lead's Finish and Result messages, and the loss of the lead. Fields call the lead
+ * `driver`. If the lead is lost, the requester salvages the outputs of the other members.
+ */
 import { FINISH_ASK_MS, LOST_MS, MAX_FETCHES, SALVAGE_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import type { Finish, JobId, Outcome, Output, PeerId, Result, Signed } from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
@@ -136,7 +139,8 @@ export function onResultFetched(transition: Transition, report: Extract<Report, 
 }
 
 /**
- * Accepts the result with the files downloaded so far. The same record ends the job, so this happens once (I6).
+ * Accepts the result with the files downloaded so far. The same record ends the job, so this happens once (invariant I6
+ * in protocol/README.md).
  * @param awaitsFiles withholds the acknowledgement, so that providers keep the missing files and resend the Result
  */
 export function acceptResult(transition: Transition, job: Job, missing: Output[], awaitsFiles = false): void {
@@ -229,8 +233,8 @@ function isMemberSaving(transition: Transition, job: Job, gang: Gang): boolean {
 }
 
 /**
- * Asks the lead and the holder of the copy for the state of the attempt. The holder is the next delegate that is not
- * lost.
+ * Asks the lead, and the member that holds the backup copy of the result, for the state of the attempt. That member is
+ * the next one in `delegates` that is not lost.
  */
 export function askStatus(transition: Transition, job: Job): void {
   const gang = gangOf(job)

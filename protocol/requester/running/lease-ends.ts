@@ -36,12 +36,16 @@ export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): v
   })
   emitReceipt(transition, job, ended)
   acknowledgeEnd(transition, job, ended)
-  // A lead that has resigned sends neither Started nor Finish any more.
+  // A lead (`driver`) that has resigned sends neither Started nor Finish any more, so its receipt is taken as evidence
+  // that the attempt started.
   if (gang.commit !== undefined && from === gang.driver && ended.pending) noteStart(transition, job, gang)
   if (job.attempt === end.attempt) applyLeaseEnd(transition, transition.job(job.job), gang, message)
 }
 
-/** The lead has sent some response to this attempt's Release, so the attempt can no longer start. */
+/**
+ * Handles any response of the lead (`driver`) to the Release of an abandoned attempt. After that, the attempt can no
+ * longer start.
+ */
 export function onLeadAnswer(transition: Transition, { from, body }: Signed<AttemptRef>): void {
   const job = transition.state.jobs[body.job]
   if (job?.state !== JobState.withdrawing || body.attempt !== job.attempt || gangOf(job)?.driver !== from) return
@@ -51,7 +55,7 @@ export function onLeadAnswer(transition: Transition, { from, body }: Signed<Atte
 /** Advances the job after one of its leases has ended. */
 function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Signed<LeaseEnd>): void {
   const { body: end, from } = message
-  const isDriver = from === gang.driver
+  const isLead = from === gang.driver
   switch (job.state) {
     case JobState.committing:
     case JobState.forming: {
@@ -61,7 +65,7 @@ function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Si
       const soft = pair === undefined ? [from] : []
       transition.emit(job, 'job:member-failed', outcomeFields(outcome))
       if (isFinalFault(end.cause, job.spec)) return endUnrunnable(transition, job, outcome)
-      return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: isDriver })
+      return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: isLead })
     }
     case JobState.withdrawing:
       return onLeadAnswer(transition, message)

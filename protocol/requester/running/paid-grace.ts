@@ -1,4 +1,4 @@
-/** Pays for the grace period of a stopping lease. */
+/** Pays for the grace period of a stopping lease, the time that the program gets to save its state and exit. */
 import { costMicro } from '../../payment/money.ts'
 import { endKey } from '../job.ts'
 import { accountOf, hasPaidGrace, type PaidLease, reservedUnitMs } from '../payment/accounts.ts'
@@ -8,7 +8,8 @@ import { memberTimeMs, sinceCommitMs, steadyWallMs } from './receipts.ts'
 
 /**
  * Signs a renewal for a grace period. This works in any state of the job, since a member that is leaving already counts
- * as lost. The money comes from the lease's reserve, so it is available even if a limit has stopped the job.
+ * as lost. The money was reserved for the lease in advance, so it is available even if a spending limit has stopped the
+ * job.
  */
 export function renewGrace(transition: Transition, lease: PaidLease, askedUnitMs: number): void {
   const { job, gang, member } = lease

@@ -53,6 +53,7 @@ export function payRenewal(
     : undefined
 }
 
+/** Applies a change of the spending limits, wallet or trust limits. Stops the jobs that now exceed a limit. */
 export function onPolicy(transition: Transition, report: PolicyReport): void {
   const { type: _, ...fields } = report
   const change = 'limits' in fields ? { trust: fields.limits } : 'wallet' in fields ? fields : { policy: fields }

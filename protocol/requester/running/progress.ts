@@ -42,8 +42,8 @@ export function onProgress(transition: Transition, message: Signed<Progress>): v
 }
 
 /**
- * Records the lead's final report from the Result, which this peer may have missed while offline. Does nothing if the
- * attempt's stored report is at least as new, or is from another member.
+ * Records the final report of the lead (`driver`) from the Result, which this peer may have missed while offline. Does
+ * nothing if the attempt's stored report is at least as new, or is from another member.
  */
 export function takeLastReport(transition: Transition, job: Job, { attempt, lastReport }: Result): void {
   const driver = gangOf(job)?.driver

@@ -143,8 +143,9 @@ export function receiptFault(
   const { termMs, leaseTtlMs } = gang.terms
   // Only a grace period is billed after the term, however late the LeaseEnd comes.
   const { at } = gang.lost?.[member.peer] ?? {}
-  // Renewals of a lost member end with its loss, so it may claim at most one more TTL, or its advance payment. But a
-  // delegate on the same side of a network partition keeps renewing a lease that costs no money.
+  // Renewals of a lost member end with its loss, so it may claim at most one more TTL, or its advance payment. But
+  // delegates (members that sign renewals when the requester is unreachable) on the same side of a network partition
+  // keep renewing a lease that costs no money.
   const hasDelegate = !isPaid(member) && gang.delegates.some((peer) => peer !== member.peer && peer !== self)
   const afterLossMs = leaseTtlMs + (hasDelegate ? CUT_OFF_MS : 0)
   const untilLostMs = at === undefined || hasAdvance(gang, member) ? Infinity : at - gang.committedAt + afterLossMs
@@ -177,8 +178,9 @@ function amountFault(job: Job, gang: Gang, member: GangMember, body: UsageReceip
 }
 
 /**
- * Why the receipt's UnitTime does not match this lease, or empty. A provider that could pick the interval freely could
- * lease a unit twice without leaving a proof. Older versions send none.
+ * Why the receipt's UnitTime (the signed interval in which the units were used) does not match this lease, or empty. A
+ * provider that could pick the interval freely could lease a unit twice without leaving a proof. Older versions send
+ * none.
  */
 function unitTimeFault(gang: Gang, member: GangMember, { unitTime }: UsageReceipt, wallMs: number): string {
   if (unitTime === undefined) return ''

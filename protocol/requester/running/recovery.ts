@@ -1,4 +1,4 @@
-/** Restarts a job after a running attempt is lost (README, section 9.1). */
+/** Restarts a job after a running attempt is lost (README, section 9.1). Fields call the lead `driver`. */
 import { LOST_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { EndCause, type Members, type Outcome, type PeerId, type Signed, type Loss } from '../../messages/messages.ts'
@@ -33,9 +33,9 @@ export function loseAttempt(
   replaced: { replaced?: true } = {}
 ): void {
   const { job: id, attempt } = job
-  const forming = nextJobState(job.state, 'lose') === undefined
-  if (forming && nextJobState(job.state, 'finish') === undefined) return
-  if (forming) transition.record({ type: 'requester/finished', job: id, attempt, outcome })
+  const isForming = nextJobState(job.state, 'lose') === undefined
+  if (isForming && nextJobState(job.state, 'finish') === undefined) return
+  if (isForming) transition.record({ type: 'requester/finished', job: id, attempt, outcome })
   transition.record({
     type: 'requester/lost',
     job: id,
@@ -58,8 +58,8 @@ export function loseAttempt(
 export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = false): void {
   const gang = gangOf(job)
   if (gang === undefined || job.state !== JobState.salvaging || job.again !== true) return
-  const waits = awaitsMember(transition, job, gang) || mayHaveEnded(job, gang)
-  if (waits && !timeIsOver) return
+  const mustWait = awaitsMember(transition, job, gang) || mayHaveEnded(job, gang)
+  if (mustWait && !timeIsOver) return
   const excluded = { ...job.excluded }
   for (const peer of lostPeers(gang)) {
     const previous = excluded[peer] ?? { failures: 0, hard: false }

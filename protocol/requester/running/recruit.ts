@@ -1,7 +1,7 @@
-/** Leases replacements for a running attempt, one at a time (README, section 9.6). */
-import { shareCarrier } from '../../fit/udp.ts'
+/** Leases replacements for the lost or slow members of a running attempt, one at a time (README, section 9.6). */
+import { haveCommonTransport } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
-import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_ASKED } from '../../limits.ts'
+import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
@@ -103,7 +103,7 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
     job: job.job,
     attempt: job.attempt,
     needs,
-    limit: MAX_ASKED + gang.members.length
+    limit: MAX_DIRECT_OFFERS + gang.members.length
   })
 }
 
@@ -139,10 +139,10 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
   const { job, gang, search } = found
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
   const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
-  if (!present.every(({ grant }) => shareCarrier(grant.body, bid))) return
+  if (!present.every(({ grant }) => haveCommonTransport(grant.body, bid))) return
   if (!hasArch || bidFault(withPinnedPython(job, gang).spec.needs, bid) !== undefined) return
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
-  transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_ASKED) } })
+  transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_DIRECT_OFFERS) } })
 }
 
 function sendAward(transition: Transition, job: Job, gang: Amendable, peer: PeerId): void {
@@ -151,7 +151,10 @@ function sendAward(transition: Transition, job: Job, gang: Amendable, peer: Peer
   if (row !== undefined) transition.send(peer, { ...awardOf(transition, withPinnedPython(job, gang), row), round })
 }
 
-/** Makes the awarded provider a member. `onGrant` releases any grant that is not taken here. */
+/**
+ * Adds a provider as a member once it has granted the requested units. `onGrant` releases any grant that is not taken
+ * here.
+ */
 export function onRecruitGrant(transition: Transition, grant: MessageOf<'leaseGrant'>): void {
   const { from: peer, body } = grant
   const found = activeSearch(transition, body.job, body.attempt)

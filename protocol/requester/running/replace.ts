@@ -30,7 +30,10 @@ export function replaceMember(transition: Transition, id: JobId, peer: PeerId, n
   transition.record({ type: 'requester/replacing', job: id, attempt: gang.attempt, replacing: { peer, stored } })
 }
 
-/** Runs a pending replacement once a heartbeat has reported a new checkpoint. */
+/**
+ * Runs a pending replacement once a heartbeat has reported a new checkpoint. `stored` counts the changes to the run's
+ * storage.
+ */
 export function replaceIfStored(transition: Transition, job: Job, gang: Gang): void {
   const { replacing } = gang
   if (

@@ -1,4 +1,4 @@
-/** A running job: its start, heartbeats and renewals. */
+/** A running job: its start, heartbeats and lease renewals. Fields call the lead `driver`. */
 import { refusal } from '../../messages/make.ts'
 import { WATCH_EVERY_MS } from '../../limits.ts'
 import type { Heartbeat, JobId, LeaseRenew, PeerId, RenewAsk, Signed, Started } from '../../messages/messages.ts'
@@ -55,7 +55,8 @@ export function onStarted(transition: Transition, message: Signed<Started>): voi
     head: gang.head,
     peers: gang.members.map((member) => member.peer)
   })
-  // The lead is too old or forbids attaching, so a failed program's sandbox will not be kept.
+  // `holdMs` is how long a failed program's sandbox is kept for debugging. This lead is too old or forbids attaching,
+  // so it will not keep the sandbox.
   if (gang.terms.holdMs && !started.holdMs) transition.emit(job, 'job:not-held', { peer: gang.driver })
   beginRunning(transition, job.job)
   signPending(transition, job, job.attempt)
@@ -95,7 +96,8 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
   const { monoMs } = transition.at
   const line = from === gang?.driver && beat.preparing
   if (line && line !== transition.live(job.job).preparing?.line) transition.emit(job, 'job:preparing', { line })
-  // Cap the inspection at the time that the job requested, whatever the lead reports.
+  // The lead reports in `held` that it keeps a failed program's sandbox for inspection. Cap that at the time that the
+  // job requested, whatever the lead reports.
   const holdMs = from === gang?.driver && job.state === JobState.running ? (gang.terms.holdMs ?? 0) : 0
   const inspection = beat.held &&
     holdMs > 0 && { outcome: beat.held.outcome, untilAt: transition.at.wallMs + Math.min(beat.held.leftMs, holdMs) }
@@ -123,10 +125,10 @@ function noteLeaving(transition: Transition, job: Job, { from, body: { leavingMs
   const { [from]: previousDeadline, ...others } = transition.live(job.job).leaving
   const { wallMs } = transition.at
   const untilAt = leavingMs === undefined ? undefined : wallMs + leavingMs
-  const isLate = leavingMs === 0 && previousDeadline !== undefined && previousDeadline <= wallMs
+  const isAlreadyPastDeadline = leavingMs === 0 && previousDeadline !== undefined && previousDeadline <= wallMs
   if (
     previousDeadline === untilAt ||
-    isLate ||
+    isAlreadyPastDeadline ||
     Math.abs((previousDeadline ?? -Infinity) - (untilAt ?? Infinity)) < DEADLINE_TOLERANCE_MS
   )
     return

@@ -23,7 +23,7 @@ export function onScalars(transition: Transition, { body, from: peer }: Signed<S
   transition.emit(job, 'job:scalars', { peer, number, curves })
 }
 
-/** The lead's summary fills the gaps if this peer was offline. */
+/** Emits the summary of scalars from the lead's Result, which fills the gaps if this peer was offline. */
 export function takeScalarSummary(transition: Transition, job: Job, { scalars }: Result): void {
   const peer = gangOf(job)?.driver
   if (scalars === undefined || peer === undefined) return
@@ -32,6 +32,10 @@ export function takeScalarSummary(transition: Transition, job: Job, { scalars }:
   transition.emit(job, 'job:scalars', { peer, ...scalars, summary: true })
 }
 
+/**
+ * The member whose scalars are currently accepted, and its counters. Undefined if there is none, or if it is lost and
+ * `sender` may take over.
+ */
 function followedSource(transition: Transition, job: Job, sender: PeerId): JobLive['scalars'] {
   const { scalars } = transition.live(job.job)
   if (scalars?.attempt !== job.attempt) return undefined

@@ -59,7 +59,8 @@ function predictionErrorOf(runMs: number, expected: RunTime | undefined): Pick<S
 
 /** A speed note about the provider, attached to the countersignature for other requesters to use. */
 export function speedNoteFor(transition: Transition, job: Job, provider: string): Pick<ReceiptSignature, 'speed'> {
-  // Restricted jobs issue no note, because the provider shows its notes to other requesters.
+  // Jobs that are restricted to certain providers (`--only`) issue no note, because the provider shows its notes to
+  // other requesters.
   if (job.spec.only !== undefined) return {}
   const run = seenRun(job, transition.state.progress[job.job])
   if (run?.stepsPerSecond === undefined || run.provider !== provider || provider === transition.context.self) return {}

@@ -1,4 +1,7 @@
-/** The requester's failure detector. It distinguishes a lost lead from an outage of its own connection. */
+/**
+ * The requester's failure detector. It distinguishes a lost lead (`driver` in fields) from an outage of its own
+ * connection.
+ */
 import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
 import { EndCause, type PeerId } from '../../messages/messages.ts'
 import { askStatus, loseLead } from './finishing.ts'
@@ -85,9 +88,9 @@ function isLeadLost(transition: Transition, job: Job, gang: Gang, { silentMs, is
 function watchAlternatives(transition: Transition, job: Job, gang: Gang, silentMs: number): number {
   const { monoMs } = transition.at
   const { heard, leadSeenMonoMs, alternativeMonoMs = monoMs } = transition.live(job.job)
-  const isMissing = silentMs > LOST_MS && (gang.members.length === 1 || monoMs - leadSeenMonoMs > LOST_MS)
+  const isLeadSilent = silentMs > LOST_MS && (gang.members.length === 1 || monoMs - leadSeenMonoMs > LOST_MS)
   const couldRetry = (target: PeerId): boolean => job.plan.some(({ peer, pool }) => [peer, pool].includes(target))
-  const peers = isMissing ? probeTargets(transition, job).filter(couldRetry).slice(0, MAX_LATE_PROBES) : []
+  const peers = isLeadSilent ? probeTargets(transition, job).filter(couldRetry).slice(0, MAX_LATE_PROBES) : []
   if (silentMs % LOST_MS < WATCH_EVERY_MS)
     for (const peer of peers) transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
   const isReachable = peers.some((peer) => monoMs - (heard[peer] ?? -Infinity) <= LOST_ALL_MS)
@@ -116,9 +119,9 @@ export function onLeadOverdue(transition: Transition, job: Job, cause: EndCause,
 }
 
 /**
- * Extends the start timeout of an unattended job while this peer seems to be offline, since the program may be running.
- * Once other providers have responded for a minute and the lead has not, the job is placed elsewhere. Returns whether
- * it keeps waiting.
+ * Extends the start timeout of an unattended job (one that may run for its whole term without its requester) while this
+ * peer seems to be offline, since the program may be running. Once other providers have responded for a minute and the
+ * lead has not, the job is placed elsewhere. Returns whether it keeps waiting.
  */
 export function awaitStart(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)

@@ -2,7 +2,7 @@
  * Reports a straggler to the user, and replaces it if the user allows that (README, section 9.1). Replacement happens
  * right after a checkpoint, and only if a faster provider bids.
  */
-import { MAX_ASKED } from '../../limits.ts'
+import { MAX_DIRECT_OFFERS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { findSlowMember, type SlowMember } from '../../market/slow-member.ts'
@@ -68,7 +68,7 @@ export function seekFasterProvider(transition: Transition, job: Job, gang: Gang)
   const audience = transition.audience(job)
   if (audience !== undefined) return askOthers(transition, job, gang, audience)
   const needs = payingNeeds(transition, job)
-  const limit = Math.max(MAX_ASKED, 4 * needs.nodes)
+  const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
   transition.effects.push({ type: 'lookup', job: job.job, attempt: job.attempt, needs, limit })
 }
 
@@ -144,12 +144,12 @@ function hasJustAsked(transition: Transition, { job }: Job): boolean {
 }
 
 /**
- * Finds the straggler. There is none once the program has ended: during an inspection, or while its last files are
- * saved.
+ * Finds the straggler. There is none once the program has ended: while its sandbox is kept for debugging
+ * (`inspection`), or while its last files are saved.
  */
 function slowMemberOf(transition: Transition, job: Job, gang: Gang, newcomerMs?: number): SlowMember | undefined {
   if (job.state !== JobState.running || transition.live(job.job).inspection !== undefined) return undefined
-  // The members of a split have unequal work.
+  // If a model is split by layers across the members, they have unequal work.
   if (gang.layers !== undefined) return undefined
   const pace = gangPace(transition, job, gang)
   return pace && findSlowMember(pace, newcomerMs)

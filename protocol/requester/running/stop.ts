@@ -7,8 +7,8 @@ import { gangOf, type Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 
 /**
- * The user stops a job. Before the Commit it ends at once. After it, the lead must answer first, because the program
- * may have started.
+ * Stops a job. If it has not yet committed to its providers, it ends at once. Otherwise the lead must respond first,
+ * because the program may have started.
  * @param unpaid the reason, if it is this node that stops the job because it cannot pay
  */
 export function stopJob(transition: Transition, id: JobId, unpaid?: string): void {
@@ -40,7 +40,7 @@ export function stopJob(transition: Transition, id: JobId, unpaid?: string): voi
   }
 }
 
-/** Asks the lead again to stop the program. */
+/** Asks the lead (`driver`) again to stop the program. */
 export function repeatStop(transition: Transition, job: Job): void {
   const gang = gangOf(job)
   if (!job.stopAsked || gang === undefined) return

@@ -1,4 +1,7 @@
-/** Records the status that the training processes of a job with `needs.sync` report (README, section 9.6). */
+/**
+ * Records the status that training processes report in a job with `needs.sync`, in which Swarm rather than the program
+ * synchronizes them (README, section 9.6).
+ */
 import { type MessageOf, EndCause, type Outcome, type Output, type Result } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncState } from '../../messages/sync.ts'
 import { gangOf, type Job, memberOf } from '../job.ts'
@@ -17,7 +20,8 @@ export function onSyncStatus(transition: Transition, { from, body }: MessageOf<'
   if (gang === undefined || gang.lost?.[from] !== undefined) return
   const attemptFields = { job: job.job, attempt: job.attempt }
   transition.updateLive(job.job, { revisions: { ...transition.live(job.job).revisions, [from]: body.revision } })
-  // Until a new lead knows of its role, it serves only the log of its own rank.
+  // Follow the log of a new lead (`driver`) only once it has acknowledged its role. Until then it serves only the log
+  // of its own rank.
   const isConfirmedNewLead = from === gang.driver && hasNewLead(gang) && body.revision === revisionOf(gang.commit)
   if (isConfirmedNewLead && job.state === JobState.running)
     transition.effects.push({ type: 'followLogs', ...attemptFields, from })

@@ -1,4 +1,4 @@
-/** Tracks an unreachable lead, and decides how long its job waits for it (README, section 9). */
+/** Tracks an unreachable lead (`driver` in fields), and decides how long its job waits for it (README, section 9). */
 import { FINISH_MS, LOST_MS } from '../../limits.ts'
 import type { Message, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'

@@ -1,4 +1,7 @@
-/** Runs a scenario with payments, and compares the final balances with the receipts. */
+/**
+ * Runs a scenario with payments, and compares the final balances with the receipts. Labels such as I17 name the
+ * invariants in protocol/README.md.
+ */
 import { sum } from '../../checker/payments.ts'
 import type { PeerId, UsageReceipt } from '../../messages/messages.ts'
 import { monthOf } from '../../payment/money.ts'

@@ -53,8 +53,8 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
 }
 
 /**
- * A faulty scenario whose jobs have cost limits, and whose requesters are suspended for a while. Most are billed by
- * statement.
+ * A scenario with injected faults, whose jobs have cost limits, and whose requesters are suspended for a while. Most
+ * are billed by monthly statement.
  */
 export function drawAdvanceScenario(seed: number, hash: Hash): PaidScenario {
   const rng = createRng(seed).fork('advance')

@@ -107,8 +107,8 @@ export class SimWallet {
 
   #withdraw(channel: Channel, delayMs = WITHDRAW_DELAY_MS): void {
     this.#chain.withdraw(channel, delayMs)
-    // Report only the end of the withdrawal to the payer, so that its running leases are ended by their providers
-    // noticing it.
+    // The payer learns only of the end of the withdrawal. It therefore does not stop its running leases, and their
+    // providers must notice the withdrawal.
     this.#context.kernel.after(delayMs, () => this.handle({ type: 'readChannel', channel }))
   }
 

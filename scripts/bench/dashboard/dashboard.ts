@@ -143,14 +143,14 @@ export const costBench: Bench = {
       const node = await startNode({ dataDir: folder('shown') })
       try {
         const pid = node.child.pid ?? 0
-        const idle = await cpuPctPerWindow(pid)
+        const idleCpuPcts = await cpuPctPerWindow(pid)
         const page = await browser.newPage()
         await page.goto((await responseJson(apiClient(socketPath(folder('shown'))).dashboard.$post())).url)
         await page.waitForSelector('main h1')
-        const open = await cpuPctPerWindow(pid)
-        const idleMean = idle.reduce((sum, each) => sum + each, 0) / idle.length
+        const dashboardOpenCpuPcts = await cpuPctPerWindow(pid)
+        const idleMean = idleCpuPcts.reduce((sum, each) => sum + each, 0) / idleCpuPcts.length
         return {
-          page_node_cpu_pct: open.map((each) => each - idleMean),
+          page_node_cpu_pct: dashboardOpenCpuPcts.map((each) => each - idleMean),
           usage_history_cpu_pct: [usageHistoryCpuPct(folder('usage.json'))]
         }
       } finally {

@@ -14,7 +14,7 @@ import { fetchBlob } from '../../../node/files/blob/fetch.ts'
 import { blobRoute } from '../../../node/files/blob/http-route.ts'
 import { HttpSource } from '../../../node/files/blob/http-source.ts'
 import { LocalSource } from '../../../node/files/blob/source.ts'
-import { type Manifest, openManifest } from '../../../node/files/blob/manifest.ts'
+import { type Manifest, decodeBlobManifest } from '../../../node/files/blob/manifest.ts'
 import { InPlaceSet } from '../../../node/files/data/in-place.ts'
 
 const CACHE_BYTES = 8 * 1024 ** 3
@@ -42,7 +42,7 @@ export interface EndpointReply {
 }
 
 async function serve({ address, manifest, file, folder }: EndpointRequest & { do: 'serve' }): Promise<EndpointReply> {
-  const parsedManifest = openManifest(await readFile(manifest))
+  const parsedManifest = decodeBlobManifest(await readFile(manifest))
   const cache = new BlobCache({ dir: join(folder, 'cache'), maxBytes: CACHE_BYTES })
   await cache.open()
   const into = await cache.hold(parsedManifest, 'bench')
@@ -56,7 +56,7 @@ async function serve({ address, manifest, file, folder }: EndpointRequest & { do
 }
 
 async function fetch({ manifest, folder, from }: EndpointRequest & { do: 'fetch' }): Promise<EndpointReply> {
-  const parsedManifest: Manifest = openManifest(await readFile(manifest))
+  const parsedManifest: Manifest = decodeBlobManifest(await readFile(manifest))
   const cache = new BlobCache({ dir: join(folder, 'fetched'), maxBytes: CACHE_BYTES })
   await cache.open()
   const into = await cache.hold(parsedManifest, 'bench')

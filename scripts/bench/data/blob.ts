@@ -4,7 +4,7 @@
  * discarded. The two are measured alternately, for a second or two each.
  */
 import { join } from 'node:path'
-import { tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { tempFolder, Underlay, unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { Endpoint, makeTestFile } from './blob-fixture.ts'
@@ -17,7 +17,7 @@ const PORT = 51822
 
 export const bench: Bench = {
   measurements: [{ name: 'blob_over_tcp', unit: 'ratio', goal: 0.8, better: 'more' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {

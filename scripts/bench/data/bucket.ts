@@ -36,6 +36,7 @@ export const bench: Bench = {
     const buckets = new Buckets({ dataDir: dir })
     cleanup.defer(() => buckets.close())
     buckets.logins.set([DATASET.url], login)
+    // Swarm's own download, then rclone with and without its checksum.
     const downloaders: Array<(targetDir: string) => Promise<unknown>> = [
       async (targetDir) =>
         await arrive(await buckets.holding(DATASET, await buckets.list(DATASET)), targetDir, [login.endpoint]),

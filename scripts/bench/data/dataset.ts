@@ -8,7 +8,7 @@ import { linkSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { command } from '../../../testnet/local/command.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
@@ -61,7 +61,7 @@ export const bench: Bench = {
   ],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     await buildEnvironment(REQUIREMENTS, () => {})

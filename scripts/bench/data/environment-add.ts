@@ -1,8 +1,9 @@
 /**
  * `environment_add_s`: the extra time, including dependency resolution, that a job takes when one small package is
- * added to its torch requirement, compared with a rerun of the same job. `environment_add_uv_s`: the time to `uv pip
- * install` that package into a venv with torch. `environment_add_over_goal`: the first divided by the goal, which is
- * twice the second, but at least 3 s. The wheels are downloaded in advance, to exclude network time.
+ * added to its torch requirement, compared with a rerun of the same job.
+ * `environment_add_uv_s`: the time to `uv pip install` that package into a venv with torch.
+ * `environment_add_over_goal`: the first divided by the goal, which is twice the second, but at least 3 s.
+ * The wheels are downloaded in advance, to exclude network time.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

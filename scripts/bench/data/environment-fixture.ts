@@ -11,7 +11,7 @@ import type { PythonEnvironment } from '../../../node/lease/environment/python.t
 import { digestOfText, Layers } from '../../../node/lease/environment/layers/layers.ts'
 import { cachedSettings } from '../../../node/lease/environment/packages/pip-settings.ts'
 import { whyNoUv } from '../../../node/lease/environment/packages/uv.ts'
-import { ownerName, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { ownerName, unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../../node/machine/privileged/privileged.ts'
 import { readOnlyPaths } from '../../../node/lease/sandbox/spec.ts'
 
@@ -23,10 +23,10 @@ export async function missingForBuilds(): Promise<string | undefined> {
   const environment = await findEnvironment()
   if (environment === undefined || whyNoUv(environment) !== undefined)
     return 'the managed Python environment with uv: npm run setup'
-  return (await whyNot()) || undefined
+  return (await unavailableReason()) || undefined
 }
 
-/** The managed environment. Call `missingForBuilds` first. */
+/** The Python environment that Swarm manages (`npm run setup`). Call `missingForBuilds` first. */
 export async function managedEnvironment(): Promise<PythonEnvironment> {
   const environment = await findEnvironment()
   if (environment === undefined) throw new Error('no managed Python environment: npm run setup')

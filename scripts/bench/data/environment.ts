@@ -8,7 +8,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { attachProblem } from '../../../node/machine/privileged/mounts/attach.ts'
 import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { makeIndex } from '../../../testnet/local/_wheels.ts'
@@ -23,7 +23,7 @@ export const bench: Bench = {
   measurements: [{ name: 'environment_warm_ms', unit: 'ms', goal: 50, better: 'less' }],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || (await attachProblem())
+    return (await unavailableReason()) || (await attachProblem())
   },
   run: async (report) => {
     const benchNet = await startBenchTestnet({
@@ -65,7 +65,10 @@ export const bench: Bench = {
 
 /** The times of one job. */
 interface JobTimes {
-  /** The time from submission to the lead's first line, on the wall clock that all processes on this machine share. */
+  /**
+   * The time from submission until the program exits, right after its first line. Uses the wall clock that all
+   * processes on this machine share.
+   */
   ms: number
   /**
    * The time that each member took to find its environment and mount it in the sandbox. Empty for a job without

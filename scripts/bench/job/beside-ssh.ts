@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
@@ -16,7 +16,7 @@ const PAUSE_MS = 2000
 
 export const bench: Bench = {
   measurements: [{ name: 'one_line_over_ssh', unit: 'ratio', better: 'less' }],
-  missing: async () => (await whyNot()) || (existsSync(SSHD) ? undefined : 'openssh-server'),
+  missing: async () => (await unavailableReason()) || (existsSync(SSHD) ? undefined : 'openssh-server'),
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
     const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 3000 })

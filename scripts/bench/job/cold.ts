@@ -14,7 +14,7 @@ import { createInterface } from 'node:readline'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
 import { leaseLimits, objectStoreBytes } from '../../../node/lease/sandbox/limits.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
@@ -61,7 +61,7 @@ export const bench: Bench = {
   ],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     const pairs = await runPairs(1, report)

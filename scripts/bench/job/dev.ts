@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, quantile } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
@@ -34,7 +34,7 @@ export const bench: Bench = {
   ],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })

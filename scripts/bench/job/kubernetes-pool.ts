@@ -5,7 +5,7 @@
 import { execa } from 'execa'
 import { Kubernetes, kubernetesMissing } from '../../../testnet/clusters/kubernetes/cluster.ts'
 import { plainPod } from '../../../testnet/clusters/kubernetes/images.ts'
-import { Release, RUN } from '../../../testnet/clusters/kubernetes/release.ts'
+import { Release, RUN_ON_GPU_ARGS } from '../../../testnet/clusters/kubernetes/release.ts'
 import type { Bench } from '../bench.ts'
 
 const ROUNDS = 3
@@ -42,7 +42,14 @@ async function emptyPodSeconds(cluster: Kubernetes): Promise<number> {
 }
 
 async function firstLineSeconds({ laptop }: Release): Promise<number> {
-  const [program = '', ...args] = laptop.command(['swarm', ...RUN, '--', 'python', '-c', 'print("first line")'])
+  const [program = '', ...args] = laptop.command([
+    'swarm',
+    ...RUN_ON_GPU_ARGS,
+    '--',
+    'python',
+    '-c',
+    'print("first line")'
+  ])
   const startMs = performance.now()
   let seconds: number | undefined
   for await (const line of execa(program, args, { stdin: 'ignore', timeout: 300_000 }))

@@ -9,7 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import { responseJson } from '../../../node/app/http/client.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { type Bench, pickQuantile } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, submit, waitUntilIdle } from '../bench-testnet.ts'
 
@@ -26,7 +26,7 @@ export const bench: Bench = {
     { name: 'offer_to_commit_ms_p99', unit: 'ms', goal: 1500, better: 'less', pick: pickQuantile(0.99) },
     { name: 'grant_to_packet_ms_p99', unit: 'ms', goal: 100, better: 'less', pick: pickQuantile(0.99) }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const commits = await measureInTestnet(8, 4, offerToCommit, report)
     const packets = await measureInTestnet(3, 2, grantToPacket, report)

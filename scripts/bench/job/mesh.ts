@@ -8,7 +8,14 @@ import { randomBytes } from 'node:crypto'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { PrivilegedAt } from '../../../node/machine/privileged/abilities.ts'
-import { jobName, Member, ownerName, tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import {
+  jobName,
+  Member,
+  ownerName,
+  tempFolder,
+  Underlay,
+  unavailableReason
+} from '../../../node/machine/privileged/_lab.ts'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
 import { namesOf } from '../../../node/machine/privileged/names.ts'
 import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
@@ -36,7 +43,7 @@ export interface TrafficPath {
 
 export const bench: Bench = {
   measurements: [{ name: 'mesh_over_wireguard', unit: 'ratio', goal: 0.97, better: 'more' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {
@@ -71,9 +78,9 @@ export async function comparePaths(
 ): Promise<number[]> {
   const ratios: number[] = []
   for (let run = 0; run <= runs; run++) {
-    const [one, other] = run % 2 === 0 ? [job, baseline] : [baseline, job]
+    const [firstPath, secondPath] = run % 2 === 0 ? [job, baseline] : [baseline, job]
     const sum = new Map<TrafficPath, number>()
-    for (const path of [one, other, other, one, one, other, other, one])
+    for (const path of [firstPath, secondPath, secondPath, firstPath, firstPath, secondPath, secondPath, firstPath])
       sum.set(path, (sum.get(path) ?? 0) + (await throughput(path)))
     const jobTotal = sum.get(job) ?? 0
     const baselineTotal = sum.get(baseline) ?? 0
@@ -143,7 +150,8 @@ async function createJobMember(
   cleanup.push(() => privileged.destroy(name))
   const { publicKey, privateKey } = generateWireguardKeys()
   await privileged.createNetwork({ name, privateKey, listenPort })
-  // On such a link, path MTU probes would raise the MTU to this value, but the benchmark sends none.
+  // On a link like this one, a real node's path MTU probes would raise the MTU to this value. The benchmark sends no
+  // probes, so it sets the MTU directly.
   await privileged.setMtu(name, MTU)
   const up = Promise.withResolvers<number>()
   const mesh = new JobMesh({

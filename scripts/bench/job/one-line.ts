@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startNode, tempFolders } from '../node-process.ts'
@@ -19,7 +19,7 @@ const FLAGS_BY_MEASUREMENT = { one_line_s: [], one_line_without_ray_s: ['--ray',
 
 export const bench: Bench = {
   measurements: [...Object.keys(FLAGS_BY_MEASUREMENT), 'status_s'].map((name) => ({ name, unit: 's', better: 'less' })),
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
     const { folder } = cleanup.adopt(tempFolders(), ({ remove }) => remove())

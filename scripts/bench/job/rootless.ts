@@ -4,7 +4,7 @@
  * three pairs run in rotation.
  */
 import type { TestMachine } from '../../../testnet/rootless/machine.ts'
-import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
+import { Site, missingSitePrerequisites } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
 const ROUNDS = 5
@@ -22,7 +22,7 @@ export const bench: Bench = {
     { name: 'cold_userns_over_root', unit: 'ratio', goal: 1.2, better: 'less' },
     { name: 'cold_process_over_root', unit: 'ratio', goal: 1.2, better: 'less' }
   ],
-  missing: () => siteMissing().join(', ') || undefined,
+  missing: () => missingSitePrerequisites().join(', ') || undefined,
   run: async (report) => {
     const site = new Site()
     try {

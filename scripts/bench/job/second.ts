@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import type { PythonEnvironment } from '../../../node/lease/environment/python.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks, waitUntilIdle } from '../bench-testnet.ts'
@@ -48,6 +48,7 @@ print("answer", ray.get(double.remote(21)), flush=True)
  */
 interface Times {
   line: number
+  /** When the first Ray task's result was printed. NaN for a run without Ray. */
   answer: number
 }
 
@@ -60,7 +61,7 @@ export const bench: Bench = {
   ],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     const environment = (await findEnvironment()) as PythonEnvironment

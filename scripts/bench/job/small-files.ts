@@ -11,7 +11,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, median } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
@@ -31,7 +31,7 @@ interface Round {
   peakMib: number
 }
 
-const missing: Bench['missing'] = async () => (await whyNot()) || undefined
+const missing: Bench['missing'] = async () => (await unavailableReason()) || undefined
 
 export const bench: Bench = {
   measurements: [

@@ -41,6 +41,7 @@ export const bench: Bench = {
   }
 }
 
+/** Runs in the child process. `into` is the temporary directory that holds the project and receives the archives. */
 async function measure(into: string): Promise<PackMetrics> {
   const dir = join(into, 'project')
   const cache = new PackCache(() => Date.now() + SETTLE_MS)

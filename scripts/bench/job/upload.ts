@@ -18,7 +18,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
 import { SETTLE_MS } from '../../../node/files/archive/pack-cache.ts'
 import { projectFile, writeProject } from '../../../node/files/transfer/upload/_projects.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { sentBytes } from '../../../testnet/local/_sent-bytes.ts'
 import { inNamespace, SWARM, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
@@ -39,7 +39,8 @@ export const bench: Bench = {
     { name: 'edit_large_over_small', unit: 'ratio', goal: 1.3, better: 'less' }
   ],
   missing: async () =>
-    (await whyNot()) || ([SSHD, '/usr/bin/rsync'].every(existsSync) ? undefined : 'openssh-server and rsync'),
+    (await unavailableReason()) ||
+    ([SSHD, '/usr/bin/rsync'].every(existsSync) ? undefined : 'openssh-server and rsync'),
   run: async (report) => {
     const benchNet = await startBenchTestnet({ providers: 1, cpus: 1, memoryMib: 1024 })
     const servers: ChildProcess[] = []

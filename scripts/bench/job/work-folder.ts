@@ -1,7 +1,13 @@
 /** `work_folder_ms`: the time to mount a private `/work` with 20,000 initial files in a job's sandbox. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { jobName, ownerName, sandboxSpec, tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import {
+  jobName,
+  ownerName,
+  sandboxSpec,
+  tempFolder,
+  unavailableReason
+} from '../../../node/machine/privileged/_lab.ts'
 import { createPrivileged } from '../../../node/machine/privileged/privileged.ts'
 import { generateWireguardKeys } from '../../../node/network/wireguard/keys.ts'
 import { MeshPorts } from '../../../node/network/wireguard/ports.ts'
@@ -13,7 +19,7 @@ const FILES_PER_FOLDER = 100
 
 export const bench: Bench = {
   measurements: [{ name: 'work_folder_ms', unit: 'ms', goal: 20, better: 'less' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const state = tempFolder()
     const uploadDir = tempFolder()

@@ -1,6 +1,7 @@
 /**
- * Simulates a map's spot checks in virtual time. Three of ten providers return a wrong result for one piece in five.
- * There are 1,000 pieces per provider, and 5% of the pieces are checked.
+ * Simulates a map's spot checks, which rerun a sample of the pieces and compare the results, in virtual time. Three of
+ * ten providers return a wrong result for one piece in five. There are 1,000 pieces per provider, and 5% of the pieces
+ * are checked.
  */
 import { simulateMap } from '../../../protocol/map/_simulate.ts'
 import { createRng } from '../../../protocol/rng.ts'

@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { execa } from 'execa'
 import { responseJson } from '../../../node/app/http/client.ts'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
@@ -18,9 +18,9 @@ import type { Bench } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, waitForSpareNetworks } from '../bench-testnet.ts'
 import { sshCommand, SSHD, startSshServers } from '../ssh.ts'
 
-const TWO_OVER_ONE = 'map_two_over_one_provider'
-const OVER_PARALLEL = 'map_over_gnu_parallel'
-const OVER_HALVES = 'map_over_halves_by_hand'
+const TWO_OVER_ONE_PROVIDER_METRIC = 'map_two_over_one_provider'
+const OVER_GNU_PARALLEL_METRIC = 'map_over_gnu_parallel'
+const OVER_EVEN_SPLIT_METRIC = 'map_over_halves_by_hand'
 const MODEL = 'sentence-transformers/all-MiniLM-L6-v2'
 const EXAMPLE = fileURLToPath(new URL('../../../testnet/examples/embed/', import.meta.url))
 const PYTHON_PACKAGE = fileURLToPath(new URL('../../../node/python/', import.meta.url))
@@ -85,6 +85,7 @@ class EmbedFixture {
     return tookS
   }
 
+  /** Times `swarm map`, in seconds. */
   async map(): Promise<number> {
     const flags = ['--chunk', String(CHUNK), '--cpus', '1', '--memory', '1500MB', '--requirements', 'requirements.txt']
     const name = `embed-${++this.#mapCount}`
@@ -130,9 +131,9 @@ class EmbedFixture {
 
 export const bench: Bench = {
   measurements: [
-    { name: TWO_OVER_ONE, unit: 'x', goal: 0.6, better: 'less' },
-    { name: OVER_PARALLEL, unit: 'x', goal: 1, better: 'less' },
-    { name: OVER_HALVES, unit: 'x', goal: 1.2, better: 'less' }
+    { name: TWO_OVER_ONE_PROVIDER_METRIC, unit: 'x', goal: 0.6, better: 'less' },
+    { name: OVER_GNU_PARALLEL_METRIC, unit: 'x', goal: 1, better: 'less' },
+    { name: OVER_EVEN_SPLIT_METRIC, unit: 'x', goal: 1.2, better: 'less' }
   ],
   async missing() {
     for (const [program, file] of [
@@ -140,7 +141,7 @@ export const bench: Bench = {
       ['parallel', '/usr/bin/parallel']
     ] as const)
       if (!existsSync(file)) return `install ${program}`
-    return (await whyNot()) || (await whyAway(MODEL)).trim() || undefined
+    return (await unavailableReason()) || (await hubUnavailableReason(MODEL)).trim() || undefined
   },
   async run(report) {
     const python = await pythonWith(join(EXAMPLE, 'requirements.txt'), report)
@@ -164,9 +165,9 @@ export const bench: Bench = {
         `two providers ${twoProvidersS.toFixed(1)} s, one provider ${oneProviderS.toFixed(1)} s, GNU parallel on two ${parallel.toFixed(1)} s, with the input split in half ${halvesS.toFixed(1)} s`
       )
       return {
-        [TWO_OVER_ONE]: [twoProvidersS / oneProviderS],
-        [OVER_PARALLEL]: [twoProvidersS / parallel],
-        [OVER_HALVES]: [twoProvidersS / halvesS]
+        [TWO_OVER_ONE_PROVIDER_METRIC]: [twoProvidersS / oneProviderS],
+        [OVER_GNU_PARALLEL_METRIC]: [twoProvidersS / parallel],
+        [OVER_EVEN_SPLIT_METRIC]: [twoProvidersS / halvesS]
       }
     } finally {
       await fixture.down()

@@ -39,6 +39,7 @@ export const bench: Bench = {
         for (let line = 0; line < LINES; line += 1000)
           yield Array.from({ length: 1000 }, (_, at) => `the text of line ${line + at}\n`).join('')
       }, createWriteStream(lines))
+      // A fake node. Its `room` is the number of jobs that can run at once.
       const node = Object.assign(new FakeNode(fakeWorker), { peers: () => [], foundWrong: () => {} })
       node.room = PROVIDERS
       cleanup.push(() => node.close())

@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { writeFileSync } from 'node:fs'
 import { execa } from 'execa'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startBenchTestnet } from '../bench-testnet.ts'
@@ -45,7 +45,7 @@ export const bench: Bench = {
     { name: UTILIZATION_METRIC, unit: '', goal: 0.9, better: 'more' },
     { name: CPU_METRIC, unit: 'ms', goal: 1, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const { testnet, requester, folder, down } = await startBenchTestnet({
       providers: PROVIDERS,
@@ -55,6 +55,7 @@ export const bench: Bench = {
     try {
       writeFileSync(join(folder, 'nap.py'), PROGRAM)
       const pid = testnet.pid(requester)
+      // Runs a map of `count` pieces. `tookMs` is the requester's CPU time.
       const run = async (count: number): Promise<{ tookMs: number; pieces: Piece[] }> => {
         const needs = ['--cpus', '1', '--memory', '200MB', '--name', `naps-${count}`]
         const map = ['map', `1..${count}`, ...needs, '--output', join(folder, String(count)), '--', 'python', 'nap.py']

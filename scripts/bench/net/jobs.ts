@@ -11,7 +11,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LogEvent } from '../../../node/core/events/events.ts'
 import { responseJson } from '../../../node/app/http/client.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import type { NatMix } from '../../../testnet/local/homes-plan.ts'
 import { type Bench, type Cleanup, pickQuantile, runCleanup } from '../bench.ts'
 import { type BenchTestnet, startBenchTestnet, submit, waitForSpareNetworks } from '../bench-testnet.ts'
@@ -30,18 +30,19 @@ export const bench: Bench = {
     { name: 'home_start_over_public', unit: 'ratio', goal: 1.3, better: 'less' },
     { name: 'home_packet_over_public', unit: 'ratio', goal: 2, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: compareWithPublic
 }
 
 export const relayedBench: Bench = {
   measurements: [{ name: 'relayed_packet_ms_p95', unit: 'ms', goal: 2000, better: 'less', pick: pickQuantile(0.95) }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => ({ relayed_packet_ms_p95: await measureRelayed(report) })
 }
 
 /** The measurements of one job. A time is absent if the job did not get that far. */
 interface JobResult {
+  /** Whether the job succeeded. */
   endedWell: boolean
   startMs?: number
   packetMs?: number
@@ -57,9 +58,9 @@ async function compareWithPublic(report: (line: string) => void): Promise<Record
     for (let run = 1 - WARM_UPS; run <= PAIRS; run++) {
       // The order alternates, so that one job's leftover cleanup does not always slow the same side.
       const first = run % 2 === 0 ? natNet : publicNet
-      const one = await runJob(first)
-      const other = await runJob(first === natNet ? publicNet : natNet)
-      const pair: [JobResult, JobResult] = first === natNet ? [one, other] : [other, one]
+      const firstResult = await runJob(first)
+      const secondResult = await runJob(first === natNet ? publicNet : natNet)
+      const pair: [JobResult, JobResult] = first === natNet ? [firstResult, secondResult] : [secondResult, firstResult]
       report(
         `${run <= 0 ? 'warm-up' : `pair ${run} of ${PAIRS}`}: behind NAT ${formatResult(pair[0])}; public ${formatResult(pair[1])}`
       )
@@ -97,6 +98,7 @@ async function measureRelayed(report: (line: string) => void): Promise<number[]>
   }
 }
 
+/** Starts a testnet. `nat` is `easy` (allows hole punching), `hard` (prevents it) or `open` (public addresses). */
 async function startNetwork(nat: NatMix, cleanup: Cleanup): Promise<BenchTestnet> {
   const benchNet = await startBenchTestnet({ providers: 2, cpus: 1, memoryMib: 1024, homes: { nat } })
   cleanup.push(async () => await benchNet.down())

@@ -88,6 +88,7 @@ function staticPeerSource(addresses: readonly string[]): PeerSource {
   }
 }
 
+/** Times joining through a bootstrap list in which only 10 of 100 addresses lead to nodes of this network. */
 async function joinThroughJunkList(): Promise<void> {
   const members = await startMembers(1, 10)
   const otherNetworkNodes = await startMembers(20, 5, { network: 'another' })
@@ -165,7 +166,7 @@ async function serve(p2p: P2p): Promise<void> {
  * Measures the CPU cost of admitting new nodes. Most of the bootstrap node's connections are held by requester-only
  * nodes, and the new nodes are requester-only too, as most joining nodes are.
  */
-async function admission(): Promise<void> {
+async function measureAdmission(): Promise<void> {
   const bootstrapNode = await startNodeProcess('admission-node')
   const options = { sources: [staticPeerSource(bootstrapNode.addrs)], numbers: { wantedConnections: 3 } }
   await startMembers(2, 5, options)
@@ -200,7 +201,8 @@ async function admission(): Promise<void> {
   bootstrapNode.end()
 }
 
-async function idle(): Promise<void> {
+/** Compares the CPU usage of an idle node that keeps searching for peers with that of one that does not search. */
+async function measureIdleCpu(): Promise<void> {
   await startMembers(1, 3)
   const nodes = [await startNodeProcess('idle-looking'), await startNodeProcess('idle-resting')] as const
   await sleep(SETTLE_MS)
@@ -240,8 +242,8 @@ if (['junk', 'month', 'admission', 'idle'].includes(task)) {
 const roles: Record<string, () => Promise<void>> = {
   junk: joinThroughJunkList,
   month: rejoinAfterMonth,
-  admission,
-  idle,
+  admission: measureAdmission,
+  idle: measureIdleCpu,
   'admission-node': async () =>
     await serve(await start({ listen: [addressAt(1)], announce: [addressAt(1)], maxConnections: 40 })),
   'idle-looking': async () => await idleNode(12),

@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import type { Bench } from '../bench.ts'
 import type { JoinReply, JoinTask } from './join-lab.ts'
 
@@ -28,9 +28,9 @@ async function runLab(task: JoinTask, report: (line: string) => void): Promise<R
 }
 
 const max = (runs: number[]): number => Math.max(...runs)
-/** Used instead of the median, because periodic background work falls into only some rounds. */
+/** Used instead of the median, because periodic background work occurs in only some rounds. */
 const mean = (runs: number[]): number => runs.reduce((sum, run) => sum + run, 0) / runs.length
-const missing = async (): Promise<string | undefined> => (await whyNot()) || undefined
+const missing = async (): Promise<string | undefined> => (await unavailableReason()) || undefined
 
 /**
  * 20 new nodes get 100 addresses each: 60 drop packets, 15 refuse connections, 10 accept but never respond, 5 belong to
@@ -52,7 +52,11 @@ export const monthBench: Bench = {
   run: async (report) => await runLab('month', report)
 }
 
-/** Five rounds of ten new nodes join through a node with a limit of 40 connections, most of them in use. */
+/**
+ * Five rounds of ten new nodes join through a node with a limit of 40 connections, most of them in use.
+ * `join_door_cpu_ms` is that node's CPU time per new node, and `join_door_outside` counts the new nodes that remain
+ * unconnected.
+ */
 export const admissionBench: Bench = {
   measurements: [
     { name: 'join_door_cpu_ms', unit: 'ms', goal: 40, better: 'less', pick: mean },

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LogEvent } from '../../../node/core/events/events.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
@@ -88,7 +88,7 @@ export const bench: Bench = {
     { name: 'path_upgrade_lost_pings', unit: 'pings', goal: 0, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: 'new_address_s', unit: 's', goal: 3, better: 'less', pick: (runs) => Math.max(...runs) }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {

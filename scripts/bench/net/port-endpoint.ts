@@ -56,6 +56,7 @@ async function start({ network, address }: PortRequest & { do: 'start' }): Promi
 }
 
 function provide(bytes: number): PortReply {
+  // Opens a connection to a job's port. Here that is simply a local port.
   const port = async (_job: string, _attempt: number, to: number) => {
     const socket = connect(to, '127.0.0.1')
     await once(socket, 'connect')

@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { createHomes } from '../../../testnet/local/homes.ts'
 import type { NetworkHost } from '../../../testnet/local/network.ts'
 import { inNamespace } from '../../../testnet/local/process.ts'
@@ -69,7 +69,7 @@ async function compare(
 
 export const bench: Bench = {
   measurements: [{ name: 'port_over_stream_line', unit: '', goal: 0.95, better: 'more' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const cleanup: Cleanup = []
     try {

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { cliMain, testnetEnvironment } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { startBenchTestnet, submit, waitUntilIdle } from '../bench-testnet.ts'
@@ -36,7 +36,7 @@ export const bench: Bench = {
   measurements: [{ name: 'prompt_ms', unit: 'ms', goal: 1000, better: 'less' }],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     const benchNet = await startBenchTestnet({ providers: 1, cpus: 2, memoryMib: 1024 })

@@ -3,7 +3,7 @@
  * divided by that of a tunnel that the same machine forwards by plain IP routing. Both use the same two 50 Mbit/s
  * links, and are measured alternately.
  */
-import { jobName, Member, ownerName, tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { jobName, Member, ownerName, tempFolder, unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
 import type { RelayPair } from '../../../node/machine/privileged/verbs.ts'
 import { command } from '../../../testnet/local/command.ts'
@@ -22,7 +22,7 @@ const ROUTED_PORT = 51822
 
 export const bench: Bench = {
   measurements: [{ name: 'relay_over_routed', unit: 'ratio', goal: 0.9, better: 'more' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {

@@ -2,7 +2,7 @@
  * `path_rules_over_plain`: the TCP throughput of a tunnel whose datagrams nftables redirects to the selected path,
  * divided by that of a plain WireGuard tunnel. Both use the same 50 Mbit/s link, and are measured alternately.
  */
-import { tempFolder, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { tempFolder, unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { createHomes } from '../../../testnet/local/homes.ts'
 import { type Bench, type Cleanup, runCleanup } from '../bench.ts'
 import { comparePaths, type Hosts, openJobPath } from '../job/mesh.ts'
@@ -12,7 +12,7 @@ const RATE_MBITS = 50
 
 export const bench: Bench = {
   measurements: [{ name: 'path_rules_over_plain', unit: 'ratio', goal: 0.97, better: 'more' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {

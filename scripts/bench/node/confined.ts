@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { childrenOf } from '../../../node/machine/privileged/host/process-table.ts'
 import { readText } from '../../../node/machine/privileged/host/read.ts'
 import type { NodePlan } from '../../../testnet/local/plan.ts'
@@ -34,7 +34,7 @@ export const bench: Bench = {
     // The provider's owner submits the job, so the command must also grant the node access to directories.
     { name: 'confined_own_start_over_root', unit: 'ratio', goal: 1.05, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     await using cleanup = new AsyncDisposableStack()
     const { folder } = cleanup.adopt(tempFolders(), ({ remove }) => remove())

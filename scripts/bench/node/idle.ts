@@ -9,7 +9,9 @@ import { type NodeProcess, tempFolders, startNode } from '../node-process.ts'
 const PEERS = 20
 /** The time for the peers to fill their routing tables before measuring starts. */
 const SETTLE_MS = 60_000
-/** Four minutes in total, enough to include pings, republishing of the node's advert, and a garbage collection. */
+/**
+ * Four minutes in total, enough to include pings, republishing of the node's advertisement, and a garbage collection.
+ */
 const WINDOWS = 24
 const WINDOW_MS = 10_000
 const JOIN_TIMEOUT_MS = 120_000

@@ -1,7 +1,7 @@
 /**
- * `jobs_turn_ms`: the longest event loop iteration, in CPU time, while a node stores and lists ten busy years of jobs.
- * The node serves no other requests during an iteration. The runs are: a search through all jobs, an unfiltered list
- * request as in release 0.1.0, and a snapshot of a state with hundreds of active jobs.
+ * `jobs_turn_ms`: the longest event loop iteration, in CPU time, while a node stores and lists 200,000 jobs (ten years
+ * of heavy use). The node serves no other requests during an iteration. The runs are: a search through all jobs, an
+ * unfiltered list request as in release 0.1.0, and a snapshot of a state with hundreds of active jobs.
  */
 import { jobRoutes } from '../../../node/app/http/routes/jobs.ts'
 import type { ApiContext } from '../../../node/app/http/context.ts'
@@ -21,12 +21,12 @@ const JOBS_PER_BATCH = 200
 const ACTIVE_JOBS = 500
 const MINUTE_MS = 60_000
 
-const initial = createPeer({ self: 'me', hash: sha256, commitDigest: () => '' }).initial()
+const initialState = createPeer({ self: 'me', hash: sha256, commitDigest: () => '' }).initial()
 
 /** Fills the history with one job per minute, up to the present. */
 async function fillHistory(history: History): Promise<void> {
   const jobs = manyJobs('settled', 1)
-  const view = jobView(stateWith(initial, jobs), Object.values(jobs)[0]!, undefined)
+  const view = jobView(stateWith(initialState, jobs), Object.values(jobs)[0]!, undefined)
   for (let from = 0; from < JOBS; from += JOBS_PER_BATCH) {
     const entries = Array.from({ length: JOBS_PER_BATCH }, (_, at) => {
       const submittedAt = Date.now() - (from + at) * MINUTE_MS
@@ -56,7 +56,7 @@ export const bench: Bench = {
     try {
       const history = new History(store.history)
       await fillHistory(history)
-      const activeState = stateWith(initial, manyJobs('running', ACTIVE_JOBS))
+      const activeState = stateWith(initialState, manyJobs('running', ACTIVE_JOBS))
       const scenarios: Array<[string, () => Promise<void>]> = [
         [`a search through ${JOBS} jobs`, async () => await list(history, 'text=nothing-has-this', 0)],
         ['the list of a week', async () => await list(history, '', 7 * 24 * 60)],

@@ -1,7 +1,8 @@
 /**
- * `receipts_turn_ms`: the longest event loop iteration, in CPU time, while `GET /v1/receipts` lists ten busy years of
- * receipts. The node serves no other requests during an iteration. A store verifies each signature only once, so a
- * separate run with fewer receipts measures the first listing after an upgrade from release 0.1.0.
+ * `receipts_turn_ms`: the longest event loop iteration, in CPU time, while `GET /v1/receipts` lists 200,000 receipts
+ * (ten years of heavy use). The node serves no other requests during an iteration. A store verifies each signature only
+ * once, so a separate run with fewer receipts measures the first listing after an upgrade from release 0.1.0, which
+ * must verify them all.
  */
 import { createIdentity, createVerify, type Identity } from '../../../node/network/p2p/identity.ts'
 import { receiptRoutes } from '../../../node/app/http/routes/receipts.ts'

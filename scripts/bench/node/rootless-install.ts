@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path'
 import { output } from '../../../testnet/rootless/command.ts'
-import { CLONE, Site, siteMissing } from '../../../testnet/rootless/site.ts'
+import { CLONE, Site, missingSitePrerequisites } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
 export const bench: Bench = {
   measurements: [{ name: 'rootless_install_s', unit: 's', goal: 60, better: 'less' }],
-  missing: () => siteMissing().join(', ') || undefined,
+  missing: () => missingSitePrerequisites().join(', ') || undefined,
   run: async (report) => {
     const site = new Site()
     try {

@@ -23,6 +23,7 @@ const PROVIDER_SPREAD = 0.3
 const RUN_SPREAD = 0.05
 const PROGRAM = { family: 'program', gpu: 'v100', gpus: 1 }
 
+/** The production ranker explores by using an optimistic speed estimate. This one uses the plain estimate instead. */
 const rankerWithoutExploration = createCompletionRanker(
   (data) => hash('sha256', data, 'buffer'),
   (speeds, run) => {

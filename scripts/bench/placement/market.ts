@@ -15,8 +15,8 @@ import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import { TrueSpeeds } from '../../../testnet/sim/workload/true-speeds.ts'
 
 /**
- * What requesters know about speeds: nothing, GPU data sheets (`published`), their own runs (`own`), other requesters'
- * runs too (`shared`), or the true speeds.
+ * What requesters know about speeds: `nothing`, GPU data sheets (`published`), their own runs (`own`), other
+ * requesters' runs too (`shared`), or the true speeds (`truth`).
  */
 export type Knowledge = 'nothing' | 'published' | 'own' | 'shared' | 'truth'
 
@@ -104,14 +104,14 @@ export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 
   const noise = new Stream(seed, Purpose.probe)
   const result = { meanMs: 0, gpuMs: 0, held: 0, expected: 0 }
   const workload = drawJobs(truth, seed, load, jobs)
-  let measured = 0
+  let measuredJobs = 0
   for (const [number, job] of workload.entries()) {
     // If all providers are busy, the job waits for the first one to become free.
     const firstFree = Math.min(...providers.map(({ freeAt }) => freeAt))
     const at = Math.max(job.at, firstFree)
-    const free = noise.shuffle(providers.filter(({ freeAt }) => freeAt <= at)).slice(0, MAX_BIDS)
+    const freeProviders = noise.shuffle(providers.filter(({ freeAt }) => freeAt <= at)).slice(0, MAX_BIDS)
     const family = `family-${job.family}`
-    const bids = free.map((provider) => bidOf(provider, knows === 'nothing'))
+    const bids = freeProviders.map((provider) => bidOf(provider, knows === 'nothing'))
     const needs = needsOf(family, job.declaredMs)
     const history = runsByRequester[job.requester] as SeenRun[]
     const requesterId = `r${job.requester}`
@@ -123,10 +123,10 @@ export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 
             by: from
           }))
     const knownRuns =
-      knows === 'shared' ? [...history, ...free.flatMap(runsReportedBy)] : knows === 'own' ? history : []
+      knows === 'shared' ? [...history, ...freeProviders.flatMap(runsReportedBy)] : knows === 'own' ? history : []
     const speeds = exactSpeeds ?? learnSpeeds(knownRuns)
     const [best] = ranker.rank(bids, needs, `j-${number}`, { speeds })
-    const chosen = free.find(({ name }) => name === best?.peer) as Provider
+    const chosen = freeProviders.find(({ name }) => name === best?.peer) as Provider
     const speed = truth.of(job.family, chosen.number)
     const runMs = job.workMs / speed
     chosen.freeAt = at + runMs
@@ -142,17 +142,18 @@ export function runMarket({ seed, knows, load, liars = 0, equal = false, jobs = 
     }
     chosen.notes = mergeSpeedNotes(chosen.notes, [note])
     if (number < jobs / 5) continue
-    measured++
+    measuredJobs++
     result.meanMs += at + runMs - job.at
     result.gpuMs += runMs
     if (best?.expected === undefined) continue
     result.expected++
     if (runMs >= best.expected.leastMs && runMs <= best.expected.mostMs) result.held++
   }
-  result.meanMs /= measured
+  result.meanMs /= measuredJobs
   return result
 }
 
+/** Returns `surprise`: how far the run time was from the prediction, in standard deviations on a log scale. */
 function predictionError(best: RankedBid | undefined, runMs: number, spread: number): { surprise?: number } {
   if (best?.expected === undefined) return {}
   const { ms, mostMs } = best.expected
@@ -175,17 +176,17 @@ function drawJobs(truth: TrueSpeeds, seed: number, load: number, count: number):
     { length: REQUESTERS * FAMILIES },
     () => MEAN_JOB_MS * exp(LENGTH_SPREAD * stream.normal() - LENGTH_SPREAD ** 2 / 2)
   )
-  const drawn = Array.from({ length: count }, () => {
+  const jobsWithGaps = Array.from({ length: count }, () => {
     const requester = stream.below(REQUESTERS)
     const family = stream.below(FAMILIES)
     const workMs = (lengths[requester * FAMILIES + family] as number) * exp(RUN_SPREAD * stream.normal())
     const declaredMs = requester % 2 === 0 ? 0 : Math.round(workMs * exp(DECLARED_SPREAD * stream.normal()))
     return { requester, family, at: stream.exponential(), workMs, declaredMs }
   })
-  const busyMs = drawn.reduce((sum, { family, workMs }) => sum + workMs * (slowness[family] as number), 0)
+  const busyMs = jobsWithGaps.reduce((sum, { family, workMs }) => sum + workMs * (slowness[family] as number), 0)
   const meanArrivalGapMs = busyMs / count / load / PROVIDERS
   let at = 0
-  return drawn.map((job) => ({ ...job, at: (at += job.at * meanArrivalGapMs) }))
+  return jobsWithGaps.map((job) => ({ ...job, at: (at += job.at * meanArrivalGapMs) }))
 }
 
 /** The worst-case attack: speed notes from invented requesters, all about the requested program family. */

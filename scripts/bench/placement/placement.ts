@@ -30,6 +30,7 @@ function measure(seed: number): Record<string, number> {
     const truth = run('truth', load)
     return { name, learned, part: learned.meanMs / baseline.meanMs, overTruth: learned.meanMs / truth.meanMs }
   })
+  // The number of jobs whose run time fell within the predicted interval, out of `expected` jobs with a prediction.
   const held = rows.reduce((sum, { learned }) => sum + learned.held, 0)
   const expected = rows.reduce((sum, { learned }) => sum + learned.expected, 0)
   return {
@@ -48,8 +49,8 @@ export const bench: Bench = {
     /** The job time divided by the time with perfect knowledge of speeds, at the worst of the three loads. */
     ratio('placement_over_truth', 1.15),
     /**
-     * With 30% of providers faking their speed notes: the job time divided by that of requesters that trust only their
-     * own runs.
+     * With 30% of providers faking the speed measurements in their bids: the job time divided by that of requesters
+     * that trust only their own runs.
      */
     ratio('placement_liars', 1),
     ratio('placement_equal', 1),

@@ -13,7 +13,7 @@ import type { Bench } from '../bench.ts'
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
-/** So that all jobs end within the day. */
+/** No job is submitted after this time, so that all jobs end within the day. */
 const LAST_SUBMISSION_MS = 22 * HOUR_MS
 /** The default idle time and start timeout. */
 const POLICY = { max: 16, idleMs: 2 * MINUTE_MS, startTimeoutMs: 10 * MINUTE_MS }
@@ -35,7 +35,10 @@ function burstyDay(seed: number, meanRunMs: number): JobRequest[] {
   return requests
 }
 
-/** Only a program's own run time counts as used. */
+/**
+ * Simulates the day, and returns the unused percentage of reserved GPU time and the jobs' mean wait. Only a program's
+ * own run time counts as used.
+ */
 function measure(seed: number, providers: NodePlan[], requests: JobRequest[]): { unusedPct: number; waitS: number } {
   const scenario = { ...scenarioWith(seed, hash, providers, requests), healAtMs: DAY_MS - HOUR_MS / 2 }
   const { problems, log, clusters } = simulate(seed, { hash, faulty: false, keepLog: true, scenario })

@@ -2,16 +2,16 @@
 import { book, bookIntroduction, emptyLedger, type Ledger, allowanceOf } from '../../../protocol/reputation/ledger.ts'
 
 const DAY_MS = 86_400_000
-/** Allowances decay in ten-day steps, so the cache is recomputed at this interval. */
+/**
+ * An allowance (the GPU time that a peer may still use at a provider) decays in ten-day steps, so cached allowances are
+ * recomputed at this interval.
+ */
 const REFRESH_MS = 10 * DAY_MS
 
 export class PeerLedgers {
   readonly peers: number
   readonly #ledgers: Ledger[]
-  /**
-   * Cached allowances (the GPU time that a peer may still use at a provider), indexed by `provider * peers + peer`.
-   * Querying the ledgers every time would take hours.
-   */
+  /** Cached allowances, indexed by `provider * peers + peer`. Querying the ledgers every time would take hours. */
   readonly #allowances: Float64Array
   #freshUntil = 0
 
@@ -37,7 +37,9 @@ export class PeerLedgers {
     this.#updateLedger(requester, provider, wallMs, (ledger, peer) => book(ledger, [{ peer, gaveMs: ms, wallMs }]))
   }
 
-  /** Records that `provider` served `requester` on an introduction from their common partner `by`. */
+  /**
+   * Records an introduction: `provider` served `requester` at the request of `by`, a peer that both have dealt with.
+   */
   recordIntroduction(provider: number, requester: number, by: number, ms: number, wallMs: number): void {
     const introduction = { by: peerName(by), to: peerName(requester), at: peerName(provider), unitMs: ms }
     for (const [self, others] of [

@@ -1,7 +1,7 @@
 /**
- * `reputation_network_*`: measures whether contributors are served first when GPUs are scarce, like `reputation_*`, but
- * with the full protocol. It simulates two days of 64 peers with ten days of shared history, and compares with a
- * network of only the contributors.
+ * `reputation_network_*`: measures whether contributors (peers that provide a GPU) are served first when GPUs are
+ * scarce, like `reputation_*`, but with the full protocol. It simulates two days of 64 peers with ten days of shared
+ * history, and compares with a network of only the contributors.
  */
 import type { Bench } from '../bench.ts'
 import type { ReputationMarketResult } from './market.ts'

@@ -1,8 +1,11 @@
 /**
  * Simulates a market with scarce GPUs, using the production reputation ledger but no protocol messages. It simulates
  * weeks in seconds, to show the long-term effect of the reputation rules.
+ *
  * Providers prioritize as real nodes do: first peers with an allowance (GPU time earned by contributing), largest
- * first; then peers that a common partner introduces; then strangers, who also get 3% of the time while others wait.
+ * first; then peers introduced by a partner (a third peer that both have dealt with); then strangers (peers with no
+ * allowance), who also get 3% of the time while others wait.
+ *
  * The kinds of peer are `giver` (a contributor), `rider` (a free rider), `fake` (a Sybil identity) and `newcomer`.
  */
 import { quantile } from '../bench.ts'
@@ -78,10 +81,11 @@ export function ledgersAfter(options: ReputationMarketOptions): readonly Ledger[
 class Market {
   readonly #options: ReputationMarketOptions
   readonly #world: ReputationWorld
+  /** The discrete-event scheduler. */
   readonly #kernel = new Kernel()
   readonly #random: Stream
   readonly #peers: Peer[]
-  readonly #givers: number[]
+  readonly #contributors: number[]
   readonly #peerLedgers: PeerLedgers
   readonly #endMs: number
   readonly #waits: number[] = []
@@ -97,7 +101,7 @@ class Market {
     this.#peers = kindsIn(this.#world, options.onlyGivers).map((kind, number) =>
       peerOf(kind, kind === 'fake' ? number % fakeNetworks : fakeNetworks + number)
     )
-    this.#givers = this.#peers.flatMap(({ kind }, number) => (kind === 'giver' ? number : []))
+    this.#contributors = this.#peers.flatMap(({ kind }, number) => (kind === 'giver' ? number : []))
     this.#peerLedgers = new PeerLedgers(this.#peers.length)
     this.#endMs = (options.days ?? 40) * DAY_MS
   }
@@ -112,7 +116,7 @@ class Market {
     const requestBatch = (peer: Peer): void => {
       for (let run = 0; run < batch; run++) this.#requestRun(peer)
       this.#afterRandomDelay(meanBatchGapMs, () => requestBatch(peer))
-      this.#fillIdle()
+      this.#serveFromIdleProviders()
     }
     let newcomers = 0
     for (const [number, peer] of this.#peers.entries()) {
@@ -154,7 +158,7 @@ class Market {
   #arrive(peer: Peer): void {
     this.#newcomersArrived++
     this.#requestRun(peer)
-    this.#fillIdle()
+    this.#serveFromIdleProviders()
   }
 
   #goOnline(number: number): void {
@@ -170,8 +174,10 @@ class Market {
     if (!provider.isBusy) this.#serve(number)
   }
 
-  #fillIdle(): void {
-    const idle = this.#givers.filter((number) => this.#peers[number]?.isOnline === true && !this.#peers[number].isBusy)
+  #serveFromIdleProviders(): void {
+    const idle = this.#contributors.filter(
+      (number) => this.#peers[number]?.isOnline === true && !this.#peers[number].isBusy
+    )
     for (const number of this.#random.shuffle(idle)) if (!this.#serve(number)) return
   }
 
@@ -249,7 +255,7 @@ class Market {
   ): { by: number; requester: number } | undefined {
     let best: { by: number; requester: number } | undefined
     let bestAllowance = 0
-    for (const by of this.#givers) {
+    for (const by of this.#contributors) {
       const partnerAllowance = allowances[by] as number
       if (partnerAllowance <= bestAllowance || by === provider || this.#peers[by]?.isOnline !== true) continue
       const allowancesAtPartner = this.#peerLedgers.allowancesAt(by, this.#wallMs)

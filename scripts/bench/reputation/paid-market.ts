@@ -1,7 +1,9 @@
 /**
  * A paid market in virtual time, in which a third of the providers cheat and take a new identity when they are caught.
- * It uses the production ranker, GPU check and trust rule, without messages, multi-node jobs or learned speeds. All
- * providers claim the same GPU at the same price, so only trust distinguishes them.
+ * It uses the production ranker, GPU benchmark check and trust rule, without messages, multi-node jobs or learned
+ * speeds. The trust rule (`rule`) sets a ceiling on what a requester pays each provider, which rises with good jobs. A
+ * provider's allowance is the unspent part of its ceiling. All providers claim the same GPU at the same price, so only
+ * trust distinguishes them.
  */
 import type { ReceivedBid } from '../../../protocol/market/bid.ts'
 import { gpuCheck } from '../../../protocol/market/measured.ts'
@@ -30,7 +32,10 @@ const SLEEP_MS = 14 * DAY_MS
 /** The slowdown of a `weak_gpu` provider, which really has an RTX 3090. */
 const WEAK_GPU_SLOWDOWN = 1.6
 
-/** `no_gpu` and `junk` always return junk. `weak_gpu` returns correct results from a slower model. */
+/**
+ * The kinds of cheater. `no_gpu` and `junk` always return junk. `weak_gpu` returns correct results from a slower GPU
+ * model. A `sleeper` works honestly at first, and then returns junk.
+ */
 export const CHEATS = ['no_gpu', 'weak_gpu', 'junk', 'sleeper'] as const
 type Kind = (typeof CHEATS)[number] | 'honest'
 
@@ -39,7 +44,10 @@ const TERAFLOPS: Record<Kind, number> = { no_gpu: 0.3, weak_gpu: 3.6, junk: 8.3,
 
 export interface PaidMarketOptions {
   seed: number
-  /** `trust` includes the benchmark. Result checks are the same with all three. */
+  /**
+   * The requesters' defense against cheaters: `none`, a GPU `benchmark`, or `trust`, which adds the trust rule to the
+   * benchmark. Result checks are the same with all three.
+   */
   defense: 'none' | 'benchmark' | 'trust'
   meanJobHours: number
   /** Whether cheaters bid one micro-unit less than the others, which wins every tie. */
@@ -98,9 +106,12 @@ class PaidMarket {
   readonly #halfMs: number
   /** The event queue, sorted with the latest event first. */
   readonly #eventQueue: Array<{ at: number; act: () => void }> = []
-  readonly #earned: Record<Kind, number> = { no_gpu: 0, weak_gpu: 0, junk: 0, sleeper: 0, honest: 0 }
+  readonly #earnedMicroByKind: Record<Kind, number> = { no_gpu: 0, weak_gpu: 0, junk: 0, sleeper: 0, honest: 0 }
+  /** The daily earnings of honest providers during the measured half. */
   readonly #daily: Array<{ newcomers: number; others: number }>
+  /** The IDs of the jobs that count toward the result's `hindered`. */
   readonly #hindered = new Set<number>()
+  /** For each requester that has caught a cheater, until when it prefers providers with a record of good jobs. */
   readonly #preferProvenUntil: number[] = []
   #lostMicro = 0
   #identities = 0
@@ -145,10 +156,12 @@ class PaidMarket {
       this.#now = next.at
       next.act()
     }
-    const total = Object.values(this.#earned).reduce((sum, micro) => sum + micro)
-    const established = (2 * PROVIDERS) / 3 - NEWCOMERS
-    const day = this.#daily.findIndex(({ newcomers, others }) => newcomers / NEWCOMERS >= others / established / 2)
-    const shares = { ...this.#earned }
+    const total = Object.values(this.#earnedMicroByKind).reduce((sum, micro) => sum + micro)
+    const establishedHonestCount = (2 * PROVIDERS) / 3 - NEWCOMERS
+    const day = this.#daily.findIndex(
+      ({ newcomers, others }) => newcomers / NEWCOMERS >= others / establishedHonestCount / 2
+    )
+    const shares = { ...this.#earnedMicroByKind }
     for (const kind of [...CHEATS, 'honest'] as const) shares[kind] /= total
     const hindered = this.#hindered.size / measuredJobs
     return { shares, lost: this.#lostMicro / total, hindered, newcomerDays: day < 0 ? Infinity : day + 1 }
@@ -219,7 +232,7 @@ class PaidMarket {
     const doneMicro = isJunk ? 0 : Math.floor(micro / costFactor)
     const day = this.#daily[Math.floor((this.#now - this.#halfMs) / DAY_MS)]
     if (day !== undefined) {
-      this.#earned[kind] += micro
+      this.#earnedMicroByKind[kind] += micro
       this.#lostMicro += micro - doneMicro
       if (kind === 'honest') day[this.#newcomers.includes(provider) ? 'newcomers' : 'others'] += micro
       if (kind === 'honest' && isCutShort) this.#hindered.add(job.id)

@@ -1,7 +1,7 @@
 /**
- * `reputation_*`: whether contributors are served first when GPUs are scarce. It simulates 500 peers, 150 of them
- * contributors, for 40 days, and measures only the second half. It uses the production ledger, but no protocol
- * messages.
+ * `reputation_*`: whether contributors (peers that provide a GPU) are served first when GPUs are scarce. It simulates
+ * 500 peers, 150 of them contributors, for 40 days, and measures only the second half. It uses the production ledger,
+ * but no protocol messages.
  */
 import type { Bench, MeasurementSpec } from '../bench.ts'
 import { runReputationMarket, type ReputationMarketResult } from './market.ts'
@@ -38,8 +38,8 @@ export const bench: Bench = {
     /** The fraction of all GPU time used by 100 Sybil identities that contribute nothing. */
     lowerIsBetter('reputation_fakes', '1', 0.025),
     /**
-     * The fraction of newcomers without reputation whose first job is served within a day. `_full` is the same at a
-     * load of 0.95.
+     * The fraction of newcomers without reputation whose first job is served within a day. `reputation_newcomers_full`
+     * is the same at a load of 0.95.
      */
     higherIsBetter('reputation_newcomers', 0.97),
     higherIsBetter('reputation_newcomers_full', 0.75)

@@ -1,4 +1,9 @@
-/** `trust_*`: what cheaters earn in a paid market under each defense, and what the trust rule costs honest users. */
+/**
+ * `trust_*`: what cheaters earn in a paid market under each defense: none, a GPU benchmark, or the trust rule (a cap on
+ * payments to each provider, which rises with good jobs). It also measures what that rule costs honest users:
+ * `hindered` is the share of jobs that a cap obstructed, and `newcomer_days` is the time until new providers earn half
+ * as much as established ones.
+ */
 import type { Bench } from '../bench.ts'
 import { CHEATS, type PaidMarketResult, runPaidMarket } from './paid-market.ts'
 

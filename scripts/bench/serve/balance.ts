@@ -37,13 +37,14 @@ function independentRequests(seed: number, gapMs: number): ModelRequest[] {
   })
 }
 
-const PROGRAMS = 12
+/** The number of client applications, each with its own system prompt. */
+const APPLICATIONS = 12
 const CONVERSATIONS = 400
 const TURNS = 6
 
 /**
  * Generates multi-turn conversations, in which each prompt includes all earlier turns. Conversations of the same
- * program share their first 500 tokens.
+ * application share their first 500 tokens.
  */
 function conversations(seed: number): ModelRequest[] {
   const stream = new Stream(seed, Purpose.workload)
@@ -51,7 +52,7 @@ function conversations(seed: number): ModelRequest[] {
   return Array.from({ length: CONVERSATIONS }, (_, at) => {
     beginMs += 6000 * stream.exponential()
     let atMs = beginMs
-    let prompt = `program ${stream.below(PROGRAMS)} `.repeat(200).slice(0, 2000)
+    let prompt = `program ${stream.below(APPLICATIONS)} `.repeat(200).slice(0, 2000)
     return Array.from({ length: TURNS }, (__, turn) => {
       prompt += `question ${turn} of ${at} `.repeat(20)
       atMs += 30_000 * (0.5 + stream.exponential())

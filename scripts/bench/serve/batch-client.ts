@@ -1,7 +1,7 @@
 /**
- * A process in the requester's network namespace that calls a service with the OpenAI client: as one batch, as many
- * concurrent clients, or as one interactive user (`runInteractiveUser`). It receives one `BatchRequest` at a time over
- * IPC, and replies with the measured times.
+ * A process in the requester's network namespace that calls a service with the OpenAI client: as one batch (`batch`),
+ * as many concurrent clients (`clients`), or as one interactive user (`person`). It receives one `BatchRequest` at a
+ * time over IPC, and replies with the measured times.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import OpenAI, { toFile } from 'openai'

@@ -6,12 +6,12 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import type { Bench } from '../bench.ts'
 import type { BatchRequest, BatchReply } from './batch-client.ts'
 import { ServeFixture } from './world.ts'
 
-const OVER_CLIENTS = 'batch_over_fifty_clients'
+const BATCH_OVER_CLIENTS_METRIC = 'batch_over_fifty_clients'
 const LATENCY_DURING_BATCH = 'person_beside_batch'
 const CLIENT = fileURLToPath(new URL('batch-client.ts', import.meta.url))
 const ENGINE = fileURLToPath(new URL('steps.py', import.meta.url))
@@ -27,27 +27,27 @@ const mean = (times: readonly number[]): number => times.reduce((sum, time) => s
 
 export const bench: Bench = {
   measurements: [
-    { name: OVER_CLIENTS, unit: '', goal: 1, better: 'less' },
+    { name: BATCH_OVER_CLIENTS_METRIC, unit: '', goal: 1, better: 'less' },
     { name: LATENCY_DURING_BATCH, unit: '', goal: 1.2, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
-    const world = await ServeFixture.up(1, [], ENGINE)
+    const fixture = await ServeFixture.up(1, [], ENGINE)
     try {
-      const client = world.start([process.execPath, CLIENT], {}, 'ipc')
+      const client = fixture.start([process.execPath, CLIENT], {}, 'ipc')
       const measure = async (request: Omit<BatchRequest, 'target'>): Promise<number> => {
         await sleep(QUIET_MS)
-        client.send({ ...request, target: world.target })
+        client.send({ ...request, target: fixture.target })
         const [reply] = (await once(client, 'message')) as [BatchReply]
         if ('error' in reply) throw new Error(`${request.do}: ${reply.error}`)
         return mean(reply.tookMs)
       }
-      const overClients: number[] = []
+      const batchToClientsRatios: number[] = []
       const latencyRatios: number[] = []
       for (let round = 0; round < ROUNDS; round++) {
         const clientsMs = await measure({ do: 'clients', prompts: PROMPTS } as BatchRequest)
         const batchMs = await measure({ do: 'batch', prompts: PROMPTS } as BatchRequest)
-        overClients.push(batchMs / clientsMs)
+        batchToClientsRatios.push(batchMs / clientsMs)
         report(
           `${PROMPTS} prompts: ${(clientsMs / 1000).toFixed(1)} s with concurrent clients, ${(batchMs / 1000).toFixed(1)} s as a batch`
         )
@@ -60,9 +60,9 @@ export const bench: Bench = {
         latencyRatios.push(duringBatchMs / aloneMs)
         report(`interactive latency: ${aloneMs.toFixed(0)} ms alone, ${duringBatchMs.toFixed(0)} ms during a batch`)
       }
-      return { [OVER_CLIENTS]: overClients, [LATENCY_DURING_BATCH]: latencyRatios }
+      return { [BATCH_OVER_CLIENTS_METRIC]: batchToClientsRatios, [LATENCY_DURING_BATCH]: latencyRatios }
     } finally {
-      await world.down()
+      await fixture.down()
     }
   }
 }

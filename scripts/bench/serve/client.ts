@@ -50,8 +50,11 @@ const ERROR_EVENT_PREFIX = 'data: {"error"'
 let isStopped = false
 
 interface StreamResult {
+  /** The time to first token. */
   firstMs: number
+  /** Whether the stream completed. */
   isWhole: boolean
+  /** Whether the stream ended with an error event. */
   saysWhy: boolean
 }
 

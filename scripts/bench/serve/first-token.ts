@@ -6,15 +6,15 @@
  * next request.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { type Bench, median } from '../bench.ts'
 import type { Target } from './client.ts'
 import { installRouters, type Router } from './routers.ts'
 import { ENGINE, ServeFixture } from './world.ts'
 
 const ADDED_LATENCY = 'first_token_added_ms'
-const OVER_ROUTER = 'first_token_over_quickest_router'
-const AFTER_PAUSE = 'first_token_after_pause_ms'
+const OVERHEAD_OVER_ROUTER = 'first_token_over_quickest_router'
+const ADDED_LATENCY_AFTER_PAUSE = 'first_token_after_pause_ms'
 /** Long enough for the CPUs to enter sleep states and for their caches to go cold. */
 const PAUSE_MS = 40
 const ENGINE_PORT = 18_000
@@ -59,10 +59,10 @@ async function startRouters(fixture: ServeFixture, engine: string, report: (line
 export const bench: Bench = {
   measurements: [
     { name: ADDED_LATENCY, unit: 'ms', goal: 5, better: 'less' },
-    { name: OVER_ROUTER, unit: '', goal: 2, better: 'less' },
-    { name: AFTER_PAUSE, unit: 'ms', goal: 5, better: 'less' }
+    { name: OVERHEAD_OVER_ROUTER, unit: '', goal: 2, better: 'less' },
+    { name: ADDED_LATENCY_AFTER_PAUSE, unit: 'ms', goal: 5, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const fixture = await ServeFixture.up(1, [])
     try {
@@ -83,14 +83,18 @@ export const bench: Bench = {
       )
       const quickest = routers[routerOverheadsMs.indexOf(Math.min(...routerOverheadsMs))]
       const targets = [fixture.target, ...(quickest === undefined ? [] : [quickest.target])]
-      const runs: Record<string, number[]> = { [ADDED_LATENCY]: [], [OVER_ROUTER]: [], [AFTER_PAUSE]: [] }
+      const runs: Record<string, number[]> = {
+        [ADDED_LATENCY]: [],
+        [OVERHEAD_OVER_ROUTER]: [],
+        [ADDED_LATENCY_AFTER_PAUSE]: []
+      }
       for (const pauseMs of [0, PAUSE_MS]) {
         for (let round = 0; round < ROUNDS; round++) {
           const [swarmMs = 0, routerMs] = await measure(targets, REQUESTS, pauseMs)
           const routerSummary = routerMs === undefined ? '' : `, ${quickest?.router.name} ${routerMs.toFixed(2)} ms`
           report(`${pauseMs === 0 ? '' : 'after a pause: '}added by Swarm ${swarmMs.toFixed(2)} ms${routerSummary}`)
-          runs[pauseMs === 0 ? ADDED_LATENCY : AFTER_PAUSE]?.push(swarmMs)
-          if (pauseMs === 0 && routerMs !== undefined) runs[OVER_ROUTER]?.push(swarmMs / routerMs)
+          runs[pauseMs === 0 ? ADDED_LATENCY : ADDED_LATENCY_AFTER_PAUSE]?.push(swarmMs)
+          if (pauseMs === 0 && routerMs !== undefined) runs[OVERHEAD_OVER_ROUTER]?.push(swarmMs / routerMs)
         }
       }
       return runs

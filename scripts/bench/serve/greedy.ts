@@ -1,14 +1,14 @@
 /**
  * Measures how much the latency of 49 users rises when one greedy client keeps a hundred requests in flight and retries
  * every rejected one. Each client has its own API key. The clients and an engine with 25 slots are simulated, but the
- * fair queue is the gateway's own.
+ * fair queue is the production one from a service's endpoint.
  */
 import { setImmediate } from 'node:timers/promises'
 import { FairQueue } from '../../../node/workloads/serving/gateway/fair-queue.ts'
 import { Purpose, Stream } from '../../../testnet/sim/math/random.ts'
 import type { Bench } from '../bench.ts'
 
-const OVER_ALONE = 'others_wait_beside_greedy'
+const LATENCY_RATIO_METRIC = 'others_wait_beside_greedy'
 const USERS = 49
 const GREEDY_CONCURRENCY = 100
 const SLOTS = 25
@@ -83,7 +83,7 @@ async function simulate(seed: number, hasGreedyClient: boolean): Promise<number>
 }
 
 export const bench: Bench = {
-  measurements: [{ name: OVER_ALONE, unit: '', goal: 1.2, better: 'less' }],
+  measurements: [{ name: LATENCY_RATIO_METRIC, unit: '', goal: 1.2, better: 'less' }],
   async run(report) {
     const ratios: number[] = []
     for (let seed = 1; seed <= SEEDS; seed++) {
@@ -92,6 +92,6 @@ export const bench: Bench = {
       ratios.push(withGreedyS / aloneS)
       report(`latency: ${aloneS.toFixed(2)} s alone, ${withGreedyS.toFixed(2)} s during the batch`)
     }
-    return { [OVER_ALONE]: ratios }
+    return { [LATENCY_RATIO_METRIC]: ratios }
   }
 }

@@ -4,7 +4,7 @@
  * no model, and run in the sandboxes of real providers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { until } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { ServeFixture } from './world.ts'
@@ -22,7 +22,7 @@ export const bench: Bench = {
     { name: SCALE_UP_DELAY, unit: 's', goal: 5, better: 'less' },
     { name: FAILED, unit: 'requests', goal: 0, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const fixture = await ServeFixture.up(3, ['--replicas', '1..3', '--target-requests', '10'])
     try {

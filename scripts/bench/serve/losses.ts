@@ -2,13 +2,14 @@
  * Sends 10,000 requests to a service whose providers are killed and restarted one by one. Every request must get a
  * complete response or an error. The engines have no model, and run in the sandboxes of real providers.
  */
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { until } from '../../../testnet/local/process.ts'
 import type { Bench } from '../bench.ts'
 import { ServeFixture } from './world.ts'
 
 const UNTERMINATED_REQUESTS = 'ten_thousand_without_end'
 const REQUESTS = 10_000
+/** How many times a provider is killed. */
 const LOSSES = 4
 const STREAMS = 40
 const TOKENS_PER_RESPONSE = 5
@@ -17,7 +18,7 @@ const TIMEOUT_MS = 600_000
 
 export const bench: Bench = {
   measurements: [{ name: UNTERMINATED_REQUESTS, unit: 'requests', goal: 0, better: 'less' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const fixture = await ServeFixture.up(3, ['--replicas', '3'])
     try {

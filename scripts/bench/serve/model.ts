@@ -30,8 +30,8 @@ export interface ModelRequest {
 }
 
 /**
- * Chooses the engine for a request. `knowing` is the engine that has already served a prompt with the same prefix, if
- * any.
+ * Chooses the engine for a request. `cachedEngine` is the engine that has already served a prompt with the same prefix,
+ * if any.
  */
 export type Balancer = (
   engines: readonly ModelEngine[],

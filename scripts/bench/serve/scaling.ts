@@ -25,9 +25,10 @@ const MAX_REPLICAS = 50
 const MAX_REQUESTS = 100
 
 /** A scaling policy, expressed as overrides of the autoscaler's inputs. */
-type Rule = Partial<Demand>
-const PLAIN_KEEP_ALIVE: Rule = { startMs: 0 }
-const RULES: Record<string, Rule> = {
+type ScalingPolicy = Partial<Demand>
+/** The autoscaler keeps a spare replica only if the startup time is long, so a `startMs` of 0 disables the spare. */
+const PLAIN_KEEP_ALIVE: ScalingPolicy = { startMs: 0 }
+const POLICIES: Record<string, ScalingPolicy> = {
   'with a spare replica': { startMs: Infinity },
   // This costs about as much as a spare replica, so it shows whether a spare helps beyond the extra spending.
   'with longer keep-alive': { ...PLAIN_KEEP_ALIVE, idleMs: 1.8 * DEFAULT_IDLE_MS }
@@ -44,7 +45,7 @@ interface Outcome {
 }
 
 /** Simulates a service for a day. A request waits while every ready replica is at its target concurrency. */
-function serveDay(requests: readonly TimedRequest[], min: number, startS: number, rule: Rule): Outcome {
+function serveDay(requests: readonly TimedRequest[], min: number, startS: number, rule: ScalingPolicy): Outcome {
   const defaults = {
     range: { min, max: MAX_REPLICAS },
     affordable: Infinity,
@@ -57,25 +58,25 @@ function serveDay(requests: readonly TimedRequest[], min: number, startS: number
   const readyAtS = Array.from({ length: min }, () => 0)
   const outcome: Outcome = { cold: 0, idleS: 0, late: 0, waitedS: 0 }
   let previousDecision: Scale = { neededAt: [] }
-  let recent: number[] = []
-  let arrived = 0
-  let begun = 0
+  let recentLoad: number[] = []
+  let arrivedCount = 0
+  let startedCount = 0
   let running = 0
   for (let atS = 0; atS < DAY_S; atS++) {
     running -= completionsBySecond.get(atS) ?? 0
-    if (begun < arrived) outcome.cold += readyAtS.filter((readyS) => readyS === atS).length
-    while (requests[arrived]?.atS === atS) arrived += 1
+    if (startedCount < arrivedCount) outcome.cold += readyAtS.filter((readyS) => readyS === atS).length
+    while (requests[arrivedCount]?.atS === atS) arrivedCount += 1
     const ready = readyAtS.filter((readyS) => readyS <= atS).length
-    for (; begun < arrived && running < ready * DEFAULT_TARGET_REQUESTS; begun++, running++) {
-      const { atS: arrivedS, tookS } = requests[begun] as TimedRequest
+    for (; startedCount < arrivedCount && running < ready * DEFAULT_TARGET_REQUESTS; startedCount++, running++) {
+      const { atS: arrivedS, tookS } = requests[startedCount] as TimedRequest
       completionsBySecond.set(atS + tookS, (completionsBySecond.get(atS + tookS) ?? 0) + 1)
       outcome.late += Number(arrivedS < atS)
       outcome.waitedS += atS - arrivedS
     }
-    const inFlight = running + arrived - begun
-    recent = [...recent, Math.min(inFlight, Math.max(1, ready) * MAX_REQUESTS)].slice(-LOAD_WINDOW_S)
+    const inFlight = running + arrivedCount - startedCount
+    recentLoad = [...recentLoad, Math.min(inFlight, Math.max(1, ready) * MAX_REQUESTS)].slice(-LOAD_WINDOW_S)
     const held = ready === 0 ? inFlight : 0
-    const decision = decideReplicas(previousDecision, { ...defaults, requests: recent, held, ...rule }, atS * 1000)
+    const decision = decideReplicas(previousDecision, { ...defaults, requests: recentLoad, held, ...rule }, atS * 1000)
     previousDecision = decision
     while (readyAtS.length < decision.wanted) readyAtS.push(atS + startS)
     readyAtS.length = decision.wanted
@@ -85,7 +86,7 @@ function serveDay(requests: readonly TimedRequest[], min: number, startS: number
 }
 
 /** The totals of `outcomes`, divided by the totals for plain keep-alive. */
-function overPlain(outcomes: readonly Outcome[], plain: readonly Outcome[]): Outcome {
+function relativeToPlainKeepAlive(outcomes: readonly Outcome[], plain: readonly Outcome[]): Outcome {
   const ratio = (key: keyof Outcome): number => {
     const [sum = 0, plainSum = 0] = [outcomes, plain].map((all) => all.reduce((total, one) => total + one[key], 0))
     return sum / plainSum
@@ -102,7 +103,7 @@ export const bench: Bench = {
   async run(report) {
     const days = SERVICE_KINDS.map(({ name, min, ...kind }) => {
       const seeds = Array.from({ length: SEEDS }, (_, at) => requestsOf(kind, at + 1))
-      const serve = (startS: number, rule: Rule): Outcome[] =>
+      const serve = (startS: number, rule: ScalingPolicy): Outcome[] =>
         seeds.map((requests) => serveDay(requests, min, startS, rule))
       return { name, serve }
     })
@@ -113,16 +114,17 @@ export const bench: Bench = {
     let spareRatios: Outcome[] = []
     for (const startS of START_S) {
       const plain = days.map(({ serve }) => serve(startS, PLAIN_KEEP_ALIVE))
-      for (const [rule, overrides] of Object.entries(RULES).toReversed()) {
+      for (const [rule, overrides] of Object.entries(POLICIES).toReversed()) {
         const outcomes = days.map(({ serve }) => serve(startS, overrides))
         report(`startup time ${startS} s, ${rule}, relative to plain keep-alive`)
-        for (const [at, { name }] of days.entries()) show(`  ${name}`, overPlain(outcomes[at] ?? [], plain[at] ?? []))
-        show('  all', overPlain(outcomes.flat(), plain.flat()))
+        for (const [at, { name }] of days.entries())
+          show(`  ${name}`, relativeToPlainKeepAlive(outcomes[at] ?? [], plain[at] ?? []))
+        show('  all', relativeToPlainKeepAlive(outcomes.flat(), plain.flat()))
         spareRatios = Array.from({ length: SEEDS }, (_, seed) => {
           const [seedOutcomes = [], seedBaseline = []] = [outcomes, plain].map((all) =>
             all.flatMap((seeds) => seeds[seed] ?? [])
           )
-          return overPlain(seedOutcomes, seedBaseline)
+          return relativeToPlainKeepAlive(seedOutcomes, seedBaseline)
         })
       }
     }

@@ -1,6 +1,6 @@
 /**
- * Benchmarks llama.cpp with a model split across three providers on emulated home connections. The models have random
- * weights and run on CPUs.
+ * Benchmarks llama.cpp with a model split across three providers on emulated home connections. The two test models,
+ * `narrow` and `wide`, have random weights and run on CPUs.
  */
 import { once } from 'node:events'
 import { execa } from 'execa'
@@ -27,25 +27,25 @@ export const bench: Bench = {
     return (await execa('strace', ['-V'], { reject: false })).failed ? 'strace' : undefined
   },
   run: async (report) => {
-    await using stage = new SplitStage()
-    await stage.up({ providers: 3, homes: HOME_LINKS })
+    await using fixture = new SplitStage()
+    await fixture.up({ providers: 3, homes: HOME_LINKS })
     // Members probe their links during their first job together, so traffic is counted during the second.
-    return { ...(await measureRequests(stage, report)), ...(await measureTraffic(stage)) }
+    return { ...(await measureRequests(fixture, report)), ...(await measureTraffic(fixture)) }
   }
 }
 
-async function measureRequests(stage: SplitStage, report: (line: string) => void): Promise<Record<string, number[]>> {
-  const service = await stage.serve('narrow')
-  const workers = stage.providers.slice(1)
+async function measureRequests(fixture: SplitStage, report: (line: string) => void): Promise<Record<string, number[]>> {
+  const service = await fixture.serve('narrow')
+  const workers = fixture.providers.slice(1)
   const tokensPerSecond = async (...prompts: string[]): Promise<number> => {
     const start = performance.now()
-    await Promise.all(prompts.map((prompt) => stage.complete(service, prompt, TOKENS)))
+    await Promise.all(prompts.map((prompt) => fixture.complete(service, prompt, TOKENS)))
     return (1000 * TOKENS * prompts.length) / (performance.now() - start)
   }
   const extraRoundTrips: number[] = []
   const ratios: number[] = []
   for (let run = 0; run < RUNS; run++) {
-    const counters = await Promise.all(workers.map((node) => countReplies(stage, node)))
+    const counters = await Promise.all(workers.map((node) => countReplies(fixture, node)))
     await tokensPerSecond('sea'.repeat(run + 2))
     const counts = await Promise.all(counters.map((stop) => stop()))
     if (counts.some((count) => count < TOKENS)) throw new Error(`strace saw only ${counts.join()} replies`)
@@ -57,7 +57,7 @@ async function measureRequests(stage: SplitStage, report: (line: string) => void
     )
     ratios.push(fourRequestRate / singleRequestRate)
   }
-  await stage.swarm(['serve', 'stop', 'narrow'])
+  await fixture.swarm(['serve', 'stop', 'narrow'])
   return { split_extra_round_trips: extraRoundTrips, split_four_requests_over_one: ratios }
 }
 
@@ -65,8 +65,8 @@ async function measureRequests(stage: SplitStage, report: (line: string) => void
  * Starts counting a worker's RPC round trips (a receive followed by a send). The returned function stops and resolves
  * with the count.
  */
-async function countReplies(stage: SplitStage, node: NodePlan): Promise<() => Promise<number>> {
-  const { peer = '' } = (await stage.testnet.status(node)) ?? {}
+async function countReplies(fixture: SplitStage, node: NodePlan): Promise<() => Promise<number>> {
+  const { peer = '' } = (await fixture.testnet.status(node)) ?? {}
   const [server] = processesOf(peer, (argv) => argv[0]?.endsWith('rpc-server') === true)
   const strace = execa('strace', ['-e', 'sendto,recvfrom', '-s', '0', '-p', String(server?.pid)], { reject: false })
   await once(strace.stderr, 'data', { signal: AbortSignal.timeout(30_000) })
@@ -76,17 +76,17 @@ async function countReplies(stage: SplitStage, node: NodePlan): Promise<() => Pr
   }
 }
 
-async function measureTraffic(stage: SplitStage): Promise<Record<string, number[]>> {
-  const [first] = stage.providers as [NodePlan]
+async function measureTraffic(fixture: SplitStage): Promise<Record<string, number[]>> {
+  const [first] = fixture.providers as [NodePlan]
   const sentBefore = sentBytes(first)
   const receivedBefore = new Map<NodePlan, number>()
-  for (const node of stage.providers) receivedBefore.set(node, await stage.receivedBytes(node))
-  await stage.serve('wide')
-  const [, ...workers] = await stage.members('wide')
+  for (const node of fixture.providers) receivedBefore.set(node, await fixture.receivedBytes(node))
+  await fixture.serve('wide')
+  const [, ...workers] = await fixture.members('wide')
   const weights = layerBytes(WIDE) * workers.reduce((sum, { layers }) => sum + layers, 0)
   const downloads = workers.map(
     async ({ node, layers }) =>
-      ((await stage.receivedBytes(node)) - (receivedBefore.get(node) ?? 0)) / layers / layerBytes(WIDE)
+      ((await fixture.receivedBytes(node)) - (receivedBefore.get(node) ?? 0)) / layers / layerBytes(WIDE)
   )
   return {
     split_upload_over_weights: [(sentBytes(first) - sentBefore) / weights],

@@ -4,7 +4,7 @@
  * providers. A provider allows 128 connections per requester, so ten providers are used.
  */
 import { readFileSync } from 'node:fs'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import type { Bench } from '../bench.ts'
 import { ServeFixture } from './world.ts'
 
@@ -26,7 +26,7 @@ export const bench: Bench = {
     { name: FAILED, unit: 'streams', goal: 0, better: 'less', pick: (runs) => Math.max(...runs) },
     { name: GROWTH, unit: '', goal: 1.1, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   async run(report) {
     const fixture = await ServeFixture.up(PROVIDERS, ['--replicas', String(PROVIDERS), '--max-requests', '110'])
     try {

@@ -1,9 +1,9 @@
 /**
  * `dht_*`: the speed and memory use of the Kademlia model under `ipfs-2022` churn, with every node making one lookup
- * per minute. Speed is in messages (requests and responses) per CPU second, and also relative to a reference loop.
- * `dht_day_10k_minutes` estimates the CPU time of a virtual day as 144 times that of ten virtual minutes. Node counts
- * include offline nodes, which are a third at any time. Each run uses a separate process, so that runs do not affect
- * each other's memory.
+ * per minute. Speed is in messages (requests and responses) per CPU second, and also relative to a reference loop that
+ * measures the machine's speed. `dht_day_10k_minutes` estimates the CPU time of a virtual day as 144 times that of ten
+ * virtual minutes. Node counts include offline nodes, which are a third at any time. Each run uses a separate process,
+ * so that runs do not affect each other's memory.
  */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

@@ -2,8 +2,8 @@
  * `gossip_*`: the speed and memory use of the GossipSub model, with the nodes spread over eight regions and subscribed
  * to one topic. `gossip_events_*` counts delivered message copies per CPU second, with static meshes.
  * `gossip_all_messages_*` counts everything that nodes send (copies, IHAVE, IWANT, GRAFT), with heartbeats on. Some
- * measurements are relative to a reference loop. Each run uses a separate process, so that runs do not affect each
- * other's memory.
+ * measurements are relative to a reference loop that measures the machine's speed. Each run uses a separate process, so
+ * that runs do not affect each other's memory.
  */
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'

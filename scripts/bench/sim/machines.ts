@@ -61,7 +61,7 @@ function scenario(everyMs: number): Scenario {
 /** The result of one process. */
 interface RunResult {
   eventsPerS: number
-  /** `eventsPerS` divided by the speed of the reference loop. */
+  /** `eventsPerS` divided by the speed of the reference loop, which measures the machine's speed. */
   overLoop: number
   transitionsPerS: number
   idleBytes: number

@@ -2,8 +2,8 @@
  * `r_idle_60_*`: the speed of real libp2p in virtual time (virtual time divided by CPU time), for 60 idle Swarm nodes
  * on one topic. `r_idle_60_speed` disables the pings that nodes send on each connection every 30 s, since the virtual
  * transport reports lost peers itself. `r_idle_60_pings_speed` includes them, from about 3,500 connection endpoints.
- * The goal of `r_idle_60_speed_per_reference` equals ten times real time on a core that runs 80 million iterations of
- * the reference loop per second.
+ * `r_idle_60_speed_per_reference` is relative to a reference loop that measures the machine's speed. Its goal equals
+ * ten times real time on a core that runs 80 million iterations of that loop per second.
  */
 import { calibrationScenario } from '../../../testnet/virtual/calibration-scenario.ts'
 import { runVirtual } from '../../../testnet/virtual/run.ts'

@@ -20,6 +20,7 @@ const MTU = 1420
 const PORT = 51_823
 
 export interface BaselineRanksOptions {
+  /** The testnet, whose two providers are the hosts. */
   world: BenchTestnet
   /** Folder of `prog.py`. */
   dir: string

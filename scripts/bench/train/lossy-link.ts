@@ -3,7 +3,7 @@
  * link: 40 Mbit/s, with 20 ms of delay and 0.5% loss each way. The default congestion control in the job's namespaces
  * is set to Reno, as it would be on a host that uses Reno.
  */
-import { tempFolder, Underlay, whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { tempFolder, Underlay, unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { run } from '../../../node/machine/privileged/host/command.ts'
 import { TUNNEL_LINK } from '../../../node/machine/privileged/names.ts'
 import { connectCable } from '../../../testnet/local/cable.ts'
@@ -28,7 +28,7 @@ export const bench: Bench = {
     { name: 'tcp_with_loss_over_link', unit: 'ratio', goal: 0.8, better: 'more' },
     { name: 'reno_with_loss_over_link', unit: 'ratio', better: 'more' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     const cleanup: Cleanup = []
     try {

@@ -1,7 +1,7 @@
 /**
  * `ddp_step_over_bare`: the time of a DistributedDataParallel step in a job, divided by the time without Swarm. The
- * baseline uses the same program and hosts, and a plain WireGuard tunnel. Both pairs of processes stay alive and are
- * measured alternately, while all processes of the other pair (including Ray's) are frozen.
+ * baseline uses the same program and hosts, and a plain WireGuard tunnel. Both sides stay alive and are measured in
+ * alternating time slices, while all processes of the other side (including Ray's) are frozen.
  * The ratio can be below 1. Most of a step is gradient exchange, and old versions of wireguard-go drop packets in the
  * baseline, which Swarm prevents in a job (see `node/machine/privileged/network/buffers.py`).
  */
@@ -19,7 +19,10 @@ import type { BaselineRanks } from './baseline-ranks.ts'
 import { StealTime } from '../steal-time.ts'
 import { type BenchTestnet, waitUntilIdle } from '../bench-testnet.ts'
 
-/** Time slices vary by about 10% on a shared host. The median of this many pairs is accurate to 2 or 3%. */
+/**
+ * Each measured pair is one time slice of each side. Time slices vary by about 10% on a shared host. The median of this
+ * many pairs is accurate to 2 or 3%.
+ */
 const PAIRS = 60
 const MIN_PAIRS = 9
 /** The time limit for all pairs, including discarded ones. */
@@ -50,6 +53,7 @@ interface Side {
 
 /** Options of `stepRatios`. */
 export interface StepsOptions {
+  /** The testnet on which the job runs. */
   world: BenchTestnet
   /** Starts the job, which trains until it is stopped. `onLine` receives its log lines. */
   start: (onLine: (line: string) => void) => ChildProcess
@@ -113,18 +117,22 @@ function freeze({ freezers }: Side, frozen: boolean): void {
 }
 
 /** Starts the job, and resolves after its first training step. */
-async function startSwarmSide(world: BenchTestnet, start: StepsOptions['start'], cleanup: Cleanup): Promise<Side> {
+async function startSwarmSide(benchNet: BenchTestnet, start: StepsOptions['start'], cleanup: Cleanup): Promise<Side> {
   const output = createOutputCollector()
   const child = start(output.onLine)
   const ended = new Promise((resolve) => child.once('close', resolve))
   cleanup.push(async () => await ended)
   const job = await output.until('a job', () => /j-[0-9a-f]{16}/.exec(output.text())?.[0])
   cleanup.push(async () => {
-    await responseJson(world.testnet.client(world.requester).jobs[':job'].stop.$post({ param: { job } }))
+    await responseJson(benchNet.testnet.client(benchNet.requester).jobs[':job'].stop.$post({ param: { job } }))
   })
   await output.until('steps of the job', () => output.steps[0])
-  const { attempt } = await responseJson(world.testnet.client(world.requester).jobs[':job'].$get({ param: { job } }))
-  const folders = await Promise.all(world.providers.map(async (node) => await cgroupOf(world, node, job, attempt)))
+  const { attempt } = await responseJson(
+    benchNet.testnet.client(benchNet.requester).jobs[':job'].$get({ param: { job } })
+  )
+  const folders = await Promise.all(
+    benchNet.providers.map(async (node) => await cgroupOf(benchNet, node, job, attempt))
+  )
   const side: Side = { steps: output.steps, freezers: folders.map((folder) => freezerOf(folder)) }
   // Frozen processes cannot be stopped, so they are unfrozen first.
   cleanup.push(() => freeze(side, false))

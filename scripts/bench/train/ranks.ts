@@ -10,7 +10,7 @@ import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { detectLayout } from '../../../node/machine/privileged/host/cgroup-layout.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { cliMain, inNamespace, testnetEnvironment } from '../../../testnet/local/process.ts'
@@ -61,21 +61,24 @@ export const bench: Bench = {
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
     if (detectLayout().unified === undefined) return 'a cgroup2 hierarchy, to freeze processes'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
-    const world = await startBenchTestnet({ providers: 2, cpus: cpus().length, memoryMib: 2048 })
-    const cleanup: Cleanup = [async () => await world.down()]
+    const benchNet = await startBenchTestnet({ providers: 2, cpus: cpus().length, memoryMib: 2048 })
+    const cleanup: Cleanup = [async () => await benchNet.down()]
     try {
-      const dir = join(world.folder, 'program')
+      const dir = join(benchNet.folder, 'program')
       mkdirSync(dir)
       writeFileSync(join(dir, 'prog.py'), PROGRAM)
       writeFileSync(join(dir, 'requirements.txt'), 'torch==2.13.0\n')
       const layer = await buildEnvironment(join(dir, 'requirements.txt'), report)
-      const bare = await BaselineRanks.make({ world, dir, layer }, cleanup)
-      const startupRuns = await measureStartups(world, dir, bare, report)
-      const start = (onLine: (line: string) => void): ChildProcess => swarmRun(world, dir, [], onLine)
-      return { ...startupRuns, ddp_step_over_bare: await stepRatios({ world, start, hand: bare, report }) }
+      const baseline = await BaselineRanks.make({ world: benchNet, dir, layer }, cleanup)
+      const startupRuns = await measureStartups(benchNet, dir, baseline, report)
+      const start = (onLine: (line: string) => void): ChildProcess => swarmRun(benchNet, dir, [], onLine)
+      return {
+        ...startupRuns,
+        ddp_step_over_bare: await stepRatios({ world: benchNet, start, hand: baseline, report })
+      }
     } finally {
       await runCleanup(cleanup)
     }
@@ -86,12 +89,15 @@ export const bench: Bench = {
  * Starts `swarm run --per-node`.
  * @param onLine receives its log lines, without the provider prefix
  */
-function swarmRun(world: BenchTestnet, dir: string, env: string[], onLine: (line: string) => void): ChildProcess {
+function swarmRun(benchNet: BenchTestnet, dir: string, env: string[], onLine: (line: string) => void): ChildProcess {
   const flags = ['--nodes', '2', '--per-node', '--cpus', String(cpus().length), '--memory', '2048MiB', '-y', ...env]
-  const files = ['--requirements', join(dir, 'requirements.txt'), '--output', join(world.folder, 'results')]
+  const files = ['--requirements', join(dir, 'requirements.txt'), '--output', join(benchNet.folder, 'results')]
   const argv = [process.execPath, cliMain, 'run', ...flags, ...files, '--working-dir', dir, '--', 'torchrun', 'prog.py']
-  const [file = '', ...args] = inNamespace(world.requester.namespace, argv)
-  const child = spawn(file, args, { env: testnetEnvironment(world.requester.env), stdio: ['ignore', 'pipe', 'pipe'] })
+  const [file = '', ...args] = inNamespace(benchNet.requester.namespace, argv)
+  const child = spawn(file, args, {
+    env: testnetEnvironment(benchNet.requester.env),
+    stdio: ['ignore', 'pipe', 'pipe']
+  })
   for (const input of [child.stdout, child.stderr])
     createInterface({ input }).on('line', (line) => onLine(line.replace(/^\[\S+\] +/, '')))
   return child
@@ -106,14 +112,19 @@ interface StartupTimes {
 }
 
 /** Measures startup with and without Swarm alternately. The first pair only warms caches and is discarded. */
-async function measureStartups(world: BenchTestnet, dir: string, bare: BaselineRanks, report: (line: string) => void) {
+async function measureStartups(
+  benchNet: BenchTestnet,
+  dir: string,
+  baseline: BaselineRanks,
+  report: (line: string) => void
+) {
   const swarmTimes: StartupTimes[] = []
   const baselineTimes: StartupTimes[] = []
   for (let run = 0; run <= STARTS; run++) {
-    await waitUntilIdle(world)
-    const withSwarm = await swarmStart(world, dir)
-    await waitUntilIdle(world)
-    const withoutSwarm = await bareStart(bare)
+    await waitUntilIdle(benchNet)
+    const withSwarm = await measureSwarmStartup(benchNet, dir)
+    await waitUntilIdle(benchNet)
+    const withoutSwarm = await measureBaselineStartup(baseline)
     report(`start ${run} of ${STARTS}: ${formatTimes(withSwarm)}; without Swarm ${formatTimes(withoutSwarm)}`)
     if (run === 0) continue
     swarmTimes.push(withSwarm)
@@ -130,22 +141,22 @@ async function measureStartups(world: BenchTestnet, dir: string, bare: BaselineR
 }
 
 /** Measures startup with Swarm, from when Ray is ready. */
-async function swarmStart(world: BenchTestnet, dir: string): Promise<StartupTimes> {
+async function measureSwarmStartup(benchNet: BenchTestnet, dir: string): Promise<StartupTimes> {
   const lines: string[] = []
-  const child = swarmRun(world, dir, ['--env', 'STEPS=0'], (line) => lines.push(line))
+  const child = swarmRun(benchNet, dir, ['--env', 'STEPS=0'], (line) => lines.push(line))
   const code = await new Promise<number>((resolve) => child.once('close', (status) => resolve(status ?? -1)))
   const job = /j-[0-9a-f]{16}/.exec(lines.join('\n'))?.[0] ?? ''
-  const startEvents = world.events.of(job).filter(({ event }) => event === 'program:started')
+  const startEvents = benchNet.events.of(job).filter(({ event }) => event === 'program:started')
   return parseStartupTimes(lines, code, Math.min(...startEvents.map(({ t }) => t)))
 }
 
 /** Measures startup without Swarm, from when the two processes are spawned. */
-async function bareStart(bare: BaselineRanks): Promise<StartupTimes> {
+async function measureBaselineStartup(baseline: BaselineRanks): Promise<StartupTimes> {
   const lines: string[] = []
   const cleanup: Cleanup = []
   try {
     const startedAt = Date.now()
-    const codes = await bare.start({ STEPS: '0' }, (line) => lines.push(line), cleanup).ended
+    const codes = await baseline.start({ STEPS: '0' }, (line) => lines.push(line), cleanup).ended
     return parseStartupTimes(lines, Math.max(...codes), startedAt)
   } finally {
     await runCleanup(cleanup)

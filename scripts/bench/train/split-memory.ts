@@ -2,7 +2,7 @@
  * The peak memory of the largest of three pipeline-parallel fine-tuning stages, divided by that of an unsplit run.
  * Memory used by imports is excluded. It runs on CPUs.
  */
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { openRanks, type TuningRunResult, TuningLab } from '../../../testnet/tuning/lab.ts'
 import type { Bench } from '../bench.ts'
 
@@ -21,7 +21,7 @@ const LAYERS = [14, 9, 7]
 
 export const bench: Bench = {
   measurements: [{ name: 'split_tuning_memory_over_unsplit', unit: 'ratio', goal: 0.6, better: 'less' }],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     using ranks = await openRanks()
     const lab = await TuningLab.create(ranks, 'llama', SMOLLM2_135M)

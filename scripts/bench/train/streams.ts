@@ -5,7 +5,7 @@
 import { cpus } from 'node:os'
 import { hasKernelWireguard } from '../../../node/machine/privileged/network/device.ts'
 import type { TestMachine } from '../../../testnet/rootless/machine.ts'
-import { Site, siteMissing } from '../../../testnet/rootless/site.ts'
+import { Site, missingSitePrerequisites } from '../../../testnet/rootless/site.ts'
 import type { Bench } from '../bench.ts'
 
 const ROUNDS = 3
@@ -31,7 +31,8 @@ export const bench: Bench = {
     { name: 'all_reduce_streams_over_wireguard_go', unit: 'ratio', better: 'less' },
     { name: 'all_reduce_streams_ms', unit: 'ms', better: 'less' }
   ],
-  missing: async () => siteMissing()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
+  missing: async () =>
+    missingSitePrerequisites()[0] ?? ((await hasKernelWireguard()) ? 'a kernel without WireGuard' : undefined),
   run: async (report) => {
     const rootlessSite = new Site()
     const rootSite = new Site()

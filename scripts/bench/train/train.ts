@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findEnvironment } from '../../../node/lease/environment/environment.ts'
 import { responseJson } from '../../../node/app/http/client.ts'
-import { whyNot } from '../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../node/machine/privileged/_lab.ts'
 import { runSwarm } from '../../../testnet/examples/runner/command.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { ExampleNetwork } from '../../../testnet/examples/runner/network.ts'
@@ -35,7 +35,7 @@ export const bench: Bench = {
   ],
   missing: async () => {
     if ((await findEnvironment()) === undefined) return 'the managed Python environment: npm run setup'
-    return (await whyNot()) || undefined
+    return (await unavailableReason()) || undefined
   },
   run: async (report) => {
     await buildEnvironment(join(EXAMPLE, 'requirements.txt'), report)
@@ -101,6 +101,7 @@ class RecoveryWatcher {
   job = ''
   readonly #network: ExampleNetwork
   #lastEpoch = -1
+  /** When which provider was killed, the last epoch printed by then, and the last epoch reported to the requester. */
   #killed: { atMs: number; lost: NodePlan; last: number; reported: number } | undefined
   #isKilling = false
 

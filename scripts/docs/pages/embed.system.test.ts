@@ -1,6 +1,6 @@
 /** The walkthrough that embeds a corpus, with the real model and the packages of testnet/examples/embed. */
 import { join } from 'node:path'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import { DOWNLOAD_MS } from '../../../node/lease/environment/_downloads.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel, HUB_ENV, startHubs } from '../../../testnet/examples/serve/hub.ts'
@@ -8,7 +8,7 @@ import { ROOT } from '../../root.ts'
 import { pagesOn } from '../_reader.ts'
 
 const MODEL = 'sentence-transformers/all-MiniLM-L6-v2'
-const page = pagesOn({ providers: ['anna', 'ben'], env: () => HUB_ENV, missing: await whyAway(MODEL) })
+const page = pagesOn({ providers: ['anna', 'ben'], env: () => HUB_ENV, missing: await hubUnavailableReason(MODEL) })
 
 page('docs/start/embed-a-corpus.md', {
   // The nodes reach neither an index nor the hub.

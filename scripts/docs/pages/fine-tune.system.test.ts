@@ -1,7 +1,7 @@
 /** The walkthrough trains the real model, on the CPU. Skipped where no hub has it. */
 import { join } from 'node:path'
 import { DOWNLOAD_MS } from '../../../node/lease/environment/_downloads.ts'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import { buildDetectedEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel } from '../../../testnet/examples/serve/hub.ts'
 import { HUB_ENV, startHubs } from '../../../testnet/local/_hubs.ts'
@@ -10,7 +10,12 @@ import { pagesOn } from '../_reader.ts'
 
 const MODEL = 'HuggingFaceTB/SmolLM2-135M-Instruct'
 
-const page = pagesOn({ hasGpus: true, areFriends: false, env: () => HUB_ENV, missing: await whyAway(MODEL) })
+const page = pagesOn({
+  hasGpus: true,
+  areFriends: false,
+  env: () => HUB_ENV,
+  missing: await hubUnavailableReason(MODEL)
+})
 
 page('docs/start/fine-tune.md', {
   prepare: async ({ t, stage }) => {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
 import { responseJson } from '../../../node/app/http/client.ts'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import { TRAINING_PROGRAM_DIR } from '../../../node/workloads/fine-tuning/training.ts'
 import { buildEnvironment } from '../../../testnet/examples/runner/environment.ts'
 import { fetchModel, HUB_ENV, type Python, pythonWith, startHubs } from '../../../testnet/examples/serve/hub.ts'
@@ -14,7 +14,7 @@ import { NEEDS, type Stage } from '../../../testnet/local/_stage.ts'
 import { type PageOptions, pagesOn, type Reader } from '../_reader.ts'
 
 const MODEL = 'HuggingFaceTB/SmolLM2-135M-Instruct'
-const missing = NEEDS.includes(':') ? '' : await whyAway(MODEL)
+const missing = NEEDS.includes(':') ? '' : await hubUnavailableReason(MODEL)
 const folder = mkdtempSync(join(tmpdir(), 'swarm-serving-pages-'))
 let python: Python
 let hubs: ChildProcess[] | undefined

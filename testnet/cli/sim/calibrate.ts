@@ -80,11 +80,13 @@ function mergeWithSaved(current: Calibration): Calibration {
   if (!existsSync(CALIBRATION_FILE)) return current
   const saved = JSON.parse(readFileSync(CALIBRATION_FILE, 'utf8')) as Calibration
   if (JSON.stringify(saved.versions) !== JSON.stringify(current.versions)) return current
-  const kept = saved.comparisons.filter(({ levels }) => current.skipped.some((each) => each.levels === levels))
+  const reusedComparisons = saved.comparisons.filter(({ levels }) =>
+    current.skipped.some((each) => each.levels === levels)
+  )
   return {
     ...current,
-    comparisons: [...current.comparisons, ...kept].toSorted((a, b) => (a.levels < b.levels ? 1 : -1)),
-    skipped: current.skipped.filter((each) => !kept.some(({ levels }) => levels === each.levels))
+    comparisons: [...current.comparisons, ...reusedComparisons].toSorted((a, b) => (a.levels < b.levels ? 1 : -1)),
+    skipped: current.skipped.filter((each) => !reusedComparisons.some(({ levels }) => levels === each.levels))
   }
 }
 
@@ -111,13 +113,14 @@ function print({ versions, comparisons, skipped }: Calibration, out: Sink): void
     out.line(
       `${levels}, ${nodes} nodes, seed ${seeds.join(', ')}${parameters.length === 0 ? '' : `; fitted: ${parameters.join(', ')}`}`
     )
-    const [ours, theirs] = levels.split(' and ') as [string, string]
-    const head = ['figure', ours, theirs, 'difference', 'tolerance', ''].map((text) => ({ head: text }))
+    const [firstLevel, secondLevel] = levels.split(' and ') as [string, string]
+    const head = ['figure', firstLevel, secondLevel, 'difference', 'tolerance', ''].map((text) => ({ head: text }))
     out.line(table(out, head, rows.map(tableCells)))
   }
   for (const { levels, reason } of skipped) out.line(`${levels}: skipped, ${reason}`)
 }
 
+/** A metric's table row. `ours` is its value at the first of the two compared levels, and `theirs` at the second. */
 function tableCells(row: LevelMetric): string[] {
   const { figure: metric, unit, ours, theirs, difference, tolerance } = row
   const formatValue = (value: number | null): string => (value === null ? '–' : `${Number(value.toPrecision(4))}`)

@@ -1,4 +1,7 @@
-/** `sim merge PARTS…`: merges the partial results from several machines into one. */
+/**
+ * `sim merge PARTS…`: merges the partial results from several machines into one. A part is one shard of an experiment's
+ * runs, and a cell is one combination of swept parameter values.
+ */
 import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { planExperiment, resultOf, tasksOf } from '../../experiment/experiment.ts'
@@ -45,8 +48,8 @@ export function mergeParts(folders: readonly string[], flags: MergeFlags): Promi
     const folder = await prepareOutFolder(flags.out ?? join('out', name))
     const wallMs = Math.max(...files.map(({ manifest }) => manifest.totals.wallMs))
     const merged = resultOf(experiment, runs, wallMs)
-    const { aside } = await writeExperiment(folder, experiment, merged)
-    if (aside !== undefined) err.line(`earlier results were moved to ${aside}`)
+    const { aside: backupDir } = await writeExperiment(folder, experiment, merged)
+    if (backupDir !== undefined) err.line(`earlier results were moved to ${backupDir}`)
     if (json) out.line(JSON.stringify({ folder, wallMs, ...merged.summary }))
     else out.line(summaryTable(out, merged.summary))
     err.line(`${runs.length} runs of ${folders.length} parts; ${join(folder, 'report.html')}`)

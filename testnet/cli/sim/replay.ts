@@ -1,4 +1,7 @@
-/** `sim replay RUN --node N`: reruns a simulation and shows one node's inputs and decisions. */
+/**
+ * `sim replay RUN --node N`: reruns a simulation and shows one node's inputs and decisions. A cell is one combination
+ * of swept parameter values.
+ */
 import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Sink } from '../../../node/app/terminal/output.ts'
 import type { TraceEntry } from '../../sim/result.ts'

@@ -88,11 +88,16 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
   const { summary } = finished
   try {
     if (summary.runs.finished > 0) {
-      const { aside, missingLetters } = await writeExperiment(folder, experiment, finished, earlierRuns.length > 0)
-      if (aside !== undefined) output.err.line(`earlier results were moved to ${aside}`)
-      if (missingLetters !== '')
+      const { aside: backupDir, missingLetters: missingGlyphs } = await writeExperiment(
+        folder,
+        experiment,
+        finished,
+        earlierRuns.length > 0
+      )
+      if (backupDir !== undefined) output.err.line(`earlier results were moved to ${backupDir}`)
+      if (missingGlyphs !== '')
         output.err.line(
-          `no installed font has ${missingLetters}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
+          `no installed font has ${missingGlyphs}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
         )
     }
     // Keep the stored runs of a partial result, so that shards can be merged and an interrupted experiment can resume.
@@ -104,6 +109,7 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
   }
   const endingsLine = formatEndCauses(finished.outcomes)
   if (endingsLine !== '') output.err.line(endingsLine)
+  // Invariants are checked only in scenarios that have jobs.
   const isChecked = experiment.cells.some(({ scenario }) => scenario.workload.jobs !== undefined)
   for (const warning of summary.warnings) output.err.line(output.err.colors.yellow(warning))
   printClosingSummary(output, finished, { folder, isChecked })
@@ -114,16 +120,17 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
 
 async function executeRuns(
   experiment: Experiment,
-  { known, store }: { known: readonly RunOutcome[]; store: FinishedRuns },
+  { known: earlierRuns, store }: { known: readonly RunOutcome[]; store: FinishedRuns },
   schedulesTo: string | undefined,
   { err }: Output
 ) {
   const { cells, seeds, workers, part } = experiment
   const totalRuns = tasksOf(experiment).length
-  const runs = totalRuns - known.length
+  const runs = totalRuns - earlierRuns.length
   const sweepLabel = cells.length === 1 ? '' : `${cells.length} cells x ${seeds.length} seeds, `
   const scopeLabel = part === undefined ? sweepLabel : `${sweepLabel}part ${part.number} of ${part.of}, `
-  if (known.length > 0) err.line(`${known.length} of ${totalRuns} runs are already finished and will be skipped`)
+  if (earlierRuns.length > 0)
+    err.line(`${earlierRuns.length} of ${totalRuns} runs are already finished and will be skipped`)
   err.line(
     `${experiment.read.file.name}: ${scopeLabel}${runs} ${runs === 1 ? 'run' : 'runs'} on ${workers} ${workers === 1 ? 'thread' : 'threads'}`
   )
@@ -134,7 +141,7 @@ async function executeRuns(
   const finished = await runExperiment(
     experiment,
     {
-      known,
+      known: earlierRuns,
       ...(schedulesTo === undefined ? {} : { schedulesTo }),
       onProgress: (activeRuns) => progress.update(activeRuns),
       onDone(outcome) {

@@ -33,7 +33,10 @@ export interface ValidateFlags {
   json?: true
 }
 
-/** The time budget for the first run of each scenario in check V20. The later runs stop at exactly the same point. */
+/**
+ * The time budget for the first run of each scenario in check V20, which tests determinism. The later runs stop at
+ * exactly the same point.
+ */
 const SCENARIO_BUDGET_MS = 1_500
 
 /** Runs the command. */

@@ -75,6 +75,7 @@ async function repeatRuns({ manifest }: ManifestFile, experiment: Experiment, { 
   })
   const isComplete = !manifest.partial && experiment.seeds.length === manifest.seeds.length
   if (!isComplete) return rows
+  // Regenerate the result files in both the current format and that of release 0.1.0. Either may match.
   const formats = [false, true].map((asReleased) => resultTexts(experiment, finished, asReleased))
   const results = manifest.results.map(({ file, sha256: expected }) => {
     const hashes = formats.map((texts) => hash('sha256', texts[file] ?? ''))

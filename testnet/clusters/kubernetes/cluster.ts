@@ -15,7 +15,7 @@ import { readText } from '../../../node/machine/privileged/host/read.ts'
 import { until } from '../../local/process.ts'
 import { assignments, output, type Variables } from '../../rootless/command.ts'
 import { TestMachine } from '../../rootless/machine.ts'
-import { CLONE, siteMissing } from '../../rootless/site.ts'
+import { CLONE, missingSitePrerequisites } from '../../rootless/site.ts'
 import { API_IP, CNI_PLUGINS, NODE_IP, writeConfig } from './config.ts'
 import { buildImages, IMAGE } from './images.ts'
 
@@ -44,7 +44,7 @@ export function isInstalled(program: string): boolean {
 /** The prerequisites for a cluster that this host lacks. */
 export function kubernetesMissing(): string[] {
   return [
-    ...siteMissing(),
+    ...missingSitePrerequisites(),
     ...REQUIRED_BINARIES.filter((program) => !isInstalled(program)),
     ...(existsSync(CNI_PLUGINS) ? [] : ['containernetworking-plugins']),
     ...(/^\d+:cpuacct:/m.test(readText('/proc/self/cgroup')) ? [] : ['cgroup v1 with separate controllers'])

@@ -5,7 +5,7 @@ import { output } from '../../rootless/command.ts'
 import { clusterOf, NEEDS, releaseOf, test } from './_test.ts'
 import { eventually, type Kubernetes, NODE } from './cluster.ts'
 import { plainPod } from './images.ts'
-import { type Release, RUN } from './release.ts'
+import { type Release, RUN_ON_GPU_ARGS } from './release.ts'
 
 /** Saves only at SIGTERM, so it counts only graceful stops. */
 const COUNTER = `
@@ -20,7 +20,9 @@ if stops < int(sys.argv[1]):
 
 async function startCounter({ laptop }: Release, stops: number) {
   await laptop.write({ 'main.py': COUNTER })
-  const job = (await laptop.ok(...RUN, '-d', '--min-nodes', '1', '--', 'python', 'main.py', String(stops))).trim()
+  const job = (
+    await laptop.ok(...RUN_ON_GPU_ARGS, '-d', '--min-nodes', '1', '--', 'python', 'main.py', String(stops))
+  ).trim()
   const reaches = (count: number) =>
     eventually(`stop ${count}`, async () => (await laptop.swarm('job', 'logs', job)).stdout.includes(`stops ${count}`))
   await reaches(0)
@@ -49,7 +51,7 @@ test(`${NEEDS} a job saves and resumes after a rolling update, preemption and a 
 test(`${NEEDS} a busy provider survives an upgrade and a crash of its pool, which later releases it`, async (t) => {
   const lab = await releaseOf(t, 'crash')
   const { cluster, laptop } = lab
-  const job = (await laptop.ok(...RUN, '-d', '--', 'sh', '-c', 'echo began; sleep 900')).trim()
+  const job = (await laptop.ok(...RUN_ON_GPU_ARGS, '-d', '--', 'sh', '-c', 'echo began; sleep 900')).trim()
   await eventually('the job', async () => (await laptop.swarm('job', 'logs', job)).stdout.includes('began'))
   const provider = () =>
     cluster.kubectl('get', 'pod/crash-0-0', '-o', 'jsonpath={.metadata.uid}{.metadata.deletionTimestamp}')

@@ -6,7 +6,7 @@ import type { TestMachine } from '../../rootless/machine.ts'
 import { eventually, type Kubernetes } from './cluster.ts'
 
 export const GPU = { count: 1, model: 'A100', memory: '80GB', claimed: true }
-export const RUN = ['run', '-y', '--only', 'mine', '--gpus', '1', '--accept-claimed', '--ray', 'none']
+export const RUN_ON_GPU_ARGS = ['run', '-y', '--only', 'mine', '--gpus', '1', '--accept-claimed', '--ray', 'none']
 
 export class Release {
   readonly cluster: Kubernetes
@@ -36,7 +36,7 @@ export class Release {
   }
 
   run(script: string, ...flags: string[]): Promise<ExecResult> {
-    return this.laptop.swarm(...RUN, ...flags, '--', 'sh', '-c', script)
+    return this.laptop.swarm(...RUN_ON_GPU_ARGS, ...flags, '--', 'sh', '-c', script)
   }
 
   async pods(components = 'provider'): Promise<string[]> {

@@ -61,6 +61,7 @@ export function slurmMissing(): string[] {
 }
 
 export class SlurmCluster {
+  /** Provides the temporary directory that all machines share, and the node settings of each. */
   readonly site: Site
   /** Represents the internet. It forwards packets, so a test can attach other networks. */
   readonly outside: Host
@@ -152,8 +153,8 @@ export class SlurmCluster {
   async vacate(): Promise<void> {
     await this.#stopHosts()
     const caches = ['student', 'laptop'].flatMap((name) => CACHES.map((path) => join(name, 'home', path)))
-    const kept = ['code', ...caches].map((path) => join(this.site.folder, path))
-    await removeExcept(this.site.folder, kept)
+    const preservedPaths = ['code', ...caches].map((path) => join(this.site.folder, path))
+    await removeExcept(this.site.folder, preservedPaths)
   }
 
   async close(): Promise<void> {
@@ -166,10 +167,10 @@ export class SlurmCluster {
   }
 }
 
-async function removeExcept(folder: string, kept: readonly string[]): Promise<void> {
+async function removeExcept(folder: string, preservedPaths: readonly string[]): Promise<void> {
   for (const path of (await readdir(folder)).map((name) => join(folder, name))) {
-    if (kept.some((each) => each.startsWith(`${path}/`))) await removeExcept(path, kept)
-    else if (!kept.includes(path)) await rm(path, { recursive: true, force: true, maxRetries: 5 })
+    if (preservedPaths.some((each) => each.startsWith(`${path}/`))) await removeExcept(path, preservedPaths)
+    else if (!preservedPaths.includes(path)) await rm(path, { recursive: true, force: true, maxRetries: 5 })
   }
 }
 

@@ -54,6 +54,7 @@ async function downloadStats({
 }: StepRun): Promise<{ bytes: number; fromMembers: number; size: number }> {
   const job = jobs.at(-1) ?? ''
   const pollProgress = async () => {
+    // The `story` route returns a job's timeline.
     const timeline = await responseJson(network.client.jobs[':job'].story.$get({ param: { job } }))
     const { data } = timeline as { data: JobDataView[] }
     const progresses = data.flatMap(({ members }) => members.flatMap(({ progress }) => progress ?? []))

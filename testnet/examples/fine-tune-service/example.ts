@@ -30,9 +30,13 @@ export const example: Example = {
         return { OPENAI_BASE_URL: address, OPENAI_API_KEY: key }
       },
       check: ({ stdout }, expect) => {
-        const [before = '', after = ''] = stdout.split('\n').filter((line) => line.includes(' answers '))
-        expect('the base model does not answer like a pirate', !before.includes('Arr!'), before)
-        expect('the fine-tuned model answers like a pirate', /^ft:tiny:pirate:\w+ answers 'Arr/.test(after), after)
+        const [baseAnswer = '', tunedAnswer = ''] = stdout.split('\n').filter((line) => line.includes(' answers '))
+        expect('the base model does not answer like a pirate', !baseAnswer.includes('Arr!'), baseAnswer)
+        expect(
+          'the fine-tuned model answers like a pirate',
+          /^ft:tiny:pirate:\w+ answers 'Arr/.test(tunedAnswer),
+          tunedAnswer
+        )
       }
     },
     { name: 'stop', args: ['serve', 'stop', 'tiny'] }

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import { NEEDS, test as it } from '../../local/_stage.ts'
 import { runExample } from '../runner/run.ts'
 import { example, MODEL } from './example.ts'
 
-const withModel = NEEDS.includes(':') || (await whyAway(MODEL)) !== '' ? test.skip : it
+const withModel = NEEDS.includes(':') || (await hubUnavailableReason(MODEL)) !== '' ? test.skip : it
 
 withModel(`${NEEDS} [needs ${MODEL}] a split engine answers with an adapter from a split training`, async (t) => {
   t.timeout(1_800_000)

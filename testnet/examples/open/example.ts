@@ -36,8 +36,8 @@ const signStep = (name: string): Example['steps'][number] => ({
 })
 
 /**
- * An open network with strangers, maintainers and bootstrap nodes, which a node can join without being given an
- * address.
+ * An open network with strangers, maintainers (`keepers` in the network file) and bootstrap nodes (`seeds`), which a
+ * node can join without being given an address.
  */
 export const example: Example = {
   about:

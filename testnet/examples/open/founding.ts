@@ -1,4 +1,7 @@
-/** Creates this example's open network: its maintainers and their first network file. */
+/**
+ * Creates this example's open network: its maintainers and their first network file. In that file, the maintainers are
+ * called `keepers` and the bootstrap nodes `seeds`.
+ */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packFile } from '../../../protocol/network/file-wire.ts'
@@ -17,6 +20,7 @@ export const maintainersDir = (dir: string): string => join(dir, 'maintainers')
 export const maintainerKeyOf = (dir: string, name: string): string =>
   loadOrCreateIdentity(join(maintainersDir(dir), `${name}.key`)).peer
 
+/** Whether a node has a public address. The role `meeting-point` is a bootstrap node and relay. */
 export const isPublic = ({ role }: NodePlan): boolean => role === 'meeting-point'
 
 /** The peer ID and address at which others dial a public node. Generates its key if it has not started yet. */

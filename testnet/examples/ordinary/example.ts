@@ -12,7 +12,10 @@ const CHECKPOINT_EVERY = 20
 /** The suffix for the name of a step that runs on two providers. */
 const TWO_PROVIDERS_SUFFIX = '-on-two'
 
-/** A step that runs a script from the scripts directory and checks its output. */
+/**
+ * A step that runs a script from the scripts directory, and checks that its files (`comesBack`) are downloaded and its
+ * expected text (`says`) is printed.
+ */
 function step(name: string, flags: readonly string[], { command, comesBack, says }: Script): Step {
   return {
     name,

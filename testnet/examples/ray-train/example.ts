@@ -1,7 +1,7 @@
 import type { Example } from '../runner/definition.ts'
 
 /** The provider is killed after this epoch, when there are checkpoints and some epochs are left. */
-const KILL_AFTER = 4
+const KILL_AFTER_EPOCH = 4
 const EPOCHS = 16
 
 interface Epoch {
@@ -25,7 +25,7 @@ export const example: Example = {
       env: { EPOCHS: String(EPOCHS) },
       faults: [
         {
-          when: { event: 'job:progress', fits: ({ step }) => Number(step) >= KILL_AFTER },
+          when: { event: 'job:progress', fits: ({ step }) => Number(step) >= KILL_AFTER_EPOCH },
           do: 'kill',
           node: 'other'
         }

@@ -103,8 +103,8 @@ export interface NodeFault {
   /** `kill` sends the provider's node SIGKILL. `cut` disconnects it from the network. */
   do: 'kill' | 'cut'
   /**
-   * The provider to fail, chosen by its role in the event's job, or in the step's latest job. `other` is the first
-   * member that is not the lead. A function can choose any node.
+   * The provider to fail, chosen by its role in the event's job, or in the step's latest job. `head` runs Ray's head
+   * node, and `other` is the first member that is not the lead. A function can choose any node.
    */
   node: 'lead' | 'head' | 'other' | ((context: FaultContext) => NodePlan | Promise<NodePlan>)
 }

@@ -11,7 +11,7 @@ import { withFileLock } from '../../../node/core/disk/file-lock.ts'
 import { packagesId } from '../../../node/lease/environment/layer-names.ts'
 import { digestOfText } from '../../../node/lease/environment/layers/layers.ts'
 import { findProject } from '../../../node/lease/environment/project/packages.ts'
-import { markedRayless } from '../../../node/lease/environment/packages/ray/ray-use.ts'
+import { withRaylessMarker } from '../../../node/lease/environment/packages/ray/ray-use.ts'
 import { withOptionalRequirements } from '../../../node/lease/environment/packages/optional-requirements.ts'
 import { openEnvironments } from '../../../node/jobs/running/host/environments.ts'
 import { probeHost } from '../../../node/jobs/running/host/host.ts'
@@ -44,10 +44,13 @@ export async function buildEnvironment(
   return await build([text, ...perProgramTexts], onProgress, signal, withoutRay)
 }
 
-/** The requirements text that `swarm run` would send for a command. */
+/**
+ * The requirements text that `swarm run` would send for a command. If the program does not use Ray, the text is marked
+ * accordingly.
+ */
 async function requirementsTextFor(text: string, folder: string, command: readonly string[]): Promise<string> {
   const { raylessImports } = await findProject(folder, command, { wantsPackages: false, hasRequirements: true })
-  return raylessImports === undefined ? text : markedRayless(text, raylessImports)
+  return raylessImports === undefined ? text : withRaylessMarker(text, raylessImports)
 }
 
 /**

@@ -20,7 +20,10 @@ import { ExampleNetwork } from './network.ts'
 /** Time limit of a step. It is long because the machine may be busy, and the step may build an environment. */
 const DEFAULT_TIMEOUT_MS = 900_000
 
-/** What the runner reports while it works. */
+/**
+ * What the runner reports while it works. `about` is the example's description, and `kept` gives the directory of a
+ * network that is left running.
+ */
 export type ExampleEvent =
   | { kind: 'about'; text: string }
   | { kind: 'step'; text: string }
@@ -53,7 +56,9 @@ export interface RunOptions {
 /** The result of one check. */
 export interface CheckResult {
   step: string
+  /** The check's description. */
   what: string
+  /** Whether the check passed. */
   holds: boolean
 }
 

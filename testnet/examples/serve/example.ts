@@ -28,9 +28,11 @@ const POLL_INTERVAL_MS = 250
 /** How many more responses to wait for after the lost replica has been replaced, before the conversations end. */
 const RESPONSES_AFTER_RECOVERY = 9
 
+/** The state history of each replica, for the plot. */
 const spans: ReplicaSpan[] = []
 /** The directory of the model downloaded from Hugging Face. Undefined if the download failed. */
 let hubModelDir: string | undefined
+/** The processes of the local Hugging Face mirrors, one per node. */
 let hubs: ChildProcess[] = []
 const logFile = ({ scratch }: ExampleNetwork): string => join(scratch, 'requests.jsonl')
 

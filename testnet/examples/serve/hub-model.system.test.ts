@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import type { ServiceView } from '../../../node/workloads/serving/setup.ts'
 import { TIMEOUT_MS } from '../../local/_running.ts'
 import { NEEDS, Stage, test as it } from '../../local/_stage.ts'
@@ -24,7 +24,7 @@ const MODEL = 'distilbert/distilgpt2'
 const CLIENTS = 4
 const ANSWERS = 8
 
-const away = NEEDS.includes(':') ? '' : await whyAway(MODEL)
+const away = NEEDS.includes(':') ? '' : await hubUnavailableReason(MODEL)
 const real = away === '' ? it : test.skip
 
 let folder = ''

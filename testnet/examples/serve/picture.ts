@@ -40,6 +40,10 @@ const LANE_HEIGHT = 26
 const BAR_HEIGHT = 16
 const TTFT_HEIGHT = 110
 
+/**
+ * Colours by replica state, then by request phase. A `silent` replica is failing its health check. A request is
+ * `waiting` for its first token, `writing` while tokens stream, and `lost` if it was interrupted.
+ */
 const COLOURS = {
   placing: LIGHT_THEME['grid'],
   loading: '#f0cf7f',

@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Example } from '../runner/definition.ts'
 
+/** What each pipeline-parallel stage writes to `stage.json`. */
 interface Stage {
   stage: number
   parameters: number
   loss: number[]
+  /** The stage's peak memory use. */
   mib: number
 }
 
@@ -38,6 +40,7 @@ export const example: Example = {
       args: ['run', 'job.yaml', '--env', 'STEPS=3'],
       check: ({ find, output }, expect) => {
         const stages = find('stage.json').map((file) => JSON.parse(readFileSync(join(output, file), 'utf8')) as Stage)
+        // Each parameter takes three float32 values: itself and AdamW's two moments.
         const bytes = 12 * stages.reduce((sum, { parameters }) => sum + parameters, 0)
         expect('parameters and moments exceed the cap', bytes > CAP_MIB * 2 ** 20, `${Math.round(bytes / 2 ** 20)} MiB`)
         expect(

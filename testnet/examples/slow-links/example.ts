@@ -9,10 +9,12 @@ import { pythonWith } from '../serve/hub.ts'
 export interface RankReport {
   curve: Array<[seconds: number, loss: number]>
   sentBytes: number
+  /** A hash of the final weights. */
   weights: string
 }
 
 export const FOLDER = import.meta.dirname
+/** Emulated home networks with slow uplinks. `meetingPoints` is the number of bootstrap nodes. */
 export const HOME_LINKS: HomeOptions = { nat: 'easy', meetingPoints: 1, rateMbits: 40, delayMs: () => 20 }
 
 /** Pretrains the base model on this machine, unless it already exists. */
@@ -35,7 +37,7 @@ export function trainingArgs(nodes: number, mode: string, program: readonly stri
   return ['run', ...resourceFlags, ...syncFlags, ...program]
 }
 
-const table: string[] = []
+const summaryLines: string[] = []
 
 function step(name: string, nodes: number, mode: string): Step {
   return {
@@ -47,7 +49,7 @@ function step(name: string, nodes: number, mode: string): Step {
       expect('the held-out loss fell', loss < (curve[0]?.[1] ?? 0))
       if (nodes > 1) expect('both end with the same weights', (json('rank1.json') as RankReport).weights === weights)
       if (name === 'ddp') expect('the log suggests --sync', (stdout + stderr).includes('--sync'))
-      table.push(
+      summaryLines.push(
         `${name.padEnd(12)}${seconds.toFixed(0)} s, loss ${loss.toFixed(2)}, ${(sentBytes / 1e6).toFixed(0)} MB sent`
       )
     }
@@ -60,5 +62,5 @@ export const example: Example = {
   withoutRay: true,
   prepare: async ({ say, signal }) => await pretrain(say, signal),
   steps: [step('one', 1, 'ddp'), step('ddp', 2, 'ddp'), step('compressed', 2, 'compressed'), step('local', 2, 'local')],
-  summary: () => table
+  summary: () => summaryLines
 }

@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Example } from '../runner/definition.ts'
 
+/** What each rank writes to `rank.json`. */
 interface Rank {
   rank: number
   world: number
   loss: number[]
+  /** A hash of the final weights. */
   weights: string
 }
 

@@ -23,7 +23,7 @@ async function runLocally({ folder, scratch }: ExampleNetwork, script: string, .
 async function runArgs(network: ExampleNetwork, flags: string[], script: string, args: string[]): Promise<string[]> {
   const model = join(network.scratch, 'model')
   await runLocally(network, '../fine-tune-service/make_model.py', model)
-  // With these flags, the jobs share the environment of `swarm finetune`.
+  // With these flags, the jobs use the same Python environment as `swarm finetune`.
   const packages = ['--requirements', 'requirements.txt', '--ray', 'none']
   const job = [...packages, '--memory', '1500MB', '--data', `model=${model}`]
   return ['run', ...flags, ...job, '--', 'python', script, '/data/model', ...args]

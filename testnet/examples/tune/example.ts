@@ -53,6 +53,7 @@ export const example: Example = {
         )
         const share = study.steps / (30 * (asha?.max ?? 1))
         expect('early stopping saved most of the work', share <= 0.6, `${Math.round(share * 100)} % of the steps`)
+        // `losses` counts how often a trial lost its provider, and `redone` the steps that it had to repeat.
         const resumedTrials = trials.filter(({ losses }) => losses > 0)
         expect(
           'a provider died, and its trials resumed on other providers',

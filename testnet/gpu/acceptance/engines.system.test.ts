@@ -6,7 +6,7 @@ import { execa } from 'execa'
 import OpenAI from 'openai'
 import { ENGINE_SCRIPTS_DIR } from '../../../node/app/engines/engine.ts'
 import { testHub } from '../../../node/files/models/_hub.ts'
-import { whyAway } from '../../../node/files/models/_public-hub.ts'
+import { hubUnavailableReason } from '../../../node/files/models/_public-hub.ts'
 import {
   cached,
   downloadModel,
@@ -67,7 +67,7 @@ async function vllmNeeds(): Promise<string> {
   if (HAS_GPU) return ''
   if (!(await isOnOffer('torchvision', '0.28.0+cpu')))
     return 'needs a GPU, or an index with the CPU build of torchvision'
-  return (await whyAway(MODEL)) === '' ? '' : `needs the model ${MODEL}`
+  return (await hubUnavailableReason(MODEL)) === '' ? '' : `needs the model ${MODEL}`
 }
 
 const VLLM_NEEDS = await vllmNeeds()

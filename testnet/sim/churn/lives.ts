@@ -5,14 +5,14 @@
 import { Purpose, Stream } from '../math/random.ts'
 import { type Diurnal, correctForWave, Wave } from './diurnal.ts'
 import type { ChurnClass, ChurnModel, Domain } from './model.ts'
-import { fromZero, overlap, sessions, type Span } from './span.ts'
+import { fromZero, intersectWithUptime, sampleSessions, type Span } from './span.ts'
 
 /** Session histories. Each array has one entry per slot. */
 export interface SlotHistories {
   spans: Span[][]
   /** Index into the model's classes. */
   classes: number[]
-  /** Index of the zone or gang, or -1. */
+  /** The index of the slot's failure domain (a zone, or a gang of consecutive slots that fail together), or -1. */
   zones: number[]
 }
 
@@ -55,7 +55,7 @@ export function drawSlotHistories(model: ChurnModel, options: SlotHistoriesOptio
     return new Stream(seed, Purpose.churn, stream)
   })
   const domainUpSpans = domains.map(({ up, down, stream }) =>
-    sessions({ name: '', share: 1, on: up, off: down, returns: 1, crashes: 1 }, { endMs: durationMs }, stream)
+    sampleSessions({ name: '', share: 1, on: up, off: down, returns: 1, crashes: 1 }, { endMs: durationMs }, stream)
   )
   const wave = diurnal === undefined ? undefined : new Wave(diurnal)
   const correctedClasses = wave === undefined ? model.classes : model.classes.map((each) => correctForWave(each, wave))
@@ -69,7 +69,7 @@ export function drawSlotHistories(model: ChurnModel, options: SlotHistoriesOptio
       causeOf: causesOf(model.classes[classIndex] as ChurnClass, seed, node)
     })
     const zone = zoneOf[slot] as number
-    return zone === -1 ? history : overlap(history, domainUpSpans[zone] as Span[])
+    return zone === -1 ? history : intersectWithUptime(history, domainUpSpans[zone] as Span[])
   })
   return { spans, classes, zones: zoneOf }
 }
@@ -98,9 +98,9 @@ function causesOf({ causes }: ChurnClass, seed: number, node: number): (() => st
 
 function drawHistory(churnClass: ChurnClass, { durationMs, wave, arrival, stream, causeOf }: HistoryOptions): Span[] {
   if (arrival !== undefined)
-    return sessions(churnClass, { beginMs: arrival, endMs: durationMs, fresh: true, wave, causeOf }, stream)
+    return sampleSessions(churnClass, { beginMs: arrival, endMs: durationMs, fresh: true, wave, causeOf }, stream)
   const beginMs = wave === undefined ? 0 : -WARM_UP_DAYS * wave.periodMs
-  return fromZero(sessions(churnClass, { beginMs, endMs: durationMs, wave, causeOf }, stream))
+  return fromZero(sampleSessions(churnClass, { beginMs, endMs: durationMs, wave, causeOf }, stream))
 }
 
 /** Probability that a node of a class is online at a random moment. */

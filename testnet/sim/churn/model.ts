@@ -1,4 +1,7 @@
-/** Named churn models with their sources. Values taken from a secondary source are marked "as reported". */
+/**
+ * Named churn models with their sources. Values taken from a secondary source are marked "as reported". A population
+ * has a fixed number of slots, each of which holds one node at a time.
+ */
 import type { Distribution } from '../math/distribution.ts'
 import { exponential, hyperexponential, lognormal, pareto, scaled, weibull } from '../math/distribution.ts'
 import { GANG4_FIT, fitMeanAndMedian, V100_FIT, V100_ZONES } from './spot.ts'

@@ -1,4 +1,7 @@
-/** Builds session histories from an existing schedule, such as a trace or a schedule file. */
+/**
+ * Builds session histories from an existing churn schedule, such as a trace or a schedule file. A schedule has a fixed
+ * number of slots (error messages say "places"), each of which holds one node at a time.
+ */
 import type { SlotHistories } from './lives.ts'
 import { ChurnKind, type ChurnEvent, type Schedule } from './schedule.ts'
 import { ScheduleError } from './schedule-file.ts'

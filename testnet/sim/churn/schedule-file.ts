@@ -1,4 +1,7 @@
-/** Reads and writes schedule files: one JSON line for the header, then one per event. */
+/**
+ * Reads and writes churn schedule files: one JSON line for the header, then one per event. A schedule has a fixed
+ * number of slots (error messages say "places"), each of which holds one node at a time.
+ */
 import { ChurnKind, type ChurnEvent, type Schedule } from './schedule.ts'
 import { SwarmError } from '../../../protocol/errors.ts'
 

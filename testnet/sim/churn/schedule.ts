@@ -38,7 +38,10 @@ export interface Schedule {
   online: number[]
   /** Each slot's index into its model's classes, or -1 if it is always online. */
   classes: number[]
-  /** Each slot's failure zone or gang, numbered across the entire schedule, or -1 if it has none. */
+  /**
+   * Each slot's failure domain (a group of slots that fail together), numbered across the entire schedule, or -1 if it
+   * has none.
+   */
   zones: number[]
   /** Sorted by time, then by slot. Simultaneous events of one slot keep their order. */
   events: ChurnEvent[]

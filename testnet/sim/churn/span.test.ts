@@ -1,5 +1,5 @@
 import test from 'ava'
-import { arrivingAt, withHang, overlap, type Span, withOutage } from './span.ts'
+import { arrivingAt, withHang, intersectWithUptime, type Span, withOutage } from './span.ts'
 
 const span = (from: number, to: number, more: Partial<Span> = {}): Span => ({
   from,
@@ -41,7 +41,7 @@ test('a hang keeps its session; a session that would end meanwhile crashes, and 
 })
 
 test('a failing zone ends the sessions in it by a crash', (t) => {
-  t.deepEqual(overlap([span(0, 10), span(12, 20)], [span(0, 5), span(8, 15)]), [
+  t.deepEqual(intersectWithUptime([span(0, 10), span(12, 20)], [span(0, 5), span(8, 15)]), [
     span(0, 5, { crash: true }),
     span(8, 10),
     span(12, 15, { crash: true })

@@ -1,6 +1,6 @@
 /**
  * The history of one node slot as a list of sessions, and the operations that apply zone outages, faults and hangs to
- * it.
+ * it. A slot holds one node at a time; a new node may replace one that has left.
  */
 import type { Distribution } from '../math/distribution.ts'
 import type { Stream } from '../math/random.ts'
@@ -25,7 +25,7 @@ export interface Span extends Window {
   hangs?: readonly Window[]
 }
 
-/** Options of `sessions`. It starts in steady state at `beginMs`, or with a new session if `fresh` is set. */
+/** Options of `sampleSessions`. It starts in steady state at `beginMs`, or with a new session if `fresh` is set. */
 export interface SessionOptions {
   beginMs?: number
   endMs: number
@@ -37,7 +37,7 @@ export interface SessionOptions {
 }
 
 /** Samples the sessions of one slot of a class. The last one is truncated at `endMs`. */
-export function sessions(churnClass: ChurnClass, options: SessionOptions, stream: Stream): Span[] {
+export function sampleSessions(churnClass: ChurnClass, options: SessionOptions, stream: Stream): Span[] {
   const { on, off, returns, crashes } = churnClass
   const { beginMs = 0, endMs, fresh = false, wave, causeOf } = options
   if (on === undefined || off === undefined) return [{ from: beginMs, to: endMs, identity: 0, crash: false }]
@@ -73,7 +73,7 @@ export function fromZero(spans: readonly Span[]): Span[] {
 /**
  * Intersects a node's sessions with its failure domain's uptime. If the domain goes down, the session ends in a crash.
  */
-export function overlap(nodeSpans: readonly Span[], domain: readonly Span[]): Span[] {
+export function intersectWithUptime(nodeSpans: readonly Span[], domain: readonly Span[]): Span[] {
   const intersection: Span[] = []
   for (let i = 0, j = 0; i < nodeSpans.length && j < domain.length; ) {
     const a = nodeSpans[i] as Span

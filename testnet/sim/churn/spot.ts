@@ -24,7 +24,7 @@ export const V100_FIT: SpotFit = {
   gapSeconds: 195
 }
 
-/** Preemption of gangs of 4 V100 hosts: 177 up periods and 177 down periods. */
+/** Preemption of gangs of 4 V100 hosts, which are lost together: 177 up periods and 177 down periods. */
 export const GANG4_FIT: SpotFit = {
   up: hyperexponential(0.653, 1.15, 9.3),
   down: hyperexponential(0.92, 0.77, 20),

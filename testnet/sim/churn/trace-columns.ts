@@ -1,4 +1,4 @@
-/** Identifies the columns of a trace by their headers. */
+/** Identifies the columns of a churn trace (a table of when nodes were online) by their headers. */
 import { TraceError } from './trace-error.ts'
 import type { Row, TraceTable } from './trace-table.ts'
 import { isTime, isUnknown, unitOf, wordsOf } from './trace-time.ts'

@@ -1,4 +1,7 @@
-/** Splits a trace into rows of cells, in the formats that spreadsheets, R and pandas write. */
+/**
+ * Splits a churn trace (a table of when nodes were online) into rows of cells, in the formats that spreadsheets, R and
+ * pandas write.
+ */
 
 /** A row with its 1-based line number. */
 export interface Row {

@@ -1,7 +1,7 @@
 /**
- * Converts traces into churn schedules. Supports SkyPilot's spot JSON, the Failure Trace Archive's `event_trace` table,
- * and tables of node sessions. Swarm ships no traces, because several have no licence. An invalid line is rejected with
- * its line number.
+ * Converts recorded availability traces into churn schedules. Supports SkyPilot's spot JSON, the Failure Trace
+ * Archive's `event_trace` table, and tables of node sessions. Each node of a trace gets one slot (node index) in the
+ * schedule. Swarm ships no traces, because several have no licence. An invalid line is rejected with its line number.
  */
 import { ChurnKind, type ChurnEvent, type Schedule } from './schedule.ts'
 import { TraceError } from './trace-error.ts'

@@ -20,7 +20,10 @@ export const SUBSCRIBER_SEARCH_MS = 10_000
 /** The interval at which a DHT refresh finds a new peer: `TABLE_REFRESH_INTERVAL` in kad-dht 16.4.5. */
 const DISCOVER_MS = 300_000
 
-/** The connections of all nodes in a model. A link index is a connection's position in the overlay's arrays. */
+/**
+ * The connections of all nodes in a model. A link index is a connection's position in the overlay's arrays.
+ * `core.arm(node)` schedules the node's next heartbeat.
+ */
 export class Connections {
   #core: GossipCore
   #overlay: Overlay

@@ -10,7 +10,10 @@ import type { MessageTable } from './messages.ts'
 import type { GossipOptions } from '../scenario/gossip-options.ts'
 import type { Overlay } from './overlay.ts'
 
-/** The model's event kinds, as offsets from `firstKind`. */
+/**
+ * The model's event kinds, as offsets from `firstKind`. `check` tests whether a connection is alive, `settle` frees a
+ * message's slot once no node caches it, and `discover` is a DHT refresh that finds a new peer.
+ */
 export const GossipEvent = {
   copy: 0,
   ihave: 1,
@@ -29,12 +32,14 @@ export const GossipEvent = {
 /** The number of event kinds. */
 export const GOSSIP_KINDS = 13
 
-/** The part of a `World` that the model needs. */
+/** The part of the simulated network (`World`) that the model needs. */
 export interface GossipNetwork {
   readonly kernel: Kernel
   readonly online: Uint8Array
   readonly latency: Latency
+  /** Sends bytes, and returns their arrival time in ms, or a negative number if they are lost. */
   deliver(from: number, to: number, bytes: number, traffic: Traffic, isReply?: boolean): number
+  /** Whether a partition separates two nodes. */
   isCut(from: number, to: number): boolean
   /** Whether a node can open a connection to another one that is online. */
   canDial(from: number, to: number): boolean
@@ -99,7 +104,7 @@ export interface GossipCore {
 }
 
 /** Returns counters that are all zero. */
-export function noCounts(): GossipCounts {
+export function zeroCounts(): GossipCounts {
   return {
     published: 0,
     copies: 0,

@@ -11,7 +11,7 @@ export class GossipDraws extends NodeDraws {
     super(nodes, seed, Purpose.protocol, GOSSIP_STREAM_ID)
   }
 
-  /** A uniform random integer in [0, below). */
+  /** A uniform random integer in [0, limit). */
   below(node: number, limit: number): number {
     return Math.floor((this.uint32(node) / 4_294_967_296) * limit)
   }

@@ -1,7 +1,11 @@
-/** Collects the metrics of a GossipSub model, which `metrics/gossip.ts` defines. */
+/**
+ * Collects the metrics of a GossipSub model, which `metrics/gossip.ts` defines. A "slot" is a message's index in the
+ * message table. A "silent" node is an adversary that never forwards messages. The model's `since` holds when each node
+ * last came online or changed its subscriptions.
+ */
 import type { Edition } from '../edition.ts'
 import type { World } from '../part.ts'
-import { type GossipCounts, noCounts } from './core.ts'
+import { type GossipCounts, zeroCounts } from './core.ts'
 import type { GossipModel } from './model.ts'
 
 /** The maximum number of nodes whose meshes a probe samples. */
@@ -15,7 +19,7 @@ export class GossipMeasures {
   #model: GossipModel
   #countsLateNodes: boolean
   /** The counts that were already recorded, or that predate the measured phase. */
-  #recorded: GossipCounts = noCounts()
+  #recorded: GossipCounts = zeroCounts()
   /** Whether each message slot was published in the measured phase. */
   #isMeasured: boolean[] = []
   /** The time at which a mesh fell below `dLow` peers because one went offline. Keyed by topic * nodes + node. */
@@ -74,6 +78,7 @@ export class GossipMeasures {
       if (node === publisher || (since[node] as number) > publishedAt) continue
       expected++
       sides |= 1 << (this.#sides?.[node] ?? 0)
+      // 0 if the node lacks the message, otherwise 1 + its latency in ms.
       const value = received[node] as number
       if (value === 0) continue
       reached++

@@ -1,4 +1,8 @@
-/** Maintains the meshes: grafts and prunes peers at each heartbeat, and handles GRAFT and PRUNE from others. */
+/**
+ * Maintains the GossipSub meshes: grafts and prunes peers at each heartbeat, and handles GRAFT and PRUNE from others.
+ * As in the specification, `d` is the target mesh size, `dLow` and `dHigh` are its bounds, and `dOut` is the minimum
+ * number of outbound peers.
+ */
 import { type GossipCore, GossipEvent, sendControl } from './core.ts'
 import { GOSSIP_BYTES } from '../scenario/gossip-options.ts'
 import type { Overlay } from './overlay.ts'
@@ -19,7 +23,10 @@ function unchanged(peers: number): MaintenanceResult {
   return { peers, due: false }
 }
 
-/** Maintains all meshes of a model. A link index is a connection's position in the overlay's arrays. */
+/**
+ * Maintains all meshes of a model. A link index is a connection's position in the overlay's arrays. `core.arm(node)`
+ * schedules the node's next heartbeat.
+ */
 export class MeshManager {
   #core: GossipCore
   #overlay: Overlay
@@ -240,11 +247,11 @@ export class MeshManager {
     let outbound = 0
     for (let i = 0; i < d; i++) if (isOutbound(i)) outbound++
     if (outbound >= dOut) return
-    let kept = outbound
-    for (let i = 1; i < d && kept > 0; i++) {
+    let outboundToMove = outbound
+    for (let i = 1; i < d && outboundToMove > 0; i++) {
       if (!isOutbound(i)) continue
       this.#toFront(i)
-      kept--
+      outboundToMove--
     }
     let missing = d - outbound
     for (let i = d; i < size && missing > 0; i++) {

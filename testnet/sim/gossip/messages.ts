@@ -1,7 +1,7 @@
 /**
- * The active messages. Each has a slot, which records when and after how many hops each node received it. A slot is
- * reused once no copy is in flight and no node caches the message, so memory depends on the message rate and not on the
- * run's length.
+ * The active GossipSub messages. Each has a slot, which records when and after how many hops each node received it. A
+ * slot is reused once no copy (a transmission to one peer) is in flight and no node caches the message, so memory
+ * depends on the message rate and not on the run's length.
  */
 
 /** The maximum stored time since publication, in ms. */

@@ -12,7 +12,7 @@
  */
 import { Connections, SUBSCRIBER_SEARCH_MS } from './connections.ts'
 import type { GossipCore, GossipListener, GossipNetwork } from './core.ts'
-import { GOSSIP_KINDS, GossipEvent, noCounts } from './core.ts'
+import { GOSSIP_KINDS, GossipEvent, zeroCounts } from './core.ts'
 import { GossipDraws } from './draws.ts'
 import type { MeshRules } from '../scenario/modules.ts'
 import { MeshManager } from './mesh.ts'
@@ -28,6 +28,7 @@ export { GOSSIP_KINDS }
 export interface GossipModelOptions {
   nodes: number
   network: GossipNetwork
+  /** The first of the kernel event kinds that are reserved for this model. */
   firstKind: number
   seed: number
   gossip?: Partial<GossipOptions>
@@ -41,7 +42,7 @@ export class GossipModel {
   readonly options: Readonly<GossipOptions>
   readonly overlay: Overlay
   readonly messages: MessageTable
-  readonly counts = noCounts()
+  readonly counts = zeroCounts()
   /** 1 for each node that receives messages and joins meshes, but never forwards anything. */
   readonly silent: Uint8Array
   /** Whether any node is silent. */
@@ -52,6 +53,7 @@ export class GossipModel {
   readonly validationMs: number[] = []
   /** Each node's heartbeat offset within the interval, in ms. */
   readonly phase: Float64Array
+  /** The state that the components share. Its `arm(node)` schedules the node's next heartbeat. */
   #core: GossipCore
   #network: GossipNetwork
   #router: Router

@@ -15,6 +15,7 @@ export class CustomMeshManager extends MeshManager {
     this.#rules = rules
   }
 
+  /** Applies the module's grafts and prunes. Always returns `due: true`, so that the next heartbeat runs too. */
   override maintain(node: number, topic: number): MaintenanceResult {
     const { overlay, draws, network, options } = this.#core
     const { mesh, others, subscribers } = this.collectLinks(node, topic)

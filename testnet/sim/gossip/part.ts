@@ -1,6 +1,6 @@
 /**
- * The GossipSub component (`Part`) of a simulation run, with its workload, silent mesh adversaries and metrics. Swarm's
- * protocol state machines also publish through it.
+ * The GossipSub component (`Part`) of a simulation run, with its workload, metrics and silent mesh adversaries (nodes
+ * that never forward messages). Swarm's protocol state machines also publish through it.
  */
 import { EDITION, type Edition } from '../edition.ts'
 import { REGIONS } from '../net/latency.ts'
@@ -13,6 +13,7 @@ import { GOSSIP_KINDS, GossipModel } from './model.ts'
 import { GOSSIPSUB, type GossipOptions } from '../scenario/gossip-options.ts'
 import { MAX_TOPICS } from './overlay.ts'
 
+/** This part's own event kinds, which follow those of the model. */
 const PUBLISH = GOSSIP_KINDS
 const PROBE = GOSSIP_KINDS + 1
 const MEASURE = GOSSIP_KINDS + 2

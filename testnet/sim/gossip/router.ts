@@ -1,6 +1,6 @@
 /**
  * Sends messages through the mesh, and handles IHAVE, IWANT and IDONTWANT. This is the model's hot path. A "copy" is
- * one transmission of a message to a peer.
+ * one transmission of a message to a peer, and a "slot" is a message's index in the message table.
  *
  * An IHAVE or IDONTWANT has no effect if its receiver already has the message, so its bytes are counted but no event is
  * scheduled.
@@ -17,7 +17,10 @@ const MAX_HOPS = 127
 /** The maximum node count that this packing allows. */
 export const MAX_NODES = FROM_MASK
 
-/** Sends and receives the messages of all nodes. */
+/**
+ * Sends and receives the messages of all nodes. `core.arm(node)` schedules a node's next heartbeat, and `core.silent`
+ * marks the adversaries that never forward.
+ */
 export class Router {
   #core: GossipCore
   #overlay: Overlay
@@ -56,6 +59,7 @@ export class Router {
       return
     }
     const { now } = network.kernel
+    // 0 if the node lacks the message, otherwise 1 + the ms from publication to arrival.
     const receivedValue = (messages.received[slot] as Uint16Array)[node] as number
     if (receivedValue !== 0 && now - (messages.publishedAt[slot] as number) - receivedValue < this.#options.seenTtlMs) {
       counts.duplicates++

@@ -60,7 +60,7 @@ const PARAMS: Readonly<Record<string, { name: keyof GossipOptions; per: number }
   IDontWantMessageThreshold: { name: 'idontwantBytes', per: 1 }
 }
 /**
- * Parameters that have no effect here, because the model has no peer exchange, scores, direct peers, flood limits and
+ * Parameters that have no effect here, because the model has no peer exchange, scores, direct peers, flood limits or
  * fanout TTL.
  */
 const IGNORED_PARAMS = new Set([

@@ -1,7 +1,8 @@
 /**
- * Storage for running lookups. Each lookup has a block of memory with a header and its candidates, which are the peers
- * that it has learned of. A candidate keeps its number while it is stored, and `order` lists the numbers by distance to
- * the target (see `distanceOf`). IDs are distinct, so two candidates with the same distance are the same peer.
+ * Storage for running Kademlia lookups. Each lookup has a block of memory with a header and its candidates, which are
+ * the peers that it has learned of. A candidate's `number` is its index in the block's arrays, and does not change
+ * while it is stored. `order` lists the numbers by distance to the target (see `distanceOf`). IDs are distinct, so two
+ * candidates with the same distance are the same peer.
  */
 import { FARTHEST } from './ids.ts'
 
@@ -101,8 +102,8 @@ export class Candidates {
 
   /** Marks a candidate as queried. */
   ask(slot: number, number: number): void {
-    const asks = slot * this.words + QUERIED_COUNT_WORD
-    this.memory[asks] = (this.memory[asks] as number) + 1
+    const queriedCountIndex = slot * this.words + QUERIED_COUNT_WORD
+    this.memory[queriedCountIndex] = (this.memory[queriedCountIndex] as number) + 1
     this.setState(slot, number, ASKED)
   }
 
@@ -182,10 +183,11 @@ export class Candidates {
     const order = base * 4 + this.order
     const state = base * 4 + this.state
     const count = memory[base + COUNT_WORD] as number
-    let toSkip = wanted
+    let remaining = wanted
     for (let rank = 0; rank < count; rank++) {
       const number = bytes[order + rank] as number
-      if (bytes[state + number] === ANSWERED && --toSkip === 0) return memory[base + this.distance + number] as number
+      if (bytes[state + number] === ANSWERED && --remaining === 0)
+        return memory[base + this.distance + number] as number
     }
     return FARTHEST
   }
@@ -213,9 +215,9 @@ export class Candidates {
   /** The distance of the `wanted`th closest candidate that has not failed, or `FARTHEST` if there are fewer. */
   farthestOf(slot: number, wanted: number): number {
     const count = this.count(slot)
-    let toSkip = wanted
+    let remaining = wanted
     for (let rank = 0; rank < count; rank++)
-      if (this.stateOf(slot, this.numberAt(slot, rank)) !== FAILED && --toSkip === 0)
+      if (this.stateOf(slot, this.numberAt(slot, rank)) !== FAILED && --remaining === 0)
         return this.#distanceAt(slot * this.words, rank)
     return FARTHEST
   }

@@ -31,7 +31,10 @@ export class Connections {
     this.#failures = new Uint16Array(peers)
   }
 
-  /** The response time of an online peer, or undefined if it is in backoff. */
+  /**
+   * The response time of an online peer, or undefined if it is in backoff.
+   * @param isSteady whether the peer stays online for the entire run
+   */
   answerMs(peer: number, isSteady: boolean, nowMs: number): number | undefined {
     const { connectedMs, steadyMs, answerMs, openMs } = this.#times
     if ((this.#openUntilMs[peer] as number) > nowMs)

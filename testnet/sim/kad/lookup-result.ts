@@ -12,7 +12,10 @@ export interface LookupResult {
   /** Number of requests that were sent. */
   rpcs: number
   timeouts: number
-  /** How many of the k closest known peers did not respond in the final step. Always 0 without `resiliency`. */
+  /**
+   * How many of the k closest known peers did not respond in the final step, which queries all of them at once. Only
+   * lookups with the `resiliency` option have that step, so this is 0 for others.
+   */
   silent: number
   /** Those unresponsive peers. Available only for a client that tracks its dials. */
   silentPeers?: readonly number[]

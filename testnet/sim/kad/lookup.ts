@@ -1,4 +1,10 @@
-/** The running Kademlia lookups: chooses the peer that each queries next, and collects its result. */
+/**
+ * The running Kademlia lookups: chooses the peer that each queries next, and collects its result.
+ *
+ * Each lookup has a block of memory in `Candidates`, with a header and the peers that it has learned of (its
+ * candidates). A `number` is a candidate's index in that block, and a rank is its position in order of distance. With
+ * the `resiliency` option, a lookup starts its final step once that many of the closest candidates have responded.
+ */
 import { copyIntoLarger } from './arrays.ts'
 import { ANSWERED, ASKED, Candidates, FAILED, NEW } from './candidates.ts'
 import { FARTHEST, distanceFraction } from './ids.ts'
@@ -35,6 +41,7 @@ const STATES: readonly Candidate['state'][] = ['new', 'asked', 'answered', 'fail
 export class LookupPool {
   #k: number
   #alpha: number
+  /** Whether the lookup also queries candidates beyond the k closest while closer requests are pending. */
   #queriesBeyondPending: boolean
   #paths: number
   #resiliency: number
@@ -125,7 +132,7 @@ export class LookupPool {
     )
   }
 
-  /** The tag that the look-up was opened with. */
+  /** The caller's tag, which was passed to `open`. It is unrelated to the request tags that `tag()` builds. */
   purpose(slot: number): number {
     return this.#candidates.memory[slot * this.#words + TAG] as number
   }

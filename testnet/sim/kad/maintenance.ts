@@ -57,7 +57,10 @@ export class Maintenance {
     kernel.after(refreshMs, this.#refreshKind, node)
   }
 
-  /** Removes offline peers and refills buckets. With `isFullRefresh`, this is a full refresh (see `discoverMs`). */
+  /**
+   * Removes offline peers and refills buckets. A full refresh, which happens every `discoverMs`, also refills sparse
+   * buckets and evicts all offline peers from full ones.
+   */
   renew(peer: number, isFullRefresh = true): void {
     const { tables, options } = this.#network
     const staleSince = this.#world.kernel.now - options.staleMs

@@ -22,7 +22,7 @@ export class KadMeasures {
     this.#closest = new Int32Array(tables.k)
   }
 
-  /** Called when a workload lookup ends. */
+  /** Called when a workload lookup ends. Ignores it if its node went offline meanwhile (`gone`). */
   lookup(result: LookupResult): void {
     if (result.gone) return
     const metrics = this.#metrics

@@ -61,7 +61,10 @@ export interface KadNetworkOptions {
   isSteady?: (peer: number) => boolean
 }
 
-/** Overrides for custom rules: responses return the k closest peers, and no built-in condition ends a lookup early. */
+/**
+ * Overrides for custom rules: responses return the k closest peers (`asks: 'heard'`), and no built-in condition ends a
+ * lookup early.
+ */
 const CUSTOM_RULES_OVERRIDES: Partial<KadOptions> = { asks: 'heard', resiliency: Infinity, disjointPaths: 1 }
 
 /** A network of all peers. They are offline until `join`. */
@@ -76,12 +79,13 @@ export class KadNetwork {
   #kernel: Kernel
   #firstKind: number
   #send: Send
+  /** The running lookups. Each has a slot, and refers to the peers that it has learned of by candidate number. */
   #lookups: LookupPool
   #onLookup: (result: LookupResult) => void
   #falseAnswer: ((peer: number, target: number, into: Int32Array) => number) | undefined
   /**
    * Whether to ignore returned peers that are no closer to the target than the responder. Honest peers never return
-   * those if `asks` is `answered`.
+   * those in kad-dht's query mode (`asks: 'answered'`).
    */
   #acceptsOnlyCloser: boolean
   #responsePeers: Int32Array
@@ -93,7 +97,8 @@ export class KadNetwork {
   #dialLimitMs: number
   #stream: Stream | undefined
   #isSteady: (peer: number) => boolean
-  #client: { peer: number; connections: Connections } | undefined
+  /** The one peer, if any, that tracks its connections and failed dials. */
+  #trackingClient: { peer: number; connections: Connections } | undefined
   #rules: LookupRules | undefined
   #nodeOf: (peer: number) => number
 
@@ -152,12 +157,12 @@ export class KadNetwork {
       this.#dialLimitMs,
       this.#stream as Stream
     )
-    this.#client = { peer, connections }
+    this.#trackingClient = { peer, connections }
   }
 
   /** How long a new dial to `peer` takes to fail, from the client that tracks its connections. */
   dialFailMs(peer: number): number {
-    return this.#client?.connections.failMs(peer, this.#kernel.now) ?? 0
+    return this.#trackingClient?.connections.failMs(peer, this.#kernel.now) ?? 0
   }
 
   isSteady(peer: number): boolean {
@@ -249,7 +254,7 @@ export class KadNetwork {
     const peer = this.#lookups.candidate(slot, tag & 0xff)
     const deadlineMs = this.#lookups.dueMs(slot, tag)
     const stream = this.#stream as Stream
-    const connections = this.#client?.peer === owner ? this.#client.connections : undefined
+    const connections = this.#trackingClient?.peer === owner ? this.#trackingClient.connections : undefined
     const isSteady = this.#isSteady(peer)
     const isReachable = directArrivalMs >= 0 && this.peers.alive[peer] === 1
     const answerMs = !isReachable
@@ -360,9 +365,10 @@ export class KadNetwork {
   }
 
   #finish(slot: number, complete: boolean, gone: boolean): void {
-    const failed = this.#client?.peer === this.#lookups.owner(slot) ? this.#lookups.failedNear(slot) : undefined
+    const failed = this.#trackingClient?.peer === this.#lookups.owner(slot) ? this.#lookups.failedNear(slot) : undefined
     const result = this.#lookups.close(slot, this.#kernel.now, complete, gone, this.#firstRecordMs[slot] ?? -1)
-    if (failed !== undefined) result.silentPeers = this.#client?.connections.lastFailed(failed, result.silent) ?? []
+    if (failed !== undefined)
+      result.silentPeers = this.#trackingClient?.connections.lastFailed(failed, result.silent) ?? []
     this.#onLookup(result)
   }
 

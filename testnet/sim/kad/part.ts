@@ -72,6 +72,7 @@ export class KadPart implements Part {
   #maintenance!: Maintenance
   #probeStream!: Stream
   #callbacks = new Map<number, (found: number[]) => void>()
+  /** The number of `lookup` calls so far. Each call's number is the key of its callback. */
   #calls = 0
 
   /** @param base defaults for the options that the scenario's `protocol.kad` does not set @default KAD_DHT */

@@ -1,6 +1,6 @@
 /**
- * Publishes provider records to the k closest peers, republishes them while their provider is online, and looks them
- * up.
+ * Publishes DHT provider records to the k closest peers, republishes them while their provider is online, and looks
+ * them up. Here, a "provider" is the node that publishes a record, and a "holder" is a peer that stores it.
  */
 import type { Kernel } from '../kernel.ts'
 import type { World } from '../part.ts'
@@ -23,7 +23,10 @@ export const PUBLISHER_KINDS = 5
 const LOOKUPS_PER_PROBE = 1_000
 /** The maximum number of random draws to find a suitable node, after which any node is used. */
 const MAX_DRAWS = 1_000
-/** A worker's pause after each record, as in cid-hoarder (github.com/cortze/ipfs-cid-hoarder). */
+/**
+ * With `workers`: the pause after each record before the next is published, as in cid-hoarder
+ * (github.com/cortze/ipfs-cid-hoarder).
+ */
 const PAUSE_MS = 500
 /** If a provider goes offline during its first publication, another one takes over after this time. */
 const RETRY_MS = 60_000
@@ -67,9 +70,10 @@ export class Publisher {
   #beganMs: Float64Array
   #closest: Int32Array
   #nextProbedRecord = 0
+  /** If above 0, a single node publishes all records, this many at a time. */
   #workers: number
   /** With `workers`: the single node that publishes all records, and how many records it has started. */
-  #client = -1
+  #publisherNode = -1
   #startedRecords = 0
   /** Pairs of duration and holder count, for publications that ended before the measured phase. */
   #earlyPublications: number[] = []
@@ -197,13 +201,13 @@ export class Publisher {
 
   /** Returns the node that publishes all records, preferring one that never leaves. */
   #solePublisher(): number {
-    if (this.#client !== -1 && this.#world.online[this.#client] === 1) return this.#client
+    if (this.#publisherNode !== -1 && this.#world.online[this.#publisherNode] === 1) return this.#publisherNode
     const peerOf = (node: number): number => this.#members.peerOf[node] as number
-    this.#client = this.#randomNode()
-    for (let draws = 0; draws < MAX_DRAWS && !this.#network.isSteady(peerOf(this.#client)); draws++)
-      this.#client = this.#randomNode()
-    this.#network.trackConnections(peerOf(this.#client), IPFS_2021_CONNECTIONS)
-    return this.#client
+    this.#publisherNode = this.#randomNode()
+    for (let draws = 0; draws < MAX_DRAWS && !this.#network.isSteady(peerOf(this.#publisherNode)); draws++)
+      this.#publisherNode = this.#randomNode()
+    this.#network.trackConnections(peerOf(this.#publisherNode), IPFS_2021_CONNECTIONS)
+    return this.#publisherNode
   }
 
   #publish(record: number): void {

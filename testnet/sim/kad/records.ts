@@ -1,4 +1,4 @@
-/** Tracks which peers were chosen to hold each provider record, which peers do hold it, and until when. */
+/** Tracks which peers were chosen to hold each DHT provider record, which peers do hold it, and until when. */
 
 /** Settings of a `RecordBook`. */
 export interface RecordBookOptions {

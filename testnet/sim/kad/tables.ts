@@ -22,6 +22,7 @@ export class RoutingTables {
    * order.
    */
   readonly distances: Int32Array
+  /** The peers in each bucket. Each bucket of each node is one row, with room for `places` entries. */
   #entries: Uint16Array | Int32Array
   #sizes: Uint8Array
 

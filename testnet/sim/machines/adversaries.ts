@@ -46,7 +46,7 @@ export function factoryOf(role: Role | undefined): StateMachineFactory | undefin
 /** A state machine whose holds never expire, and which never starts leased work. */
 function createHoarder(options: PeerStateMachineOptions): PeerStateMachine {
   const stateMachine = createPeer(options)
-  const isKept = (effect: Effect): boolean =>
+  const shouldKeepEffect = (effect: Effect): boolean =>
     effect.type !== 'startWork' &&
     !(effect.type === 'setTimer' && effect.afterMs === HOLD_TTL_MS && effect.key.startsWith('provider/phase/'))
   const apply = (state: PeerState, record: PeerRecord): PeerState => {
@@ -59,7 +59,7 @@ function createHoarder(options: PeerStateMachineOptions): PeerStateMachine {
     applyAll: (state, records) => records.reduce(apply, state),
     decide(state, input, at) {
       const { records, effects } = stateMachine.decide(state, input, at)
-      return { records, effects: effects.filter(isKept), state: records.reduce(apply, state) }
+      return { records, effects: effects.filter(shouldKeepEffect), state: records.reduce(apply, state) }
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Publishes provider adverts to the directory. An idle provider has no state machine until it is contacted, so its
- * advert schedule is derived from its start time: immediately, every 5 s for 30 s, then every 5 min, as in
- * `protocol/provider/bidding/advert.ts`.
+ * Publishes provider adverts to the directory, which is the DHT index of providers. An idle provider has no state
+ * machine until it is contacted, so its advert schedule is derived from its start time: immediately, every 5 s for 30
+ * s, then every 5 min, as in `protocol/provider/bidding/advert.ts`.
  */
 import { ADVERT_TTL_MS, ANNOUNCE_EVERY_MS, ANNOUNCE_FOR_MS } from '../../../protocol/limits.ts'
 import type { ResourceAdvert } from '../../../protocol/messages/messages.ts'
@@ -74,6 +74,7 @@ export class Announcer implements Adverts {
     this.#put(node, this.#world.kernel.now)
   }
 
+  /** When a node's next advert is due, or undefined if it offers nothing. */
   next(node: number): number | undefined {
     if (this.#keysOf(node).length === 0) return undefined
     const { now } = this.#world.kernel

@@ -8,7 +8,7 @@ import { Pool } from './pool.ts'
 
 interface DeferredAction {
   node: MachineNode | undefined
-  /** The node's incarnation when the action was scheduled. */
+  /** The node's incarnation (a counter of its starts) when the action was scheduled. */
   life: number
   act: () => void
 }

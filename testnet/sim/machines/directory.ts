@@ -1,8 +1,8 @@
 /**
- * Models provider discovery in `node/network/p2p`. The 5 DHT nodes closest to a capability key (its holders) store each
- * advert, and a lookup pages through the closest 8 within 2.5 s. The closest nodes are computed directly from the ids.
- * Stale routing table entries are modeled randomly: such an offline node stores nothing, delays lookups, and is evicted
- * within 5 min.
+ * Models provider discovery in `node/network/p2p`. A provider's advert (a description of its resources) is stored on
+ * the 5 DHT nodes closest to each of its capability keys, the key's holders. A lookup pages through the closest 8
+ * within 2.5 s. The closest nodes are computed directly from the ids. Stale routing table entries are modeled randomly:
+ * such an offline node stores nothing, delays lookups, and is evicted within 5 min.
  */
 import { MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
@@ -15,11 +15,15 @@ import { HOLDER_LIMIT_MS, LOOKUP_LIMIT_MS, STALE_MS, STRAGGLER_MS } from './time
 export interface LookupResult {
   /** Providers in random order, at most `limit`. */
   nodes: number[]
-  /** The identity under which each of them stored its advert. */
+  /**
+   * The identity under which each of them stored its advert. A node's identity changes when churn replaces it with a
+   * new peer.
+   */
   identities: number[]
   /** The number of live adverts under the keys. `matched` counts the ones that satisfy the query. */
   seen: number
   matched: number
+  /** An error message for each holder that did not respond. */
   failed: string[]
   /** The lookup's duration. */
   ms: number
@@ -66,7 +70,7 @@ interface StoredAdvert {
   issuedAtMs: number
   /**
    * The sum of the keys' versions when the advert was last stored, or -1 if the next re-replication must store it
-   * again.
+   * again. A key's version grows whenever a node near it goes online or offline.
    */
   versions: number
   /** Keys whose holders were all full. The next advert retries them, but re-replication does not. */
@@ -157,7 +161,10 @@ export class HolderDirectory implements Directory {
     this.#keys.onChange(node, isOffline)
   }
 
-  /** Tries the closest nodes in order until five have stored the advert. `refused` counts the full ones. */
+  /**
+   * Tries the closest nodes in order until five have stored the advert. Returns how many nodes were tried (`asked`),
+   * stored it (`taken`) or were full (`refused`).
+   */
   #storeUnderKey(key: Key, node: number, endsAtMs: number): { taken: number; refused: number; asked: number } {
     const { now } = this.#world.kernel
     const identity = this.#world.identity[node] as number

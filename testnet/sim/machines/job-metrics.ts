@@ -17,11 +17,14 @@ interface Job {
   submittedAt: number
   /** Whether the job was submitted in the measured phase. Only such jobs count toward the offer match rate. */
   measured: boolean
+  /** Whether the job has leased its providers. */
   matched: boolean
   starts: number
+  /** The job's lead. */
   driver: PeerId
   /** The duration of the job's ended leases, summed over all members. */
   leasedMs: number
+  /** Whether the job succeeded. Undefined until it ends. */
   completed: boolean | undefined
 }
 
@@ -209,7 +212,7 @@ export class JobMetrics {
     })
   }
 
-  /** The time used by all jobs that are not settled yet. */
+  /** The time used by all jobs that have not yet been added to `#timeTotals`. */
   #unsettledTotals(): TimeTotals {
     const { now } = this.#world.kernel
     let sum = ZERO_TOTALS

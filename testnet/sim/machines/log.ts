@@ -40,6 +40,7 @@ export class LineLog implements NodeLog {
     this.#dispatch({ ...this.#commonFields(node), ...event }, node.index)
   }
 
+  /** Logs a journal write. `input` is the number of the message that caused it, or 0. */
   written(node: MachineNode, records: readonly PeerRecord[], input: number): void {
     const line = { ...this.#commonFields(node), event: 'journal:written', records: records.map(recordSummary) }
     this.#dispatch(input === 0 ? line : { ...line, input: `m${input}` }, node.index)

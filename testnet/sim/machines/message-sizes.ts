@@ -35,7 +35,7 @@ export class MessageSizes {
 
 /**
  * Strips the `readsScalars` flag. Simulated programs log no scalar metrics, and the flag's bytes would change the
- * results of released scenarios.
+ * published results of existing scenarios.
  */
 function withoutScalars(body: Message): Message {
   if (body.type !== 'commit') return body

@@ -16,7 +16,8 @@ export interface MachineModels {
   /** The compute that a node exchanged with others before the run. A crash loses it. @default none */
   ledgerOf?: (node: number) => Ledger | undefined
   /**
-   * Whether heartbeats that have no effects bypass the state machines. This does not change the results. @default true
+   * Whether heartbeats that have no effects take a fast path around the state machines. This does not change the
+   * results. @default true
    */
   notesHeartbeats?: boolean
   /** Receives every line of all event logs. */

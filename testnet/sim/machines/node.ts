@@ -1,7 +1,7 @@
 /**
- * One simulated node: the real protocol state machine and its driver, running on the kernel's clock. Records reach the
- * disk shortly after their transition. A crash keeps what is on disk and loses the rest. A hung node handles nothing
- * until it resumes.
+ * One simulated node: the real protocol state machine and its driver (which feeds it inputs, stores its records and
+ * runs its effects), on the simulation kernel's clock. Records reach the disk shortly after their transition. A crash
+ * keeps what is on disk and loses the rest. A hung node handles nothing until it resumes.
  */
 import { Driver } from '../../../protocol/driver.ts'
 import type { Effect, SwarmEvent } from '../../../protocol/effects.ts'
@@ -145,7 +145,8 @@ export class MachineNode {
     this.rng = rng
     this.settings = settings
     this.#host = host
-    // Waiting for a departing lead would change the traces of released scenarios, which published results rely on.
+    // Do not wait for a lead that is shutting down: that would change the traces of released scenarios, which published
+    // results rely on.
     this.#stateMachine = factory({ ...peer, self, ignoresLeavingLead: true })
     const initial = this.#stateMachine.initial()
     this.#driver = this.#createDriver(reputation === undefined ? initial : { ...initial, standing: reputation })

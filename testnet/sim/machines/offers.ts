@@ -76,7 +76,8 @@ export class Offers {
 
   /** A node's provider settings. A node without GPUs gets `offering: false`. */
   settingsOf(node: number, self: string): ProviderSettings {
-    // With NAT, use public addresses: private ones from different home networks would look like a single LAN.
+    // In a network with NAT (`hasRouters`), use public addresses: private ones from different home networks would look
+    // like a single LAN.
     const firstOctet = this.#world.hasRouters ? 45 : 10
     const addrs = [`/ip4/${firstOctet}.${(node >> 16) & 255}.${(node >> 8) & 255}.${node & 255}/tcp/4001/p2p/${self}`]
     const kind = this.kindOf(node)

@@ -37,6 +37,7 @@ import { TimerTable } from './timers.ts'
 /** The id of the random stream for program speeds. */
 const SPEEDS_STREAM_ID = -306
 
+/** The kinds of kernel event that this component handles, as offsets from its first kind. */
 const MESSAGE = 0
 const TIMER = 1
 const JOURNAL_WRITTEN = 2
@@ -65,6 +66,7 @@ export class MachinesPart implements Part, Host {
   readonly name = 'machines'
   readonly kinds = EVENT_KIND_NAMES.length
   readonly kindNames = EVENT_KIND_NAMES
+  /** The named event codes that this component mixes into the trace hash. */
   readonly factNames = JOB_TRACE_CODES
   transitions = 0
   world!: World
@@ -161,6 +163,7 @@ export class MachinesPart implements Part, Host {
     this.#scheduleArrival()
   }
 
+  /** Dispatches a kernel event. `a` and `b` are its two numeric arguments, whose meaning depends on the kind. */
   handle(kind: number, node: number, a: number, b: number): void {
     switch (kind) {
       case MESSAGE:
@@ -207,6 +210,7 @@ export class MachinesPart implements Part, Host {
     this.#violations = this.log.end()
   }
 
+  /** The number of jobs that ended in the measured phase, by cause. */
   ends(): ReadonlyMap<string, number> {
     return this.#jobMetrics.ends
   }
@@ -239,6 +243,7 @@ export class MachinesPart implements Part, Host {
     lookUpProviders(this, this.#directory, this.#offers, node, effect)
   }
 
+  /** Schedules the completion of a node's pending journal writes. */
   wake(node: MachineNode, atMs: number): void {
     this.world.kernel.at(atMs, this.#firstKind + JOURNAL_WRITTEN, node.index, node.life)
   }

@@ -1,4 +1,7 @@
-/** The peer ids of all nodes, and their lazily created state machines. */
+/**
+ * The peer ids of all simulated nodes, and their lazily created state machines. A node is an index, and its identity is
+ * a counter that grows when churn replaces the node with a new peer.
+ */
 import { hash as digest } from 'node:crypto'
 import { createCompletionRanker } from '../../../protocol/market/ranker.ts'
 import { EQUAL_SPEED } from '../../../protocol/market/speeds.ts'
@@ -39,7 +42,7 @@ export class Peers {
     this.#nodes = Array.from({ length: nodes })
     this.#ids = Array.from({ length: nodes }, () => '')
     this.#canCrash = scenario.churn.length > 0 || scenario.faults.length > 0
-    // Without speeds in the scenario, programs take the same time on all GPUs.
+    // If the scenario has no `speeds` setting, programs take the same time on all GPUs.
     const isEqualSpeed = scenario.workload.jobs?.speeds === undefined
     const ranker = createCompletionRanker(sha256, isEqualSpeed ? () => EQUAL_SPEED : undefined)
     this.#options = {

@@ -15,11 +15,13 @@ import type { WorkHost, WorkNode } from './work-host.ts'
 /** The work of one job. Progress is measured in ms of running time with all planned nodes. */
 interface JobWork {
   plan: JobPlan
+  /** The progress saved in the last checkpoint. */
   savedMs: number
   /** The number of checkpoints written to the job's storage. */
   checkpoints: number
   /** The members that hold the last checkpoint: the lead and one other. */
   holders: PeerId[]
+  /** The progress that was discarded and has to be redone. */
   lostMs: number
   /**
    * The relative speed of the most recent members, used to convert work into time. It is 1 unless programs differ in

@@ -25,29 +25,29 @@ import type { WorkHost, WorkNode } from './work-host.ts'
 const JITTER_MIN_PERMILLE = 850
 const JITTER_RANGE_PERMILLE = 450
 
-/** The running work of one node. It is cleared when the node restarts. */
+/** The sandboxes of one node, with one entry for each lease. They are cleared when the node restarts. */
 export class Sandbox {
   #node: WorkNode
   #host: WorkHost & { programs: Programs }
-  #works: WorkTable
+  #workTable: WorkTable
   /** Whether its node offers units that it does not have, so that preparing them fails. */
   isLiar = false
 
   constructor(node: WorkNode, host: WorkHost & { programs: Programs }) {
     this.#node = node
     this.#host = host
-    this.#works = new WorkTable(node.self, (name) => ({ sha256: name, sizeBytes: OUTPUT_BYTES }))
+    this.#workTable = new WorkTable(node.self, (name) => ({ sha256: name, sizeBytes: OUTPUT_BYTES }))
   }
 
   /** Number of leases whose work runs on the same units as this lease's, itself included. */
   sharing(lease: LeaseKey): number {
-    const works = this.#works.all.filter((work) => work.running && !work.stopping)
-    const units = works.find((work) => work.lease === lease)?.units ?? []
-    return Math.max(1, works.filter((work) => work.units.some((unit) => units.includes(unit))).length)
+    const runningEntries = this.#workTable.all.filter((work) => work.running && !work.stopping)
+    const units = runningEntries.find((work) => work.lease === lease)?.units ?? []
+    return Math.max(1, runningEntries.filter((work) => work.units.some((unit) => units.includes(unit))).length)
   }
 
   clear(): void {
-    this.#works.clear()
+    this.#workTable.clear()
   }
 
   handle(effect: Effect): void {
@@ -76,7 +76,7 @@ export class Sandbox {
   }
 
   #prepare({ lease, epoch, units }: Extract<Effect, { type: 'prepareWork' }>): void {
-    if (!this.#works.prepare({ lease, epoch, units })) return
+    if (!this.#workTable.prepare({ lease, epoch, units })) return
     if (this.isLiar) {
       const detail = 'no such GPU'
       return this.#reportAfter(PREPARE_MS, {
@@ -94,7 +94,7 @@ export class Sandbox {
   }
 
   #join({ lease, epoch, members }: Extract<Effect, { type: 'joinMesh' }>): void {
-    const work = this.#works.of({ lease, epoch })
+    const work = this.#workTable.of({ lease, epoch })
     if (work !== undefined) work.members = members.map(({ peer }) => peer)
   }
 
@@ -122,25 +122,25 @@ export class Sandbox {
   }
 
   #start({ lease, epoch, role }: Extract<Effect, { type: 'startWork' }>): void {
-    if (this.#works.start({ lease, epoch }) === undefined) return
+    if (this.#workTable.start({ lease, epoch }) === undefined) return
     if (role === 'head') this.#reportAfter(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
     this.#reportAfter(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
   }
 
   #startProgram({ lease, epoch }: Extract<Effect, { type: 'startProgram' }>): void {
-    const work = this.#works.startProgram({ lease, epoch })
+    const work = this.#workTable.startProgram({ lease, epoch })
     if (work === undefined) return
     this.#host.programs.start(this.#node, work, (outcome) => {
-      if (this.#works.live({ lease, epoch }) === work)
+      if (this.#workTable.live({ lease, epoch }) === work)
         this.#node.input({ type: 'report', report: { type: 'programExited', lease, epoch, outcome } })
     })
   }
 
   #stop({ lease, epoch, pack }: Extract<Effect, { type: 'stopWork' }>): void {
-    const packed = this.#works.stop({ lease, epoch, pack })
-    if (this.#works.of({ lease, epoch })?.programStarted === true) this.#host.programs.stop(lease, this.#node.self)
+    const packed = this.#workTable.stop({ lease, epoch, pack })
+    if (this.#workTable.of({ lease, epoch })?.programStarted === true) this.#host.programs.stop(lease, this.#node.self)
     this.#host.later(this.#node, this.#jitter(STOP_MS + (pack ? PACK_MS : 0)), () => {
-      this.#works.forget({ lease, epoch })
+      this.#workTable.forget({ lease, epoch })
       this.#node.input({ type: 'report', report: { type: 'stopped', lease, epoch, ...packed } })
     })
   }
@@ -176,7 +176,7 @@ export class Sandbox {
   /** Delivers a report to the state machine after about `medianMs`, unless the lease has been stopped by then. */
   #reportAfter(medianMs: number, report: Extract<Report, { lease: LeaseKey }>): void {
     this.#host.later(this.#node, this.#jitter(medianMs), () => {
-      if (this.#works.live(report) !== undefined) this.#node.input({ type: 'report', report })
+      if (this.#workTable.live(report) !== undefined) this.#node.input({ type: 'report', report })
     })
   }
 

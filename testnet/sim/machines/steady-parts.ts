@@ -29,6 +29,7 @@ const NO_SENDERS: ReadonlyMap<PeerId, HeartbeatSender> = new Map()
 /** A provider's lease. It is steady if the program is running and all remaining members have confirmed that. */
 export class SteadyLease {
   readonly attempt: number
+  /** The lease's row in the provider's lease table. */
   readonly row: LeaseRow
   /** The state of the job's whole group of members. Only the lead has it. */
   readonly gang: Gang | undefined
@@ -39,7 +40,9 @@ export class SteadyLease {
   readonly stored: number | undefined
   /** The same members as `targets`, as senders of incoming heartbeats. */
   readonly #senders: ReadonlyMap<PeerId, HeartbeatSender>
+  /** The number of heartbeats sent so far. */
   beats: number
+  /** The monotonic time of the last heartbeat sent. */
   beatMono: number
   /** Whether there are fast-path heartbeats that have not been flushed into the state yet. */
   isNoted = false
@@ -114,6 +117,7 @@ export class SteadyLease {
     return sender?.epoch === epoch && sender.heardMono !== -Infinity ? sender : undefined
   }
 
+  /** Returns the provider state with the buffered heartbeats applied. */
   flushed(provider: Provider): Provider {
     const { beats, beatMono } = this
     this.isNoted = false
@@ -127,6 +131,7 @@ export class SteadyLease {
     return this.gang?.lost?.some((loss) => loss.peer === peer) === true
   }
 
+  /** Whether the program is running and all remaining members have confirmed that. `driver` is the job's lead. */
   #isRunningSteadily(self: PeerId): boolean {
     const { row, gang } = this
     if (row?.commit === undefined || row.startedMono === undefined || row.phase !== LeasePhase.running) return false
@@ -200,6 +205,7 @@ export class SteadyJob {
       !this.#isAlsoProvider(state)
   }
 
+  /** Whether this cache is still valid for `state`. */
   isOf(state: PeerState): boolean {
     if (state === this.#state) return true
     const { jobs, live } = state.requester
@@ -214,6 +220,7 @@ export class SteadyJob {
     return stored === undefined || stored === this.#live.stored || from !== this.#job.gangs[attempt]?.head
   }
 
+  /** Returns the requester state with the buffered heartbeats applied. */
   flushed(requester: Requester): Requester {
     const { heard, leadSeenMonoMs } = this
     this.isNoted = false

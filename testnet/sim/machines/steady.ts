@@ -27,7 +27,7 @@ export class HeartbeatFastPath {
   #self: PeerId
   #leases = new Map<JobId, SteadyLease>()
   #jobs = new Map<JobId, SteadyJob>()
-  /** The leases and jobs with unflushed updates. */
+  /** The leases and jobs with unflushed updates. Their `isNoted` field is the dirty flag. */
   #dirty: Array<SteadyLease | SteadyJob> = []
 
   constructor(self: PeerId) {
@@ -54,7 +54,7 @@ export class HeartbeatFastPath {
     }
     const job = this.#steadyJob(state, body.job)
     if (job?.expects(from, body) !== true) return false
-    // Copy on first write, because the original object belongs to the state machine's state.
+    // Copy the last-heard times on first write, because the original object belongs to the state machine's state.
     if (!job.isNoted) job.heard = { ...job.heard }
     this.#markDirty(job)
     job.heard[from] = monoMs

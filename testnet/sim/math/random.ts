@@ -68,7 +68,10 @@ export class Stream extends Sfc32 {
   }
 }
 
-/** The seed of one run of an experiment. */
+/**
+ * The seed of one run of an experiment.
+ * @param cell the index of the run's parameter combination
+ */
 export function runSeed(base: number, cell: number, replication: number): number {
   return mix(mix(base >>> 0, cell), replication) >>> 0
 }

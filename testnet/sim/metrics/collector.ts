@@ -131,6 +131,10 @@ export class Collector implements Recorder {
     }
   }
 
+  /**
+   * Computes the derived metrics. In the schema, `over` lists the counters in the numerator, and `under` those in the
+   * denominator.
+   */
   #ratios(): Map<string, number | null> {
     const ratios = new Map<string, number | null>()
     const total = (names: readonly string[]): number =>

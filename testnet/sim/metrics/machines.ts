@@ -1,4 +1,6 @@
-/** Metrics of Swarm's own protocol: offers, jobs, failure detection, partitions and rewards. */
+/**
+ * The simulator's metrics of Swarm's protocol state machines: offers, jobs, failure detection, partitions and rewards.
+ */
 import type { Metric } from './metric.ts'
 
 /**

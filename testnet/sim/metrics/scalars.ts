@@ -5,7 +5,10 @@ import type { DistributionValue, MetricValues, Scalar } from './values.ts'
 /** Statistics of a distribution, in the order in which they are listed. */
 export const STATISTICS = ['n', 'mean', 'min', 'p5', 'p25', 'p50', 'p75', 'p90', 'p95', 'p99', 'max'] as const
 
-/** All scalars of a run. Null values, which mean that nothing was recorded, are omitted. */
+/**
+ * All scalars of a run, including the custom metrics declared in `values.own`. Null values, which mean that nothing was
+ * recorded, are omitted.
+ */
 export function scalarsOf(values: MetricValues): Scalar[] {
   const unitOf = (name: string): string => (metricOf(name) ?? values.own?.[name])?.unit ?? '1'
   const scalars: Scalar[] = []

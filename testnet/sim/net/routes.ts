@@ -9,7 +9,10 @@ import type { Latency } from './latency.ts'
 import { Relays } from './relays.ts'
 import type { Traffic } from './traffic.ts'
 
-/** The kinds of UDP reachability. `World.udp` holds each node's index into this list. */
+/**
+ * The kinds of UDP reachability: a public address (`open`), a NAT that is easy or hard to hole punch, or no UDP
+ * (`none`). `World.udp` holds each node's index into this list.
+ */
 export const UDP_REACHES = [UdpReach.open, UdpReach.easy, UdpReach.hard, UdpReach.none] as const
 
 /** The maximum fraction of a relay's bandwidth that one pair can use (`node/network/p2p/relay/relay-rate.ts`). */

@@ -36,7 +36,10 @@ export interface Judgement {
   relayed: number
   /** Path changes per pair and hour, excluding failovers from a dead path. */
   changesPerHour: number
-  /** The number of times that the path in use failed while another one worked, and how long failover took. */
+  /**
+   * Failovers: the number of times that the path in use failed while another one worked, and how long failover took.
+   * `mostMs` is the maximum.
+   */
   cuts: { count: number; p50Ms: number; p95Ms: number; mostMs: number }
 }
 

@@ -31,10 +31,12 @@ export const DEFAULT_LINK_OPTIONS: Readonly<SimulatedLinkOptions> = Object.freez
 interface Period {
   fromMs: number
   rttMs: number
+  /** Whether the link has an outage. */
   isCut: boolean
 }
 
 interface Link {
+  /** The link's periods, in order of time. */
   stretches: Period[]
   /** The index of the current period. */
   at: number

@@ -39,8 +39,9 @@ export function arrivals(faults: readonly FaultSpec[], { nodes, seed }: FaultOpt
 }
 
 /**
- * Applies the faults that take nodes offline. The affected nodes depend only on the seed and the fault's index in the
- * list, and a larger fraction (`part`) includes the nodes of a smaller one.
+ * Applies the faults that take nodes offline. A fault's `part` field is the fraction of nodes that it affects. Which
+ * nodes they are depends only on the seed and the fault's index in the list, and a larger fraction includes the nodes
+ * of a smaller one.
  * @throws ScheduleError if a fraction is outside 0 to 1
  */
 export function applyFaults(

@@ -2,8 +2,8 @@ import { pathToFileURL } from 'node:url'
 import { SwarmError } from '../../../protocol/errors.ts'
 
 /**
- * A user module failed to load, lacks the export that its role requires, or threw. The message includes the file and
- * line.
+ * A user-supplied simulator module failed to load, lacks the export that its role (such as `churn` or `latency`)
+ * requires, or threw. The message includes the file and line.
  */
 export class ModuleError extends SwarmError {
   constructor(message: string, options?: ErrorOptions) {

@@ -138,6 +138,7 @@ export interface LookupView {
   alpha: number
   /** The number of requests in flight. */
   waiting: number
+  /** The time elapsed since the lookup began. */
   sinceMs: number
   /** Nearest first. */
   candidates: readonly Candidate[]

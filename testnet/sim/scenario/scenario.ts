@@ -84,7 +84,11 @@ export type FaultSpec =
   | { kind: 'partition'; atMs: number; forMs: number; part: number }
   | { kind: 'rolling-upgrade'; atMs: number; overMs: number; downMs: number }
 
-/** Adversarial nodes. `part` is a fraction of all nodes, 0 to 1. */
+/**
+ * Adversarial nodes. `part` is a fraction of all nodes, 0 to 1. A `silent-mesh` node joins gossip meshes but forwards
+ * nothing, a `liar` offers GPUs that it does not have, a `hoarder` reserves GPUs and never uses them, and a
+ * `double-booker` leases the same GPUs twice.
+ */
 export type AdversarySpec =
   /**
    * Sybils take the ids closest to the target among `tries` random ids. By default `tries` equals the number of sybils,

@@ -1,4 +1,7 @@
-/** Builds a scenario's churn schedule from each population's churn, the diurnal cycle and the faults. */
+/**
+ * Builds a scenario's churn schedule from the churn of each population (a class of identical nodes), the diurnal cycle
+ * and the faults.
+ */
 import { placeNodes } from './placement.ts'
 import { Purpose, Stream } from '../math/random.ts'
 import type { ChurnModule, Session } from './modules.ts'
@@ -30,7 +33,7 @@ export function scheduleOf(scenario: Scenario, seed: number, extras: ScheduleExt
   const crowdArrivals = arrivals(scenario.faults, options)
   const timelines =
     extras.churn === undefined
-      ? drawAll(scenario, seed, crowdArrivals)
+      ? drawAllTimelines(scenario, seed, crowdArrivals)
       : customTimelines(scenario, seed, extras.churn, crowdArrivals)
   const spansWithFaults = applyFaults(timelines.spans, scenario.faults, options)
   const name = extras.churn === undefined ? nameOf(scenario) : 'own churn module'
@@ -44,7 +47,7 @@ function nameOf({ churn, population, faults }: Scenario): string {
 }
 
 /** The online timelines of all populations, in order. */
-function drawAll(scenario: Scenario, seed: number, crowdArrivals: ReadonlyMap<number, number>): SlotHistories {
+function drawAllTimelines(scenario: Scenario, seed: number, crowdArrivals: ReadonlyMap<number, number>): SlotHistories {
   const all: SlotHistories = { spans: [], classes: [], zones: [] }
   const usedTraceNodes = new Map<number, number>()
   const zoneBase = new Map<number, number>()

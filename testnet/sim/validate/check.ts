@@ -34,7 +34,9 @@ export interface LevelMetric {
 
 /** The comparisons that `sim calibrate` makes. */
 export interface Levels {
+  /** Compares the simulator's models with real libp2p in virtual time. */
   models: (seed: number) => Promise<readonly LevelMetric[]>
+  /** Compares libp2p in virtual time with real processes. */
   processes: (seed: number) => Promise<readonly LevelMetric[]>
   /** Why real processes cannot run on this machine. Undefined if they can. */
   whyNoProcesses: string | undefined
@@ -57,7 +59,7 @@ export interface Resources {
 
 /** The definition of a check. Its tolerance belongs to the published statement. Never widen it to make a check pass. */
 export interface Check {
-  /** V1 to V22. */
+  /** The check's id, from V1 to V22. */
   id: string
   /** A description of the quantity that is measured. */
   what: string

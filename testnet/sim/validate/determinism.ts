@@ -16,6 +16,7 @@ function differingScenarios(
  * Describes how much was run, for example `11 scenarios, 8 of them whole, of the others at least 4.2 % of their time`.
  */
 function coverage(baseline: ReadonlyMap<string, ScenarioHash>): string {
+  // The fraction of each scenario's duration that was run.
   const fractions = [...baseline.values()].map(({ part }) => part)
   const truncated = fractions.filter((part) => part < 1)
   const summary = `${baseline.size} scenarios, ${fractions.length - truncated.length} of them whole`

@@ -46,7 +46,8 @@ export function flood(graph: number[][], stream: Stream): { transmissions: numbe
 /** Share of trials in which a message reaches all nodes if each node sends it once to `fanout` random others. */
 export function infectAndDie(nodes: number, fanout: number, trials: number, stream: Stream): number {
   let complete = 0
-  // The last visit in which each node was chosen. This stops a sender from choosing the same node twice.
+  // A visit is one node's round of sending. This holds the last visit in which each node was chosen, which stops a
+  // sender from choosing the same node twice.
   const chosenIn = new Int32Array(nodes).fill(-1)
   const queue = new Int32Array(nodes)
   for (let trial = 0, visit = 0; trial < trials; trial++) {

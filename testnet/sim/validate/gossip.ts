@@ -18,7 +18,7 @@ export interface GossipRun {
   maxHops: number
   meanMs: number
   meanDegree: number
-  /** The sum of the mesh degrees of all nodes. */
+  /** The number of link ends in the mesh, which is the sum of the mesh degrees of all nodes. */
   ends: number
 }
 

@@ -32,7 +32,10 @@ export const levelChecks: readonly Check[] = [
   }
 ]
 
-/** Passes if every metric with a tolerance was measured and is within it. */
+/**
+ * Passes if every metric with a tolerance was measured and is within it. In each metric, `figure` is its name, `ours`
+ * is the value at the checked level of realism, and `theirs` is the value at the reference level.
+ */
 export function evaluateLevelMetrics(
   metrics: readonly LevelMetric[],
   [checkedLevel, referenceLevel]: readonly [string, string]

@@ -96,7 +96,8 @@ function ipfsLookups(seed: number): LookupResult[] {
   const stream = new Stream(seed, Purpose.probe)
   const results: LookupResult[] = []
   const targets = new Set<number>()
-  // Nodes that join meanwhile look up their own id. Those look-ups do not count.
+  // Nodes that join meanwhile look up their own id. Those look-ups do not count, nor do those whose node went offline
+  // (`gone`).
   part.onLookup = (result) => {
     if (!result.gone && targets.has(result.target)) results.push(result)
   }

@@ -25,6 +25,7 @@ interface RecordState {
   unreachable: number
 }
 
+/** Measures all published records. The publisher's `book` tracks which nodes hold each record. */
 function measureRecords({ network, publisher }: KadPart, hour: number, nowMs: number): RecordState {
   const { book } = publisher
   const { peers, options } = network
@@ -51,8 +52,8 @@ function measureRecords({ network, publisher }: KadPart, hour: number, nowMs: nu
 }
 
 /**
- * Publishes 10,000 records within ten minutes, and measures them after each of `hours` (`moments`).
- * `initialHolderCounts` holds the p5, p50 and p90 of the initial number of holders.
+ * Publishes 10,000 records within ten minutes, and measures them after each of `hours`.
+ * @returns `first`, the p5, p50 and p90 of the initial number of holders, and `moments`, the measurements at each hour
  */
 export function followRecords(seed: number, hours: readonly number[]): { first: number[]; moments: RecordState[] } {
   const { run, part } = ipfsRun({

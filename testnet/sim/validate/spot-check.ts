@@ -60,6 +60,7 @@ function compareWithPublished(seed: number): CheckResult {
   const worst = Math.max(...zones.map(({ ours, theirs }) => Math.abs(ours - theirs)))
   const meanAvailability = mean(zones.map(({ ours }) => ours))
   const rows = ([V100_FIT, GANG4_FIT] as const).map((fit: SpotFit) => {
+    // The KS distance between the fit and the generator's own samples from it.
     const own = samplingDistance(fit.up, seed)
     return { own, published: fit.upDistance, atMost: own + fit.upDistance }
   })
@@ -77,7 +78,9 @@ function compareWithPublished(seed: number): CheckResult {
 /** The traces of one folder. */
 interface Pool {
   name: string
+  /** The number of instances that must be up together. */
   size: number
+  /** The lengths of the up and down periods. */
   runs: UpDownPeriods
 }
 

@@ -1,4 +1,4 @@
-/** Builds provider images with this checkout's `swarm attest build`. */
+/** Builds provider images (bootable disk images for attested providers) with this checkout's `swarm attest build`. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { digestOfFile } from '../../../node/core/disk/file-bytes.ts'

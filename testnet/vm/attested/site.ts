@@ -19,7 +19,10 @@ export interface AttestedSite extends AsyncDisposable {
   built: string
   lan: Lan
   host: Host
-  /** The VM. It starts out powered off, with a join token on its operator disk. */
+  /**
+   * The VM. It starts out powered off, with a join token on its operator disk, which the test uses to exchange files
+   * with the guest.
+   */
   machine: VirtualMachine
 }
 

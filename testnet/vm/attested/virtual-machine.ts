@@ -1,6 +1,6 @@
 /**
  * A qemu VM with UEFI firmware and a software TPM. The test, like a real operator, can exchange data with it only
- * through a FAT disk.
+ * through a FAT disk, the operator disk.
  */
 import { copyFileSync, existsSync, mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,7 @@
-/** Tests the provider image from `swarm attest build` on a VM with a software TPM. */
+/**
+ * Tests the provider image from `swarm attest build` on a VM with a software TPM. A "plain" provider is one without
+ * attestation.
+ */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rmSync, statSync } from 'node:fs'

@@ -8,17 +8,19 @@ import { copyDisk } from '../build/disk.ts'
 import type { ImageScenario } from '../scenario.ts'
 import { printProgress, type Shell } from '../shell.ts'
 
-/** Where pack.sh puts the partitions. */
+/** The offsets of the EFI system partition and the root partition, as set by the image build script pack.sh. */
 const ESP_START = '1M'
 const ROOT_START = 129 * 2 ** 20
 const POWEROFF_UNIT_BASE64 = Buffer.from('[Service]\nExecStart=poweroff -f\n').toString('base64')
 
 interface BootChange {
+  /** A description of the change. */
   what: string
   /** Extra qemu flags. */
   flags?: string[]
   /** Files for the EFI partition, in /EFI/BOOT. */
   files?: (image: Buffer) => Record<string, Buffer>
+  /** The expected attestation result: `attested`, or the reason for rejection. */
   verdict: RegExp
 }
 

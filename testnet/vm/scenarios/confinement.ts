@@ -1,4 +1,7 @@
-/** Tests confinement, in which the node runs without root under a privileged monitor process. */
+/**
+ * Tests confinement, in which the node runs without root under a privileged monitor process. Exit code 123 of `swarm
+ * job wait` means that the job's provider was lost.
+ */
 import assert from 'node:assert/strict'
 import type { Scenario } from '../scenario.ts'
 import { printProgress } from '../shell.ts'

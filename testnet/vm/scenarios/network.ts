@@ -44,7 +44,7 @@ export const firewall: Scenario = {
     const { guest } = site
     await guest.asOwner('sudo ufw --force enable')
     const refused = await site.submit(WITH_EGRESS)
-    // Either no provider bids, or the guest detects the firewall before it starts the program.
+    // Either no provider bids (exit code 121), or the guest detects the firewall before it starts the program (122).
     assert.ok(refused.code === 121 || refused.code === 122, refused.all)
     await expectTunnel(site)
 

@@ -1,4 +1,7 @@
-/** Tests the commands that the owner of a new provider runs. */
+/**
+ * Tests the commands that the owner of a new provider runs. Exit code 121 of `swarm run` means that no provider was
+ * found.
+ */
 import assert from 'node:assert/strict'
 import { SMALL_JOB_FLAGS } from '../host.ts'
 import type { Scenario } from '../scenario.ts'

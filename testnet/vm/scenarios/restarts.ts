@@ -1,4 +1,7 @@
-/** Tests a reboot and a power cut while a job is running. */
+/**
+ * Tests a reboot and a power cut while a job is running. Exit code 123 of `swarm job wait` means that the job's
+ * provider was lost.
+ */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

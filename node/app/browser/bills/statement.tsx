@@ -1,4 +1,4 @@
-/** One statement with its receipts, and the buttons that settle it. */
+/** One monthly billing statement with its receipts, and the buttons that settle it. */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
@@ -109,6 +109,7 @@ function totalText({ providedMicro, usedMicro, currency }: Total): string {
   return `You provided ${formatTotal(providedMicro, currency)} and used ${formatTotal(usedMicro, currency)}.`
 }
 
+/** A table of the receipts in `of`. `name` is the other party's name, and `self` is this node's peer ID. */
 function ReceiptTable(props: { title: string; of: StatementLine[]; name: string; self: string }): JSX.Element | null {
   const { title, of, name, self } = props
   if (of.length === 0) return null

@@ -1,4 +1,4 @@
-/** The unpaid statements, and who owes how much on each. */
+/** The unpaid monthly billing statements, and who owes how much on each. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { StatementCheckResult, Statements as OfMonth } from '../../../jobs/bills/bills.ts'

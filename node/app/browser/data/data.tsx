@@ -1,6 +1,6 @@
-/** The audit trail: which providers have had a dataset. */
+/** The audit trail: which providers have held a copy of a dataset. */
 import type { JSX } from 'preact'
-import { coverageText, deletionText, NOT_PROOF, untilText, relationText } from '../../format/deletion.ts'
+import { coverageText, deletionText, DELETION_DISCLAIMER, untilText, relationText } from '../../format/deletion.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
 import { ConfirmButton } from '../parts/controls.tsx'
@@ -47,7 +47,7 @@ function Holders({ name }: { name: string }): JSX.Element {
     </LocalOnly>
   )
   return (
-    <Card title={name} about={NOT_PROOF} action={action}>
+    <Card title={name} about={DELETION_DISCLAIMER} action={action}>
       <ErrorNotice failure={failure} />
       {data.holders.length === 0 && <Empty>No recorded job has sent it to a provider.</Empty>}
       <div class="holders">

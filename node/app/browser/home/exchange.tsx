@@ -1,7 +1,7 @@
 /** This month's compute hours: those provided to others, and those used on their machines. */
 import type { JSX } from 'preact'
 import { hours } from '../../format/units.ts'
-import type { Exchanged, GivenTaken } from '../../../jobs/receipts/given-taken.ts'
+import type { UsageTotals, GivenTaken } from '../../../jobs/receipts/given-taken.ts'
 import { useLive } from '../api.tsx'
 import { Card, ErrorNotice, Metric, ChartDataTable } from '../parts/layout.tsx'
 import { formatTotal } from '../../../core/text/money.ts'
@@ -40,7 +40,10 @@ export function MonthlyUsage(): JSX.Element {
   )
 }
 
-function UsageTotal({ name, of }: { name: string; of: Exchanged }): JSX.Element {
+/**
+ * One of the month's two totals. In the API, `gave` is the compute provided to others, and `took` is the compute used.
+ */
+function UsageTotal({ name, of }: { name: string; of: UsageTotals }): JSX.Element {
   // The hours include those paid with money, but only credits are shown here. Money has its own dashboard cards.
   const credits = of.amountMicro === 0 ? '' : formatTotal(of.amountMicro)
   return <Metric name={name} value={hours(of.unitMs)} more={credits} />

@@ -1,7 +1,7 @@
 /** The jobs running or queued on this machine, and their requesters. */
 import type { JSX } from 'preact'
 import { units } from '../../format/gpus.ts'
-import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
+import { LEASE_PHASES, requesterName, requestedResourcesText } from '../../format/hosted.ts'
 import { count, duration, shortPeer } from '../../format/units.ts'
 import { CPU_METER } from '../../../core/usage/view.ts'
 import type { LeaseView, NodeStatus } from '../../../jobs/node.ts'
@@ -69,7 +69,7 @@ function Queue({ queue }: { queue: readonly QueuedView[] }): JSX.Element {
         heads={['Requester', 'Needs', 'Waited', 'Job']}
         rows={queue.map((entry) => [
           <UntrustedText>{requesterName(entry)}</UntrustedText>,
-          <UntrustedText>{wantedText(entry)}</UntrustedText>,
+          <UntrustedText>{requestedResourcesText(entry)}</UntrustedText>,
           duration(Math.max(0, Date.now() - entry.sinceAt)),
           entry.job
         ])}

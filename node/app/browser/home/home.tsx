@@ -15,7 +15,7 @@ import { Pools } from './pools.tsx'
 import { Spending } from './spending.tsx'
 
 export function Home({ status }: { status: NodeStatus }): JSX.Element {
-  const isRequester = onlySubmits(status.provider)
+  const isRequesterOnly = onlySubmits(status.provider)
   return (
     <>
       <ProviderStatus status={status} />
@@ -28,10 +28,10 @@ export function Home({ status }: { status: NodeStatus }): JSX.Element {
         </p>
       ))}
       <OwnJobs />
-      {isRequester && <RecentJobs />}
-      {isRequester && <Spending />}
+      {isRequesterOnly && <RecentJobs />}
+      {isRequesterOnly && <Spending />}
       <Pools status={status} />
-      {!isRequester && (
+      {!isRequesterOnly && (
         <>
           <MachineUsage />
           <HostedJobs status={status} />

@@ -1,7 +1,7 @@
 /** This machine's load from all users, now and over the last day. */
 import type { JSX } from 'preact'
 import { dateTime, roughly } from '../../format/units.ts'
-import { CPU_METER, type Levels, type UsageMeter } from '../../../core/usage/view.ts'
+import { CPU_METER, type UsageSample, type UsageMeter } from '../../../core/usage/view.ts'
 import { useLive } from '../api.tsx'
 import { Card, ErrorNotice, ChartDataTable } from '../parts/layout.tsx'
 import { Spark } from '../parts/spark.tsx'
@@ -11,7 +11,7 @@ const MIB_PER_GIB = 1024
 
 interface MetricSpec {
   /** The key of this metric in a sample. */
-  level: keyof Levels
+  level: keyof UsageSample
   name: string
   unit: string
   /** The divisor that converts raw values to `unit`. */
@@ -54,7 +54,7 @@ function Meter({ meter }: { meter: UsageMeter }): JSX.Element {
   const { series, now, memoryTotalMib, unit, model } = meter
   const name = unit === CPU_METER ? 'CPU' : model.toUpperCase()
   const metrics = METRICS.filter(({ level }) => series?.[level] !== undefined)
-  const formatValue = ({ level, divisor }: MetricSpec, levels: Levels = now): string => {
+  const formatValue = ({ level, divisor }: MetricSpec, levels: UsageSample = now): string => {
     const sample = levels[level]
     return sample === undefined
       ? '–'
@@ -90,7 +90,7 @@ function Meter({ meter }: { meter: UsageMeter }): JSX.Element {
             .map((_, index) => [
               dateTime((series?.startAt ?? 0) + index * (series?.everyMs ?? 0)),
               ...metrics.map((metric) =>
-                formatValue(metric, { [metric.level]: series?.[metric.level]?.[index] ?? undefined } as Levels)
+                formatValue(metric, { [metric.level]: series?.[metric.level]?.[index] ?? undefined } as UsageSample)
               )
             ])
             .reverse()

@@ -72,6 +72,10 @@ export function ProviderStatus({ status }: { status: NodeStatus }): JSX.Element 
   )
 }
 
+/**
+ * The provider's state for display. `look` is the badge's CSS class, where `rest` means inactive. `provider.closed` is
+ * set while the provider is paused or outside its scheduled hours.
+ */
 function describeState(provider: ProviderView): {
   title: string
   text: string
@@ -112,6 +116,7 @@ function PauseButton(): JSX.Element {
   ]
   const pause = async (form: FormData): Promise<unknown> => {
     const chosen = form.get('for')
+    // Hour 32 is 8:00 tomorrow.
     const msUntilMorning = new Date().setHours(32, 0, 0, 0) - Date.now()
     const forMs = chosen === 'morning' ? msUntilMorning : choices.find(([value]) => value === chosen)?.[2]
     return await apiRequest('POST', 'provider/pause', {

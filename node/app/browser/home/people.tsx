@@ -19,8 +19,8 @@ export function People(): JSX.Element {
       about="Friends can run jobs on this machine, and you can run jobs on theirs."
       action={
         <LocalOnly>
-          <Join />
-          <Invite />
+          <AcceptInvitationButton />
+          <InviteButton />
         </LocalOnly>
       }
     >
@@ -73,7 +73,7 @@ export function People(): JSX.Element {
   )
 }
 
-function Invite(): JSX.Element {
+function InviteButton(): JSX.Element {
   const [invitationText, setInvitationText] = useState('')
   const invite = async (form: FormData): Promise<unknown> => {
     const body = { name: formText(form, 'name'), expiresAt: Date.now() + INVITATION_TTL_MS }
@@ -101,7 +101,7 @@ function Invite(): JSX.Element {
   )
 }
 
-function Join(): JSX.Element {
+function AcceptInvitationButton(): JSX.Element {
   const join = async (form: FormData): Promise<unknown> =>
     await apiRequest('POST', 'people/friends', {
       invitation: formText(form, 'invitation')

@@ -80,6 +80,7 @@ export function MissingLimit({
   )
 }
 
+/** Returns null for no limit. `micro` is the amount in millionths of the currency. */
 function parseLimit(text: string): Money | null {
   if (text === '' || text.toLowerCase() === 'off') return null
   const { micro = 0, currency } = parseAmount(text) ?? {}

@@ -47,16 +47,16 @@ export function Files({ job }: { job: string }): JSX.Element {
         label="Files"
         heads={['File', 'Provider', 'Size', '']}
         rows={files.slice(0, rowLimit).map(({ path, sizeBytes, folder: { peer, name } }) => {
-          const address = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
+          const fileUrl = `v1/jobs/${job}/file?${new URLSearchParams({ peer, path }).toString()}`
           return [
             <UntrustedText>{path}</UntrustedText>,
             <UntrustedText>{name}</UntrustedText>,
             bytes(sizeBytes),
             <div class="actions">
               <DialogButton button="View" of={path} title={path} isWide>
-                <FilePreview path={path} address={address} />
+                <FilePreview path={path} address={fileUrl} />
               </DialogButton>
-              <a class="button" href={address} download={path.split('/').at(-1)}>
+              <a class="button" href={fileUrl} download={path.split('/').at(-1)}>
                 Download<span class="unseen"> {path}</span>
               </a>
             </div>
@@ -69,15 +69,15 @@ export function Files({ job }: { job: string }): JSX.Element {
   )
 }
 
-function FilePreview({ path, address }: { path: string; address: string }): JSX.Element {
-  if (IMAGE_FILE.test(path)) return <img src={address} alt={path} />
-  return <TextPreview path={path} address={address} />
+function FilePreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
+  if (IMAGE_FILE.test(path)) return <img src={fileUrl} alt={path} />
+  return <TextPreview path={path} address={fileUrl} />
 }
 
-function TextPreview({ path, address }: { path: string; address: string }): JSX.Element {
+function TextPreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
   const [text, setText] = useState<string>()
   if (text === undefined) {
-    void fetch(`${address}&limit=${PREVIEW_BYTES}`).then(async (response) => setText(await response.text()))
+    void fetch(`${fileUrl}&limit=${PREVIEW_BYTES}`).then(async (response) => setText(await response.text()))
     return <p>…</p>
   }
   if (text.includes('\0')) return <Empty>This is not a text file. Download it to open it.</Empty>

@@ -28,8 +28,8 @@ const TIMELINE_POLL_MS = 20_000
 
 export function Job({ job }: { job: string }): JSX.Element {
   const { data: view, failure } = useLive<JobView>(`jobs/${job}`, JOB_POLL_MS)
-  // Fetching the timeline (the `timeline` endpoint) queries every member, so it is polled slowly. This key in the URL
-  // forces a refetch when the job's state changes.
+  // Fetching the timeline (the endpoint is named "road") queries every member, so it is polled slowly. This key in the
+  // URL forces a refetch when the job's state changes.
   const stateKey =
     view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.filter(({ lost }) => lost).length}`
   const { data: timeline } = useLive<TimelineView>(
@@ -134,7 +134,7 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   const [address, setAddress] = useState('')
   const fetchUrl = async (): Promise<void> => {
     const { url, page } = await apiRequest<{ url: string; page: string }>('POST', `jobs/${job}/notebook`)
-    // Safari does not resolve subdomains of localhost.
+    // `page` is on a subdomain of localhost, which Safari does not resolve, so Safari gets `url` instead.
     setAddress(/^((?!chrome|android).)*safari/i.test(navigator.userAgent) ? url : page)
   }
   if (address === '')

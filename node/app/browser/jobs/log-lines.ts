@@ -8,6 +8,7 @@ interface Chunk {
   text: string
   /** The index of the chunk's first line in the log. */
   firstLine: number
+  /** The number of lines in the chunk. */
   lines: number
 }
 

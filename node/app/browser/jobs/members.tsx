@@ -10,6 +10,7 @@ import { Card, Table, UntrustedText, IS_REMOTE_VIEWER } from '../parts/layout.ts
 import { Spark } from '../parts/spark.tsx'
 import type { TimelineView } from './job-api.ts'
 
+/** @param road the job's timeline, which includes its usage meters and network paths */
 export function Members({ view, road }: { view: JobView; road: TimelineView | undefined }): JSX.Element | null {
   if (view.members.length === 0) return null
   return (

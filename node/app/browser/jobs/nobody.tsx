@@ -34,6 +34,7 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
         <p>{capitalised(waiting?.why ?? '')}</p>
       </Card>
     )
+  // How many providers reached each stage of scheduling, from being discovered to bidding.
   const funnelStages: Array<[string, number]> = [
     ['seen', funnel.seen],
     ['match', funnel.matched],

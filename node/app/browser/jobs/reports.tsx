@@ -21,7 +21,9 @@ const SCALARS_POLL_MS = 15_000
 const MAX_CHARTS = 32
 
 interface Metrics {
+  /** The metrics that the program reported to Swarm. */
   reports: readonly Report[]
+  /** The curves read from the program's own metric logs. */
   scalars?: readonly LoggedCurve[] | undefined
 }
 
@@ -55,7 +57,7 @@ export function Reports({ view }: { view: JobView }): JSX.Element | null {
               onInput={({ currentTarget }) => setFilter(currentTarget.value.trim().toLowerCase())}
             />
           )}
-          <Compare job={job} name={name} chosen={comparedRuns} onChange={setComparedRuns} />
+          <CompareRunsMenu job={job} name={name} chosen={comparedRuns} onChange={setComparedRuns} />
         </>
       }
     >
@@ -127,7 +129,7 @@ function reportedCurves({ name, reports }: Run, metric: string): Curve[] {
   ]
 }
 
-function Compare(props: {
+function CompareRunsMenu(props: {
   job: string
   name: string
   chosen: ReadonlyMap<string, Run>

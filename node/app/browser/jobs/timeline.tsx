@@ -17,6 +17,7 @@ interface TimelineEntry {
   look?: 'bad' | 'good'
 }
 
+/** The `road` prop is the job's event history. */
 export function Timeline({ road: { events, spans }, view }: { road: TimelineView; view: JobView }): JSX.Element {
   const entries = withoutRepeatedWaits(events).flatMap((event) => entriesOf(event, view))
   const phases = view.startedAt === undefined ? [] : phasesOf(view, events)

@@ -16,6 +16,7 @@ const POLL_INTERVAL_MS = 5000
 /** Shorter lists have no search box. */
 const MIN_MACHINES_FOR_SEARCH = 10
 
+/** The `rest` prop is the route after `#/machines/`: the selected machine's peer ID, or empty. */
 export function Machines({ rest: peer }: { rest: string }): JSX.Element {
   const { data, failure } = useLive<{ machines: MachineView[] }>('machines', POLL_INTERVAL_MS)
   const machines = data?.machines ?? []

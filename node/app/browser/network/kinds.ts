@@ -9,7 +9,9 @@ export interface HardwareKind {
   model: string
   /** Such as `RTX4090 24GB`. */
   name: string
-  /** These GPUs are unverified, so only jobs that accept claimed GPUs get them. */
+  /**
+   * These GPUs are only claimed by their provider and have not been verified, so a job gets them only if it opts in.
+   */
   isClaimed: boolean
   /** The number of free units. */
   free: number

@@ -17,7 +17,7 @@ const PEERS_POLL_MS = 4000
 /** Polled less often, because each search queries other nodes. */
 const SEARCH_POLL_MS = 20_000
 const INITIAL_ROW_LIMIT = 50
-const MAX_KINDS = 8
+const MAX_HARDWARE_KINDS = 8
 
 export function Network({ status }: { status: NodeStatus }): JSX.Element {
   const { data, failure } = useLive<ProviderQueryResult>('providers/search', SEARCH_POLL_MS, ALL_PROVIDERS_QUERY)
@@ -110,7 +110,7 @@ function FreeCapacity({ providers }: { providers: readonly ProviderListing[] }):
       }
     >
       <div class="levels">
-        {kinds.slice(0, MAX_KINDS).map((kind) => (
+        {kinds.slice(0, MAX_HARDWARE_KINDS).map((kind) => (
           <Metric
             name={<UntrustedText>{kind.name}</UntrustedText>}
             value={String(kind.free)}

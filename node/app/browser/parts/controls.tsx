@@ -29,7 +29,7 @@ export const KEEP_DIALOG_OPEN = Symbol('stays')
 
 export function Button(props: {
   look?: ButtonVariant
-  /** Names the button's target for screen readers, where five "End" buttons would sound the same. */
+  /** Names the button's target for screen readers, to which five "Stop" buttons would otherwise sound the same. */
   of?: string
   disabled?: boolean
   onClick: () => Promise<unknown> | void

@@ -1,4 +1,4 @@
-/** A short badge with a job's state. */
+/** A short badge with a job's state. The CSS class `rest` is the neutral color. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'

@@ -83,7 +83,7 @@ export function Empty({ children }: { children: ComponentChildren }): JSX.Elemen
   return <p class="empty">{children}</p>
 }
 
-/** A collapsible table of a chart's data, for screen readers and for copying. */
+/** A collapsible table of a chart's data, for screen readers and for copying. The `of` prop is the chart's name. */
 export function ChartDataTable(props: {
   of: string
   heads: string[]

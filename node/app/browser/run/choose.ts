@@ -28,14 +28,16 @@ export async function chooseFiles(all: readonly DroppedFile[]): Promise<UploadSe
   /** Returns the ignore rules for a directory, or undefined if the directory itself is excluded. */
   const rulesOf = (folder: string): IgnoreRules | undefined => {
     if (rulesByDir.has(folder)) return rulesByDir.get(folder)
-    const local = IGNORE_FILES.map((name) => ignoreFileTexts.get(folder === '' ? name : `${folder}/${name}`) ?? '')
+    const ignoreTexts = IGNORE_FILES.map(
+      (name) => ignoreFileTexts.get(folder === '' ? name : `${folder}/${name}`) ?? ''
+    )
     const parentRules = folder === '' ? undefined : rulesOf(folderOf(folder))
     const isExcluded =
       folder !== '' &&
       (parentRules === undefined || virtualenvDirs.has(folder) || parentRules.ignores(nameOf(folder), true))
     const combined = isExcluded
       ? undefined
-      : IgnoreRules.of(local, parentRules && { rules: parentRules, name: nameOf(folder) })
+      : IgnoreRules.of(ignoreTexts, parentRules && { rules: parentRules, name: nameOf(folder) })
     rulesByDir.set(folder, combined)
     return combined
   }

@@ -87,6 +87,7 @@ export function HardwareFields({ command, bytes }: { command: string; bytes: num
   )
 }
 
+/** The estimated cost. `kind.least` has the lowest hourly price in each currency, in millionths. */
 function Cost({ kind, nodes, hours }: { kind: HardwareKind; nodes: number; hours: number | undefined }): JSX.Element {
   const costs = kind.least
     .filter(({ micro }) => micro > 0)

@@ -49,7 +49,7 @@ export async function upload(files: readonly DroppedFile[], onSent: (count: numb
   const { upload } = await apiRequest<{ upload: string }>('POST', 'uploads')
   let next = 0
   let sent = 0
-  const send = async (): Promise<void> => {
+  const uploadWorker = async (): Promise<void> => {
     for (let item = files[next++]; item !== undefined; item = files[next++]) {
       const query = new URLSearchParams({ path: item.path }).toString()
       const response = await fetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: item.file })
@@ -57,6 +57,6 @@ export async function upload(files: readonly DroppedFile[], onSent: (count: numb
       onSent(++sent)
     }
   }
-  await Promise.all(Array.from({ length: UPLOAD_CONCURRENCY }, send))
+  await Promise.all(Array.from({ length: UPLOAD_CONCURRENCY }, uploadWorker))
   return upload
 }

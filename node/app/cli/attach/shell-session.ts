@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import type { Duplex } from 'node:stream'
 import { EscapeKeys } from './escape-keys.ts'
-import { frame, FrameReader, Received, Sent } from '../../../files/transfer/shell-frames.ts'
+import { frame, FrameReader, ReceivedFrameType, SentFrameType } from '../../../files/transfer/shell-frames.ts'
 
 /** Environment variables that describe the terminal's capabilities. */
 const TERMINAL_VARIABLES = ['TERM', 'COLORTERM']
@@ -39,8 +39,8 @@ export async function runSession(socket: Duplex, { argv, env, place }: SessionOp
   using cleanup = new DisposableStack()
 
   const reader = new FrameReader((frameType, content) => {
-    if (frameType === Received.exit) return resolve({ exitCode: exitCodeOf(Number(content.toString())) })
-    const sink = { [Received.output]: stdout, [Received.errors]: stderr }[frameType]
+    if (frameType === ReceivedFrameType.exit) return resolve({ exitCode: exitCodeOf(Number(content.toString())) })
+    const sink = { [ReceivedFrameType.output]: stdout, [ReceivedFrameType.errors]: stderr }[frameType]
     // Ignore unknown frame types, which newer versions may send.
     if (sink === undefined || sink.write(content)) return
     socket.pause()
@@ -52,14 +52,14 @@ export async function runSession(socket: Duplex, { argv, env, place }: SessionOp
   const terminalEnv = TERMINAL_VARIABLES.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]]))
   const variables = { ...Object.fromEntries(terminalEnv), PS1: `${place}:\\w\\$ ` }
   const size = (): [number, number] => [stdout.rows, stdout.columns]
-  socket.write(frame(Sent.start, JSON.stringify({ argv, variables, ...(isTerminal ? { size: size() } : {}) })))
+  socket.write(frame(SentFrameType.start, JSON.stringify({ argv, variables, ...(isTerminal ? { size: size() } : {}) })))
 
   const send = (bytes: Buffer): void => {
-    if (socket.write(frame(Sent.input, bytes))) return
+    if (socket.write(frame(SentFrameType.input, bytes))) return
     stdin.pause()
     socket.once('drain', () => stdin.resume())
   }
-  const onEnd = (): void => void socket.write(frame(Sent.inputEnd))
+  const onEnd = (): void => void socket.write(frame(SentFrameType.inputEnd))
   const keys = new EscapeKeys(() => resolve({ left: true }))
   const onData = (bytes: Buffer): void => send(isTerminal ? keys.filter(bytes) : bytes)
   stdin.on('data', onData).on('end', onEnd)
@@ -74,7 +74,7 @@ export async function runSession(socket: Duplex, { argv, env, place }: SessionOp
     // Even in raw mode, Node leaves LF-to-CRLF output translation on, but editors use a bare LF to move straight down.
     spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] })
     cleanup.defer(() => stdin.setRawMode(false))
-    const onResize = (): void => void socket.write(frame(Sent.size, JSON.stringify(size())))
+    const onResize = (): void => void socket.write(frame(SentFrameType.size, JSON.stringify(size())))
     stdout.on('resize', onResize)
     cleanup.defer(() => stdout.off('resize', onResize))
   } else {
@@ -84,7 +84,7 @@ export async function runSession(socket: Duplex, { argv, env, place }: SessionOp
       const onSignal = (): void => {
         signalCount += 1
         if (signalCount === SIGNALS_TO_FORCE_EXIT) resolve({ exitCode: exitCodeOf(-number) })
-        else socket.write(frame(Sent.signal, String(number)))
+        else socket.write(frame(SentFrameType.signal, String(number)))
       }
       process.on(name, onSignal)
       cleanup.defer(() => process.off(name, onSignal))

@@ -1,4 +1,7 @@
-/** `swarm attest build`: builds a locked provider image, and prints its measurements. */
+/**
+ * `swarm attest build`: builds a locked provider image (a bootable system with no login), and prints the TPM
+ * measurements that requesters use to attest it.
+ */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'

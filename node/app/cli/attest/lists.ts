@@ -1,4 +1,7 @@
-/** `swarm attest`, `add-image`, `add-machine` and `remove`. */
+/**
+ * `swarm attest`, `add-image`, `add-machine` and `remove`: manage the allowlists of boot images and machines that
+ * `--only attested` accepts.
+ */
 import { readFileSync, statSync } from 'node:fs'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'

@@ -1,7 +1,7 @@
 /** `swarm backup` and `swarm restore`. */
 import { resolve } from 'node:path'
 import { loadConfig } from '../../../core/config/index.ts'
-import { CONFIRM } from '../../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../../core/disk/recoveries.ts'
 import { checkBackup, writeBackup } from '../../backup/backup.ts'
 import type { OnProgress } from '../../backup/format.ts'
 import { checkRestore, restoreBackup } from '../../backup/restore.ts'
@@ -71,7 +71,7 @@ export async function restore({ flags, args, env, output }: Invocation<Flags>): 
   1. turn the old node off for good
   2. start this one:          swarm start --detach${nodeFlags}
   3. check friends and bans:  swarm friends${nodeFlags}
-  4. confirm:                 ${CONFIRM}${nodeFlags}`)
+  4. confirm:                 ${CONFIRM_COMMAND}${nodeFlags}`)
 }
 
 function backupFileArgument([name = '']: string[]): string {
@@ -102,7 +102,7 @@ async function withProgress<T>(
   } catch (error) {
     if (!interrupt.signal.aborted) throw error
   } finally {
-    // The terminal may have echoed ^C.
+    // Return to the start of the line, because the terminal may have echoed ^C.
     if (live !== undefined) err.write('\r')
     live?.show(() => [])
     live?.close()

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
-import { keepNetwork, newSecret } from '../../../core/networks/networks.ts'
+import { saveNetworkSecret, newSecret } from '../../../core/networks/networks.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { MID_MONTH_CLOCK, needs, TestNetwork } from '../../../jobs/running/_network.ts'
@@ -68,7 +68,7 @@ test('a lab bills its members and a removed friend by name, also after a restart
   const network = await TestNetwork.create(t, { program: async () => await sleep(300, 0) }, { clock: MID_MONTH_CLOCK })
   const secret = newSecret()
   for (const name of ['lab', 'anna', 'ben'])
-    keepNetwork(join(network.dir, name), network.name, { secret, addresses: [] })
+    saveNetworkSecret(join(network.dir, name), network.name, { secret, addresses: [] })
   let lab = await network.start('lab', 'provider', {}, { price: '3.60USD', chargeFriends: 'true' })
   const anna = await network.start('anna', 'requester', {}, { monthlyLimit: '50USD' })
   const ben = await network.start('ben', 'requester', {}, { monthlyLimit: '50USD' })

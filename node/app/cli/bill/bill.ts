@@ -1,4 +1,4 @@
-/** `swarm bill`: writes a statement, checks one, and marks it as paid. */
+/** `swarm bill`: writes a monthly billing statement, checks one, and marks it as paid. */
 import { existsSync } from 'node:fs'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'

@@ -1,4 +1,7 @@
-/** `swarm earnings` */
+/**
+ * `swarm earnings`: prints usage and earnings by month, unpaid balances, and the queue priority that this node's
+ * reputation gives it (`standing` in the API).
+ */
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { balanceText, EARNINGS_HEADERS, earningsRows, priorityText, TEST_TOKENS_NOTE } from '../../format/earnings.ts'

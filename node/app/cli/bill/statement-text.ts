@@ -1,4 +1,4 @@
-/** Prints statements as text or CSV. */
+/** Prints billing statements as text or CSV. Amounts named `...Micro` are in millionths of the currency. */
 import { csvLine } from '../../../core/text/csv.ts'
 import { PEER_ID } from '../../../core/text/peer-id.ts'
 import { decimalOf, formatAmount, formatTotal } from '../../../core/text/money.ts'

@@ -61,7 +61,8 @@ export async function download(start: StartSending, options: DownloadOptions): P
           'create it first; nothing was changed'
         )
       const { path = ROOT_ENTRY, type } = entryOf(entry) ?? {}
-      // Reject entries outside the root, and a root that is a symlink: the sender resolves the requested path.
+      // Reject entries outside the root. Also reject a root that is a symlink: the sender follows symlinks in the
+      // requested path, so it never sends one.
       if (path === ROOT_ENTRY ? type === 'link' : !path.startsWith(`${ROOT_ENTRY}/`))
         throw new CliError(
           ExitCode.badResult,

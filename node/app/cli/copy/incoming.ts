@@ -7,7 +7,7 @@ const MAX_HEADER_BYTES = 1024
 /** The copy fails after this many consecutive lost connections with no data in between. */
 const MAX_TRIES = 3
 
-/** Starts the sender in the job. To resume, pass the index file and the byte offset. */
+/** Starts the program in the job that sends the files. To resume, pass the index file and the byte offset. */
 export type StartSending = (...position: string[]) => Promise<RemoteProgram>
 
 /** The JSON line that precedes the stream. */

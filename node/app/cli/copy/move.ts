@@ -59,8 +59,8 @@ async function move(sourceDir: string, sourceName: string, targetDir: string, ta
     try {
       return await rename(source, target)
     } catch (error) {
-      // On EXDEV, fall back to copying. The destination may contain mount points: for commands run as root, each output
-      // of a confined node is one.
+      // On EXDEV, fall back to copying. The destination may contain mount points: for example, a command run as root
+      // sees each output directory of a confined node as one.
       if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
     }
     if (!(await isFolder(source))) return await replaceWithCopy(source, targetDir, targetName)

@@ -1,6 +1,6 @@
 /** Runs a program in a job over an attach socket, with its stdin and stdout as a stream. */
 import { Duplex } from 'node:stream'
-import { frame, FrameReader, Received, Sent } from '../../../files/transfer/shell-frames.ts'
+import { frame, FrameReader, ReceivedFrameType, SentFrameType } from '../../../files/transfer/shell-frames.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -22,10 +22,10 @@ export function runRemotely(socket: Duplex, argv: readonly string[]): RemoteProg
   const pipes = new Duplex({
     read: () => void socket.resume(),
     write(chunk: Buffer, _encoding, done) {
-      socket.write(frame(Sent.input, chunk), done)
+      socket.write(frame(SentFrameType.input, chunk), done)
     },
     final(done) {
-      socket.write(frame(Sent.inputEnd), done)
+      socket.write(frame(SentFrameType.inputEnd), done)
     },
     destroy(error, done) {
       socket.destroy()
@@ -40,9 +40,9 @@ export function runRemotely(socket: Duplex, argv: readonly string[]): RemoteProg
     if (!pipes.readableEnded) pipes.push(null)
   }
   const reader = new FrameReader((frameType, content) => {
-    if (frameType === Received.output && !pipes.push(content)) socket.pause()
-    if (frameType === Received.errors) stderrTail = (stderrTail + content.toString()).slice(-MAX_STDERR_CHARS)
-    if (frameType !== Received.exit) return
+    if (frameType === ReceivedFrameType.output && !pipes.push(content)) socket.pause()
+    if (frameType === ReceivedFrameType.errors) stderrTail = (stderrTail + content.toString()).slice(-MAX_STDERR_CHARS)
+    if (frameType !== ReceivedFrameType.exit) return
     const reason = stderrTail.split('\n').map(plain).join('\n').trim()
     if (content.toString() === '0') resolve(reason)
     else reject(new CliError(ExitCode.badResult, 'ERR_COPY', reason === '' ? 'the copy failed in the job' : reason))
@@ -50,6 +50,6 @@ export function runRemotely(socket: Duplex, argv: readonly string[]): RemoteProg
   })
   socket.on('data', (bytes: Buffer) => reader.push(bytes))
   for (const event of ['end', 'close', 'error'] as const) socket.on(event, onDisconnect)
-  socket.write(frame(Sent.start, JSON.stringify({ argv, variables: {} })))
+  socket.write(frame(SentFrameType.start, JSON.stringify({ argv, variables: {} })))
   return { pipes, ended }
 }

@@ -19,6 +19,7 @@ export const UPLOAD_TRAILER = Buffer.from('complete')
 
 /** Files to send. */
 export interface Upload extends CopyResult {
+  /** The number of tar entries, including directories. */
   entries: number
   stream: AsyncGenerator<Buffer>
 }
@@ -35,7 +36,7 @@ export async function openUpload(local: string): Promise<Upload> {
   const entries: SelectedEntry[] = []
   const notes: string[] = []
   const filter = await CredentialFilter.of(path)
-  const add = async (entryPath: string): Promise<void> => {
+  const addEntry = async (entryPath: string): Promise<void> => {
     const info = await lstat(pathIn(folder, entryPath))
     const type = info.isFile() ? 'file' : info.isDirectory() ? 'folder' : info.isSymbolicLink() ? 'link' : undefined
     if (type === undefined) return void notes.push(`${shownName(entryPath)}: not a file, directory or symlink`)
@@ -44,9 +45,9 @@ export async function openUpload(local: string): Promise<Upload> {
     if (children.some((child) => nameOf(child) === KEY_FILE) && (await isNodeFolder(join(folder, entryPath))))
       return void notes.push(`${shownName(entryPath)}: ${NODE_FOLDER_SKIP_REASON}`)
     entries.push({ path: entryPath, type, sizeBytes: type === 'file' ? info.size : 0 })
-    for (const child of children) await add(`${entryPath}/${nameOf(child)}`)
+    for (const child of children) await addEntry(`${entryPath}/${nameOf(child)}`)
   }
-  await add(name)
+  await addEntry(name)
   notes.push(...filter.notes())
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   const files = entries.filter(({ type }) => type !== 'folder').length

@@ -16,6 +16,7 @@ const MAX_LINE_CHARS = 16 * 1024 * 1024
 
 type Sender = Pick<DebugConnection, 'send'>
 interface StoppedThread {
+  /** The connection to the thread's provider. */
   link: Sender
   id: number
   name: string

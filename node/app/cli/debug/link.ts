@@ -1,6 +1,6 @@
 /**
- * The connection to `_swarm_debug/relay.py` on one provider. Each line holds the ID of a stopped thread and a JSON
- * message.
+ * The connection to `_swarm_debug/relay.py`, which forwards debugger traffic to and from the stopped threads on one
+ * provider. Each line holds the ID of a stopped thread and a JSON message.
  */
 import type { Duplex } from 'node:stream'
 import * as z from 'zod'

@@ -7,7 +7,10 @@ import { plain } from '../../format/text.ts'
 import { type ConsoleOptions, DebugConsole } from './console.ts'
 import { DebugConnection } from './link.ts'
 
-/** The minimum interval between connections to a provider, however often the job's log triggers a search. */
+/**
+ * The minimum interval between connections to a provider, however often `search` is called. Lines in the job's log can
+ * trigger it.
+ */
 const RETRY_MS = 1000
 
 export interface DebugSessionOptions extends ConsoleOptions {

@@ -1,6 +1,6 @@
 /**
- * Tracks the file versions that this machine has sent to a dev session. Any other version in the session is a remote
- * change.
+ * Tracks the file versions that this machine has sent to a dev session (the job behind `swarm dev`). A version is a
+ * string that identifies a file's type and content. Any other version in the session is a remote change.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
@@ -9,8 +9,8 @@ import type { RemoteTree } from './remote-tree.ts'
 import { ABSENT_VERSION } from './version.ts'
 
 /**
- * How many past versions to remember per file. A session's backup is only seconds old, and a forgotten version merely
- * causes a needless conflict copy.
+ * How many past versions to remember per file. A restarted session restores its files from a backup, which may hold a
+ * past version. That backup is only seconds old, and a forgotten version merely causes a needless conflict copy.
  */
 const MAX_PAST_VERSIONS = 20
 
@@ -64,6 +64,7 @@ export class Baseline {
     return [...this.#edited.keys()]
   }
 
+  /** The versions of `path` that the session may have, unless it was changed remotely. */
   possible(path: string): string[] {
     return this.#edited.get(path)?.possible ?? [this.#uploaded?.get(path) ?? ABSENT_VERSION]
   }

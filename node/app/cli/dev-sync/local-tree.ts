@@ -1,4 +1,7 @@
-/** Watches the working directory, and tracks the version of every file that an upload would include. */
+/**
+ * Watches the working directory for `swarm dev`, and tracks the version (type and content hash) of every file that an
+ * upload would include.
+ */
 import { type FSWatcher, watch } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
@@ -33,6 +36,10 @@ export function isTemporary(path: string): boolean {
 
 export class LocalTree {
   readonly dir: string
+  /**
+   * Keyed by relative path. `stamp` is a fingerprint of the file's metadata, used to skip rehashing. An empty stamp
+   * forces a rehash.
+   */
   readonly entries = new Map<string, { version: string; stamp: string; sizeBytes: number }>()
   /** The paths that the last scan excluded, with reasons. */
   leftOut: string[] = []

@@ -1,4 +1,7 @@
-/** Downloads a dev session's remote changes into the working directory, on the user's request. */
+/**
+ * Downloads the changes made inside a `swarm dev` session into the working directory, on the user's request. A file's
+ * version is `f` (or `x` if executable) plus its hash, or `l` plus a symlink's target.
+ */
 import { randomUUID } from 'node:crypto'
 import { chmod, mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
@@ -54,7 +57,7 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
     else if (paths.includes(path)) failed.push({ path, reason: 'it is excluded from the sync' })
     else result.ignored.push(path)
   }
-  refuseLarge([...sizes].filter(([path, size]) => size !== tree.entries.get(path)?.sizeBytes))
+  checkPullSize([...sizes].filter(([path, size]) => size !== tree.entries.get(path)?.sizeBytes))
   const versions = await remote.request('versions', [...sizes.keys()])
   const links = new Map<string, string>()
   for (const [index, path] of [...sizes.keys()].entries())
@@ -119,7 +122,7 @@ async function checkLink(tree: LocalTree, path: string, links: ReadonlyMap<strin
 }
 
 /** Refuses a pull that exceeds the upload limit, since pulled files become part of every later upload. */
-function refuseLarge(files: Array<[string, number]>): void {
+function checkPullSize(files: Array<[string, number]>): void {
   const { maxBytes } = ARCHIVE_LIMITS
   if (files.reduce((sum, [, size]) => sum + size, 0) <= maxBytes) return
   const largest = formatPathList(files.toSorted((a, b) => b[1] - a[1]).map(([path]) => path))

@@ -1,4 +1,4 @@
-/** Sends local edits to a session. */
+/** Sends local edits to a `swarm dev` session. */
 import { join } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../../../files/archive/byte-names.ts'
@@ -17,6 +17,7 @@ const MAX_TRIES = 5
 
 export interface SyncContext {
   tree: LocalTree
+  /** The file versions that have already been sent. */
   baseline: Baseline
   remote: RemoteTree
   /** Rejects if a dataset's `--only` rule forbids sending one of these files to the job's providers. */
@@ -36,12 +37,12 @@ export async function push(context: SyncContext): Promise<string[]> {
     )
     if (differing.length === 0) return sent
     const paths = [...new Set(differing)].toSorted()
-    const changing = await send(context, paths)
+    const changedWhileReading = await send(context, paths)
     sent = [...sent, ...paths]
-    if (changing.length === 0) return sent
+    if (changedWhileReading.length === 0) return sent
     if (tries === MAX_TRIES)
-      throw new Error(`${formatPathList(changing)} keeps changing; wait, or list it in .swarmignore`)
-    for (const path of changing) tree.touch(path)
+      throw new Error(`${formatPathList(changedWhileReading)} keeps changing; wait, or list it in .swarmignore`)
+    for (const path of changedWhileReading) tree.touch(path)
   }
 }
 
@@ -59,18 +60,19 @@ async function send({ tree, baseline, remote, admit, notify }: SyncContext, path
   if (largePushSummary !== '') await remote.request('tell', `syncing ${largePushSummary} …`)
   for (const path of paths) baseline.expect(path, tree.version(path))
   await baseline.save()
-  const changing: string[] = []
+  const changedWhileReading: string[] = []
   const problems: string[] = []
   const responses: Array<Promise<void>> = []
   for (const path of [...deleted, ...present]) {
     const version = tree.version(path)
     const content = isFileVersion(version) ? tree.content(path) : []
     const { answer } = await remote.put([path, version, baseline.possible(path)], content)
+    // `kept` lists conflicts: each path, and the name under which its remote version was kept.
     const handled = answer.then(({ isDone, kept, problem }) => {
       for (const [original, copy] of kept)
         notify(`${shownName(original)} changed on both sides; the remote version was renamed to ${shownName(copy)}`)
       if (isDone) baseline.confirm(path, version)
-      else if (problem === undefined) changing.push(path)
+      else if (problem === undefined) changedWhileReading.push(path)
       else problems.push(`${shownName(path)} (${problem})`)
     })
     handled.catch(() => {})
@@ -79,9 +81,10 @@ async function send({ tree, baseline, remote, admit, notify }: SyncContext, path
   await Promise.all(responses)
   await baseline.save()
   if (problems.length > 0) throw new Error(`cannot write ${someNames(problems, 3)} in the session`)
-  if (largePushSummary !== '' && changing.length === 0) await remote.request('tell', `synced ${largePushSummary}`)
+  if (largePushSummary !== '' && changedWhileReading.length === 0)
+    await remote.request('tell', `synced ${largePushSummary}`)
   await reportExcluded(tree, deleted, notify)
-  return changing
+  return changedWhileReading
 }
 
 async function reportExcluded(tree: LocalTree, deleted: string[], notify: SyncContext['notify']): Promise<void> {

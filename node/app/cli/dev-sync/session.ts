@@ -5,10 +5,10 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
 import { replaceFileSync } from '../../../core/disk/replace-file.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { Inside, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
-import { commandsPath } from '../../../core/config/root-settings.ts'
+import { cliFilePath } from '../../../core/config/root-settings.ts'
 
 export type NodePaths = Pick<NodeLocation, 'dataDir' | 'socket'>
 
@@ -29,7 +29,7 @@ export interface Session {
 export function sessionFolder({ dataDir }: NodePaths, job = ''): string {
   // The ID comes from the node, so guard against path traversal.
   if (job === '..' || job.includes('/')) throw new Error('the node answered with an invalid job ID')
-  return join(commandsPath(dataDir, 'dev-sync'), job)
+  return join(cliFilePath(dataDir, 'dev-sync'), job)
 }
 
 export function readSession(nodePaths: NodePaths, job: string): Session | undefined {
@@ -103,5 +103,5 @@ export function outdatedEnvironment({ inputs, dir }: Session): string | undefine
 /** Builds the command that runs a script from `node/python/_swarm_dev` in the session. */
 export function remoteCommand({ hasImage }: Session, program: 'mirror' | 'terminal', ...args: string[]): string[] {
   const python = hasImage ? 'python3' : RUNTIME_PYTHON
-  return [python, '-I', '-S', '-X', 'utf8', `${Inside.swarm}/_swarm_dev/${program}.py`, ...args]
+  return [python, '-I', '-S', '-X', 'utf8', `${SandboxPaths.swarm}/_swarm_dev/${program}.py`, ...args]
 }

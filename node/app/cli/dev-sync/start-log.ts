@@ -1,5 +1,6 @@
 /**
- * Reads the start of a session's log: the provider's messages, such as a failed build, and the setup script's output.
+ * Reads the start of a `swarm dev` session's log: the provider's messages, such as a failed build, and the setup
+ * script's output.
  */
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
@@ -9,18 +10,18 @@ import { type ApiClient, responseBytes } from '../../http/client.ts'
 const READY_MARKER = 'swarm: the session is ready'
 
 /**
- * Returns whether the session is ready. With `follow`, passes it each line, and waits until the session is ready or the
- * job ends.
+ * Returns whether the session is ready. If `onLine` is given, calls it with each line, and waits until the session is
+ * ready or the job ends.
  */
-export async function readStartLog(client: ApiClient, job: string, follow?: (line: string) => void): Promise<boolean> {
+export async function readStartLog(client: ApiClient, job: string, onLine?: (line: string) => void): Promise<boolean> {
   const controller = new AbortController()
-  const query = { follow: follow === undefined ? ('false' as const) : ('true' as const) }
+  const query = { follow: onLine === undefined ? ('false' as const) : ('true' as const) }
   const log = client.jobs[':job'].logs.$get({ param: { job }, query }, { init: { signal: controller.signal } })
   const input = Readable.from(responseBytes(log), { objectMode: false }).on('error', () => {})
   try {
     for await (const line of createInterface({ input }).on('error', () => {})) {
       if (line.endsWith(READY_MARKER)) return true
-      follow?.(line)
+      onLine?.(line)
     }
     return false
   } finally {

@@ -1,4 +1,4 @@
-/** Starts the background process that syncs a session, and sends it requests. */
+/** Starts the background process that syncs local edits to a `swarm dev` session, and sends it requests. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { open, readFile, rename, rm } from 'node:fs/promises'
@@ -28,7 +28,10 @@ const RESPONSE_TIMEOUT_MS = 60_000
 const RETRY_MS = 500
 export const NOTICES_FILE = 'notices.txt'
 
-/** A flush or a pull. `isUse` says whether the flush counts as user activity, which resets the idle timeout. */
+/**
+ * A flush (send all pending edits now) or a pull (download remote changes). `isUse` says whether the flush counts as
+ * user activity, which resets the idle timeout.
+ */
 export type SyncRequest = { isUse: boolean } | PullRequest
 
 export interface SyncStatus {

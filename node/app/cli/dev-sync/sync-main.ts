@@ -1,6 +1,7 @@
 /**
- * The background process that syncs a session: `sync-main.ts DATA_DIR SOCKET JOB`. It is a separate process because a
- * session can have several terminals, or none.
+ * The background process that syncs a `swarm dev` session: `sync-main.ts DATA_DIR SOCKET JOB`. It is a separate process
+ * because a session can have several terminals, or none. A request is a flush, whose `isUse` field says whether it
+ * counts as user activity, or a pull.
  */
 import '../../../core/no-inspector.ts'
 import { createServer } from 'node:http'

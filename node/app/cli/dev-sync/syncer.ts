@@ -1,8 +1,11 @@
-/** Keeps one dev session in sync for as long as it runs, surviving lost connections and lost providers. */
+/**
+ * Keeps the files of one `swarm dev` session in sync for as long as it runs, surviving lost connections and lost
+ * providers.
+ */
 import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Queue } from '../../../core/queues.ts'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { attach } from '../../http/attach-client.ts'
 import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { runRemotely } from '../copy/remote-program.ts'
@@ -42,6 +45,7 @@ const SCAN_PAUSE_FACTOR = 100
  * restarts the sync.
  */
 const NODE_GONE_TIMEOUT_MS = 60_000
+/** How many paths are checked per request against the datasets' `--only` rules. */
 const ADMIT_BATCH_SIZE = 200
 
 export class Syncer {
@@ -127,7 +131,7 @@ export class Syncer {
       const isScan = this.#tree.needsScan
       const beganMs = performance.now()
       const sent = await push(this.#syncContext(remote))
-      if (isScan) this.#planScan(sent.length === 0 ? performance.now() - beganMs : 0)
+      if (isScan) this.#scheduleNextScan(sent.length === 0 ? performance.now() - beganMs : 0)
       this.#report(sent)
       if (isUserActivity !== undefined) this.#status.diverged = await findDivergedPaths(this.#syncContext(remote))
       if (this.#status.state === 'failed') this.#showInSession('sync works again')
@@ -138,7 +142,7 @@ export class Syncer {
       if (this.#remote?.isClosed !== false) return this.#setState('disconnected', detail)
       if (detail !== this.#status.detail) this.#showInSession(`sync failed, so files here may be outdated: ${detail}`)
       this.#setState('failed', detail)
-      this.#planScan(0)
+      this.#scheduleNextScan(0)
     }
   }
 
@@ -164,7 +168,7 @@ export class Syncer {
       this.#remote?.close()
       this.#isReady = false
       const { socket } = await attach(this.#nodePaths.socket, job, { program: 'shell' })
-      const argv = remoteCommand(this.#session, 'mirror', Inside.work, Inside.sent, Inside.changes)
+      const argv = remoteCommand(this.#session, 'mirror', SandboxPaths.work, SandboxPaths.sent, SandboxPaths.changes)
       this.#remote = new RemoteTree(runRemotely(socket, argv))
       this.#attempt = view.attempt
       this.#tree.needsScan = true
@@ -178,7 +182,7 @@ export class Syncer {
     return isReady ? this.#remote : undefined
   }
 
-  #planScan(scanDurationMs: number): void {
+  #scheduleNextScan(scanDurationMs: number): void {
     const pauseMs =
       this.#tree.watchProblem === undefined ? Math.max(SCAN_INTERVAL_MS, scanDurationMs * SCAN_PAUSE_FACTOR) : 0
     this.#nextScanAtMs = performance.now() + pauseMs
@@ -219,6 +223,7 @@ export class Syncer {
   }
 
   #syncContext(remote: RemoteTree): SyncContext {
+    // Rejects if a dataset's `--only` rule forbids sending one of these files to the job's providers.
     const admit = async (files: string[]): Promise<void> => {
       for (let offset = 0; offset < files.length; offset += ADMIT_BATCH_SIZE) {
         const [path = '', ...morePaths] = files.slice(offset, offset + ADMIT_BATCH_SIZE)

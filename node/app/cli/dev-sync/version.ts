@@ -1,6 +1,6 @@
 /**
- * Computes a path's version: one string that identifies its type and content. `_swarm_dev/tree.py` describes the
- * format.
+ * Computes a path's version: one string that identifies its type and content. It is `f` (or `x` if executable) plus a
+ * file's SHA-256, `l` plus a symlink's target, or `d` for a directory. `_swarm_dev/tree.py` uses the same format.
  */
 import { createHash } from 'node:crypto'
 import { type BigIntStats, constants, lstatSync } from 'node:fs'

@@ -52,7 +52,8 @@ export async function openSession(invocation: Invocation<DevFlags>): Promise<num
   const jobInvocation = { ...invocation, args: [session.job] }
   if (isNew) await readStartLog(apiClient(nodePaths.socket), session.job, (line) => output.err.line(plain(line)))
   const status = await waitForSync(nodePaths, session.job, output.err)
-  // The session may have ended while the node was offline, in which case the node has only just found out.
+  // An existing session may have ended while the node was offline, and the node has only just found out. In that case,
+  // start over.
   if (status.state === 'ended')
     return isNew ? (await waitForJob(jobInvocation)) || ExitCode.lost : await openSession(invocation)
   if (isNew && isAttachDisabled(status))

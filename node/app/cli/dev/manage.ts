@@ -1,8 +1,8 @@
-/** `swarm dev status`, `pull` and `stop`. */
+/** `swarm dev status`, `pull` and `stop`. A session is the job that `swarm dev` starts and syncs local edits to. */
 import { relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import type { JobView } from '../../../jobs/job.ts'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { responseJson, apiClient } from '../../http/client.ts'
 import { sshHost } from '../attach/ssh-host.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -127,7 +127,7 @@ export async function printSession(
   sink: Sink
 ): Promise<void> {
   const { job, name, dir } = session
-  const { state, detail, programs, work = Inside.work } = status
+  const { state, detail, programs, work = SandboxPaths.work } = status
   const view = await fetchSessionJob(apiClient(nodePaths.socket), job)
   const provider = view?.members[0]?.name
   const host = sshHost(/^[a-z0-9][a-z0-9._-]*$/.test(name) ? name : job)

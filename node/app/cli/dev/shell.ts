@@ -1,4 +1,4 @@
-/** Connects this terminal to a session. */
+/** Connects this terminal to a `swarm dev` session. */
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-/** Finds a directory's dev session, or submits the job for a new one. */
+/** Finds a directory's dev session (the job behind `swarm dev`), or submits the job for a new one. */
 import { realpathSync, rmSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
@@ -160,7 +160,9 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     resolve(dir, file)
   )
   const inputs = inputDigests(files)
-  let started: Session | undefined
+  let startedSession: Session | undefined
+  // Saves the session, and watches its job until it starts. Aborting the `left` signal stops watching, and leaves the
+  // job running.
   const follow = async (options: WatchOptions): Promise<number> => {
     const { job, client } = options
     const imageFile = image !== undefined && lstatIfExists(image)?.isDirectory() === false ? image : ''
@@ -176,17 +178,17 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     const session = { job, name, dir, without, hasImage: image !== undefined, flags: flagDigests(invocation), inputs }
     saveSession(nodePaths, session)
     await ensureSync(nodePaths, job)
-    const running = new AbortController()
+    const jobStarted = new AbortController()
     return await watchJob({
       ...options,
-      left: AbortSignal.any([options.left, running.signal]),
+      left: AbortSignal.any([options.left, jobStarted.signal]),
       showsLog: false,
-      onEvent: ({ event }) => (event === 'job:started' ? running.abort() : undefined),
+      onEvent: ({ event }) => (event === 'job:started' ? jobStarted.abort() : undefined),
       async onLeft() {
-        if (running.signal.aborted) started = session
+        if (jobStarted.signal.aborted) startedSession = session
         else
           options.output.err.line('the session keeps starting: `swarm dev` returns to it, and `swarm dev stop` ends it')
-        return running.signal.aborted ? ExitCode.ok : INTERRUPT_EXIT_CODE
+        return jobStarted.signal.aborted ? ExitCode.ok : INTERRUPT_EXIT_CODE
       }
     })
   }
@@ -200,7 +202,7 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     },
     { isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined), follow }
   )
-  return started ?? code
+  return startedSession ?? code
 }
 
 export function startLockPath(nodePaths: NodePaths, flags: DevFlags): string {

@@ -27,6 +27,7 @@ const OTHER_RESULTS_SHARE = 0.05
 const MIB = 2 ** 20
 
 interface Context extends Progress {
+  /** The flags that the user gave on the command line. */
   typed: FinetuneFlags
   /** The model's metadata, if the hub responded. */
   model: KnownModel | undefined
@@ -50,7 +51,7 @@ export async function withExport<Job extends Pick<Training, 'flags' | 'warnings'
   const flags = { ...training.flags, data }
   if (formats.includes('gguf')) {
     const converter = await llamaConverter(env, progress)
-    if (model !== undefined) await refuseUnconvertible(model, converter)
+    if (model !== undefined) await checkGgufSupport(model, converter)
     data.push(`export-converter=${converter}`)
     flags.with = [...new Set([flags.with ?? [], SENTENCEPIECE].flat())]
     if (userFlags.memory === undefined && flags.memory !== undefined)
@@ -89,7 +90,7 @@ function checkSize(model: KnownModel, copies: number, config: Context['config'])
     : []
 }
 
-async function refuseUnconvertible(model: KnownModel, converter: string): Promise<void> {
+async function checkGgufSupport(model: KnownModel, converter: string): Promise<void> {
   const config = modelConfigIn(model, 'config.json')
   const textConfig = Object(config['text_config']) as Record<string, unknown>
   const architectures = [config['architectures'], textConfig['architectures']]

@@ -82,9 +82,9 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       revise: async (submission, { client, note, left }) => {
         const job = withTimeLimit(submission)
         if (memory === undefined || job.needs.gpus === undefined) return job
-        const placed = await placeTraining(job, memory, async (request) => await dryRun(client, request, left))
-        note(memoryLine(memory, placed))
-        return placed
+        const sizedJob = await placeTraining(job, memory, async (request) => await dryRun(client, request, left))
+        note(memoryLine(memory, sizedJob))
+        return sizedJob
       },
       follow: async (options) => await followTraining(options, isServable ? address : undefined, userFlags, sets)
     }
@@ -149,7 +149,7 @@ async function followTraining(
   if (exitCode !== ExitCode.ok) return exitCode
   const folder = adapterOutput(await responseJson(client.jobs[':job'].result.$post({ param: { job }, json: {} })))
   if (folder === undefined) return exitCode
-  // The job's summary does not count these examples, because they were skipped before the upload.
+  // The job's own summary omits these examples, because they were skipped on this machine before the upload.
   for (const { name, findings } of sets)
     if (findings.skipped > 0) output.err.line(`${name} examples: ${findings.skipped} more skipped before the job`)
   const relativePath = relative('.', folder)

@@ -79,14 +79,14 @@ export async function prepareResume(
   if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)
   if (view.outcome.cause === EndCause.succeeded)
     throw new UsageError(`${job} has finished, so there is nothing to resume`, `see its files: swarm job result ${job}`)
-  const earlier = await verifiedRecipe(client, job)
-  if (flagsAgain(earlier).hasLostWebhook && flags.notify === undefined)
+  const earlierJob = await verifiedRecipe(client, job)
+  if (flagsAgain(earlierJob).hasLostWebhook && flags.notify === undefined)
     warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
-  const command = buildResumeCommand(earlier, await downloadedOutput(client, job), invocation, (text) =>
+  const command = buildResumeCommand(earlierJob, await downloadedOutput(client, job), invocation, (text) =>
     warn(output.err, text)
   )
   const caller = callerOf(client, job, invocation, (extraFlags) => `swarm finetune --resume ${job} ${extraFlags}`)
-  const { values, options, differences } = await earlierVariables(earlier, caller, FINETUNE_VARIABLES)
+  const { values, options, differences } = await earlierVariables(earlierJob, caller, FINETUNE_VARIABLES)
   for (const difference of differences) warn(output.err, plain(difference))
   const pairs = Object.entries(values).map(([name, value]) => `${name}=${value}`)
   return { ...command, flags: { ...command.flags, env: [...pairs, ...(flags.env ?? [])] }, options }
@@ -115,14 +115,14 @@ async function downloadedOutput(client: ApiClient, job: string): Promise<string 
  * @throws UsageError
  */
 export function buildResumeCommand(
-  earlier: EarlierSubmission,
+  earlierJob: EarlierSubmission,
   output: string | undefined,
   command: Command,
   onWarning?: (text: string) => void
 ): ResumeCommand {
   const { flags: userFlags, args, env } = command
-  const { job } = earlier
-  const { data = [] } = flagsAgain(earlier).flags
+  const { job } = earlierJob
+  const { data = [] } = flagsAgain(earlierJob).flags
   const pathOf = (name: string): string | undefined =>
     data.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
   const saved = readCheckpoint(job, output)
@@ -159,7 +159,7 @@ export function buildResumeCommand(
   ]
   refuseChanges(job, changes)
   const flags = {
-    ...jobFlags(earlier, command),
+    ...jobFlags(earlierJob, command),
     ...omitUndefined({ ...training, validation }),
     rowPerAnswer: settings.row_per_answer,
     data: [`${RESUME_DATASET}=${checkpoint}`]
@@ -244,8 +244,8 @@ function changedFlags(previous: Record<string, string | undefined>, userFlags: F
 /**
  * Merges the earlier job's `swarm run` flags, such as `--only`, with those on the command line, which take precedence.
  */
-function jobFlags(earlier: EarlierSubmission, { flags: userFlags }: Command): FinetuneFlags {
-  const { after: _after, by: _by, ...previous } = flagsAgain(earlier).flags
+function jobFlags(earlierJob: EarlierSubmission, { flags: userFlags }: Command): FinetuneFlags {
+  const { after: _after, by: _by, ...previous } = flagsAgain(earlierJob).flags
   // Drop the path of Swarm's bundled requirements file, which an update may have moved.
   if (typeof previous.requirements === 'string' && dirname(previous.requirements) === previous.workingDir)
     delete previous.requirements

@@ -1,4 +1,4 @@
-/** Declares `swarm grant`. */
+/** Defines `swarm grant`. A grant lets a confined node access one file or directory. */
 import { type Command, Option } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
 

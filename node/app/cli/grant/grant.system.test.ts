@@ -23,7 +23,7 @@ import { findEnvironment } from '../../../lease/environment/environment.ts'
 import { confinementProblem } from '../../../machine/privileged/monitor/support.ts'
 import { clientPath } from '../../../python/_client-path.ts'
 import { responseJson, apiClient } from '../../http/client.ts'
-import { askMonitor } from '../../http/grants/monitor.ts'
+import { callMonitor } from '../../http/grants/monitor.ts'
 import { unixFetch } from '../../http/unix-fetch.ts'
 import { makePlace, start } from '../_harness.ts'
 import { startAgent } from '../../mcp/_agent.ts'
@@ -70,7 +70,7 @@ function placeOf(t: ExecutionContext) {
     addData: async (name: string) =>
       await responseJson(client.data.$post({ json: { name: 'set', path: join(dir, name) } })),
     grants: async () =>
-      (await askMonitor(dataDir, { type: 'list' })).map(
+      (await callMonitor(dataDir, { type: 'list' })).map(
         ({ path, access, owner }) => `${owner}: ${access} ${path.replace(`${dir}/`, '')}`
       )
   }

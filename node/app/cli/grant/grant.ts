@@ -1,4 +1,7 @@
-/** `swarm grant add`, `list` and `remove`. */
+/**
+ * `swarm grant add`, `list` and `remove`. A grant lets a confined node access one file or directory. The node's
+ * privileged monitor process keeps the grants.
+ */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -12,12 +15,12 @@ import {
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
-import { findNode, notRunning } from '../../connection/connect.ts'
+import { findNode, nodeNotRunningError } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { dateTime } from '../../format/units.ts'
 import { nodeRequest } from '../../http/client.ts'
-import { askMonitor } from '../../http/grants/monitor.ts'
+import { callMonitor } from '../../http/grants/monitor.ts'
 import { folderGrants } from '../../http/grants/needs.ts'
 import { isAlive } from '../../http/socket.ts'
 import { type Output, printJson } from '../../terminal/output.ts'
@@ -30,19 +33,19 @@ export async function addGrant(invocation: Invocation<{ write?: true; request?: 
   if (!flags.write && !existsSync(path))
     throw new UsageError(`${path} does not exist`, 'check its name, or add --write to create a directory for results')
   const add = async (owner: string, wanted: RequestedGrant[]) =>
-    await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid })
-  // Also grant git's files outside the directory; without them, an upload would include files that git ignores. These
-  // grants end with the directory's.
+    await callMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid })
+  // Also grant the git files outside the directory. Without them, an upload would include files that git ignores. These
+  // grants end together with the directory's grant.
   const realPath = resolveLinks(path).path
-  const gitGrants = (await folderGrants(realPath)).flatMap(({ isBrief: _, ...one }) =>
-    isWithin(one.path, realPath) ? [] : one
+  const gitGrants = (await folderGrants(realPath)).flatMap(({ isBrief: _, ...grant }) =>
+    isWithin(grant.path, realPath) ? [] : grant
   )
   const owner = `${MANUAL_GRANT_OWNER} ${realPath}`
   await add(owner, gitGrants)
   const grants = await add(MANUAL_GRANT_OWNER, [{ path, access: flags.write ? 'write' : 'read' }]).catch(
     async (error: unknown) => {
-      const all = await askMonitor(dataDir, { type: 'list' })
-      if (!all.some((one) => one.path === realPath)) await askMonitor(dataDir, { type: 'release', owner })
+      const all = await callMonitor(dataDir, { type: 'list' })
+      if (!all.some((grant) => grant.path === realPath)) await callMonitor(dataDir, { type: 'release', owner })
       throw error
     }
   )
@@ -50,12 +53,12 @@ export async function addGrant(invocation: Invocation<{ write?: true; request?: 
 }
 
 export async function listGrants(invocation: Invocation<object>): Promise<void> {
-  printGrants(invocation.output, await askMonitor(await confinedDataDir(invocation), { type: 'list' }))
+  printGrants(invocation.output, await callMonitor(await confinedDataDir(invocation), { type: 'list' }))
 }
 
 export async function removeGrant(invocation: Invocation<object>): Promise<void> {
   const path = resolve(invocation.args[0] ?? '')
-  printGrants(invocation.output, await askMonitor(await confinedDataDir(invocation), { type: 'remove', path }))
+  printGrants(invocation.output, await callMonitor(await confinedDataDir(invocation), { type: 'remove', path }))
 }
 
 /**
@@ -71,7 +74,7 @@ async function sendRequest({ args, flags, env, output }: Invocation<object>, met
 
 async function confinedDataDir({ flags, env }: Invocation<object>): Promise<string> {
   const node = await findNode(flags, env)
-  if (!(await isAlive(node.socket))) throw notRunning(node, flags)
+  if (!(await isAlive(node.socket))) throw nodeNotRunningError(node, flags)
   if (hasRootSettings(node.dataDir)) return node.dataDir
   throw new UsageError('this node is not confined, so it needs no grants', 'see `swarm status`')
 }

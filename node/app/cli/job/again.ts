@@ -13,11 +13,11 @@ import { submitAndFollow } from '../run/run.ts'
 export async function runAgain(invocation: Invocation<RunFlags>): Promise<number> {
   const [jobArgument = '', ...program] = invocation.args
   const { client, job } = await connectToOneJob(invocation)
-  const earlier = await verifiedRecipe(client, job)
+  const earlierSubmission = await verifiedRecipe(client, job)
   const caller = callerOf(client, job, invocation, (flags) => commandLineWith(jobArgument, flags))
-  const { fields, options, differences } = await repeatOf(earlier, caller)
+  const { fields, options, differences } = await repeatOf(earlierSubmission, caller)
   return await submitAndFollow(
-    { ...invocation, flags: fields, args: program.length > 0 ? program : earlier.command },
+    { ...invocation, flags: fields, args: program.length > 0 ? program : earlierSubmission.command },
     {
       ...options,
       async onSubmitted(newJob) {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { attach } from '../../http/attach-client.ts'
 import { rankQuery } from '../attach/rank.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -23,7 +23,7 @@ import { UPLOAD_TRAILER, openUpload } from '../copy/upload.ts'
 import { responseJson } from '../../http/client.ts'
 
 /** The path of the copy helper in every sandbox. */
-const COPY_HELPER = `${Inside.swarm}/_swarm_attach/files.py`
+const COPY_HELPER = `${SandboxPaths.swarm}/_swarm_attach/files.py`
 
 /** How long a download keeps trying to reconnect. */
 const RECONNECT_MS = 60_000
@@ -37,6 +37,7 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
   const { socket: apiSocket, client, job } = await connectToJob(invocation, paths.job)
   if (!paths.isDownload) {
     const { rank } = rankQuery(flags.rank)
+    // The `admit` request below fails if a dataset's `--only` rule forbids sending these files to the job's providers.
     const json = { job, path: resolve(paths.local), rank: rank === undefined ? undefined : Number(rank) }
     await responseJson(client.data.admit.$post({ json }))
   }
@@ -46,7 +47,7 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
   const current: { socket?: Duplex } = {}
   const disconnect = (): void => void current.socket?.destroy()
   signal.addEventListener('abort', disconnect)
-  const run = async (...argv: string[]): Promise<RemoteProgram> => {
+  const runHelper = async (...argv: string[]): Promise<RemoteProgram> => {
     disconnect()
     signal.throwIfAborted()
     const { socket } = await attach(apiSocket, job, { program: 'shell', ...rankQuery(flags.rank) })
@@ -55,17 +56,17 @@ export async function copyFiles(invocation: Invocation<{ rank?: string }>): Prom
     return runRemotely(socket, ['python', '-I', COPY_HELPER, ...argv])
   }
   const start: StartSending = async (...position) => {
-    const send = async (): Promise<RemoteProgram> => await run('send', paths.remote, ...position)
+    const send = async (): Promise<RemoteProgram> => await runHelper('send', paths.remote, ...position)
     if (position.length === 0) return await send()
     steps.now('connection lost; reconnecting')
     return await retry(send, signal)
   }
-  const show: ShowProgress = (done, total) => steps.now(`${bytes(done)} of ${bytes(Math.max(done, total))}`)
+  const showProgress: ShowProgress = (done, total) => steps.now(`${bytes(done)} of ${bytes(Math.max(done, total))}`)
   const sending = { isComplete: false }
   try {
     const copied = paths.isDownload
-      ? await download(start, { ...paths, name: copyName(paths), onProgress: show })
-      : await uploadToJob(paths, run, show, sending)
+      ? await download(start, { ...paths, name: copyName(paths), onProgress: showProgress })
+      : await uploadToJob(paths, runHelper, showProgress, sending)
     steps.close()
     const { notes, ...sizes } = copied
     if (output.json) return printJson(output, { job, ...sizes, notes })
@@ -113,12 +114,12 @@ function unconfirmedUploadError(cause: unknown): CliError {
 /** @param sending its `isComplete` is set once everything has been sent, so the job can move the files into place */
 async function uploadToJob(
   { remote, local }: CopyPaths,
-  run: (...argv: string[]) => Promise<RemoteProgram>,
+  runHelper: (...argv: string[]) => Promise<RemoteProgram>,
   onProgress: ShowProgress,
   sending: { isComplete: boolean }
 ): Promise<CopyResult> {
   const { stream, files, bytes: total, notes } = await openUpload(local)
-  const { pipes, ended } = await run('receive', remote, uploadName(local))
+  const { pipes, ended } = await runHelper('receive', remote, uploadName(local))
   const chunksWithTrailer = async function* (): AsyncGenerator<Buffer | string> {
     let sent = 0
     for await (const chunk of stream) {

@@ -11,7 +11,9 @@ import type { Sink } from '../../terminal/output.ts'
 import { rankQuery } from '../attach/rank.ts'
 import { runSession } from '../attach/shell-session.ts'
 
-/** Returns the program's exit code, or `ExitCode.lost` if the connection was lost. */
+/**
+ * Returns the program's exit code, 0 if the user disconnected with `~.`, or `ExitCode.lost` if the connection was lost.
+ */
 export async function execInJob(invocation: Invocation<{ rank?: string }>): Promise<number> {
   const { flags, args, env, output } = invocation
   const [jobArgument = '', ...argv] = args

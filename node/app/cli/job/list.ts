@@ -11,7 +11,7 @@ import { type ColumnOf, printTable } from '../../format/table.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
-import { ifGiven, time, whole } from '../../submit/job/values.ts'
+import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
 import { costColumn, costText } from '../../format/cost.ts'
@@ -116,7 +116,8 @@ function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boole
 function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
   return [
     { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
-    // A workload has no ID, so never drop the name column if there are workloads.
+    // A workload has no ID, so the name column may be dropped for lack of space (`leaveOut`) only if there are no
+    // workloads.
     { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
     { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : row.nodes) },
@@ -175,7 +176,7 @@ function queryOf({ state, since, name, grep }: ListFlags): JobQuery {
 }
 
 function limitOf({ all, limit }: ListFlags): number | undefined {
-  return all === true ? Infinity : ifGiven(limit, (value) => whole('--limit', value, 1, 999_999_999))
+  return all === true ? Infinity : ifGiven(limit, (value) => readInteger('--limit', value, 1, 999_999_999))
 }
 
 async function fetchPage(

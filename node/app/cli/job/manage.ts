@@ -44,7 +44,10 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
   )
 }
 
-/** Resolves with the same exit code as `swarm run`. */
+/**
+ * Watches a job until it ends, and resolves with the same exit code as `swarm run`. Ctrl+C aborts the `left` signal,
+ * which stops watching.
+ */
 export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
   const { output } = invocation
   const { client, socket, job } = await connectToOneJob(invocation)

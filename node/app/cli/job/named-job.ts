@@ -17,8 +17,10 @@ import { listWorkloads, workloadCommand } from './workloads.ts'
 type Connection = Awaited<ReturnType<typeof connectTo>>
 
 /**
- * The name of a step, a trial or a service replica resolves to its job.
- * @param mayBeWorker if true, a map's name resolves to its newest worker with a warning, instead of an error
+ * Connects to the node and resolves the job argument. The name of a step, a trial or a service replica resolves to its
+ * job.
+ * @param mayBeWorker if true, a map's name resolves to its newest worker (a job that processes the map's pieces) with a
+ * warning, instead of an error
  * @throws UsageError
  */
 export async function connectToOneJob(

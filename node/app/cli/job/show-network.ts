@@ -6,6 +6,10 @@ import { withProviderName, plain } from '../../format/text.ts'
 import { bandwidth, shortPeer } from '../../format/units.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 
+/**
+ * One member's (`peer`) report on its connection to another member (`pair.peer`). `pair.used` is the index of the
+ * candidate address in use.
+ */
 type Path = JobNetwork['paths'][number]
 
 export function printNetwork({ out, err }: Output, { view, network }: { view: JobView; network?: JobNetwork }): void {

@@ -29,13 +29,13 @@ import { dataTable } from './show-data.ts'
 import { printNetwork } from './show-network.ts'
 import { timingTable, uncoveredTime } from './timing.ts'
 import { ownerColumn } from '../../job-text/plan.ts'
-import { latestIn } from '../../../jobs/history/scalars.ts'
+import { latestScalarsIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
 
 /** The maximum number of shell and SSH sessions listed. */
-const SHOWN_ATTACHMENTS = 5
+const MAX_SHOWN_SESSIONS = 5
 
 export interface ShowFlags {
   timing?: true
@@ -49,6 +49,7 @@ type JobHistory = Omit<JobEventHistory, 'receipts'> & { receipts: ReceiptJson[] 
 export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> {
   const { flags, output } = invocation
   const { client, job } = await connectToOneJob(invocation, { mayBeWorker: true })
+  // The `story` endpoint returns the job's event history.
   const history: JobHistory = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
   const { holders } = await holdersOf(client, job)
   const deletion = deletionLines(holders)
@@ -75,7 +76,7 @@ export async function showJob(invocation: Invocation<ShowFlags>): Promise<void> 
   printStepTimes(out, history)
   const data = dataTable(out, history.data)
   if (data !== '') out.line(`\n${data}`)
-  // The summary already shows the provider search line.
+  // The summary already shows the line that counts the providers at each stage of the search.
   const failure = failureLines(out, history.view, peer).filter((line) => line !== funnelLine(history.view.funnel))
   if (failure.length > 0) out.line(`\n${failure.join('\n')}`)
   output.err.line(
@@ -170,14 +171,14 @@ function restartsText(events: readonly LogEvent[]): string {
 function lastReport(view: JobView, events: readonly LogEvent[]): string {
   const event = events.findLast(({ event }) => event === 'job:progress')
   const last = view.progress ?? (event && { ...(event as unknown as ProgressView), at: event.t })
-  if (last === undefined) return scalarsText(latestIn(events), Infinity).replaceAll(' | ', '\n')
+  if (last === undefined) return scalarsText(latestScalarsIn(events), Infinity).replaceAll(' | ', '\n')
   return `${metricsText(last)}  (${nameOf(view, last.peer)}, ${dateTime(last.at)})`
 }
 
 /** Lists the latest shell and SSH sessions that this node opened in the job. */
 function attachmentsText(view: JobView, events: readonly LogEvent[]): string {
   const opened = events.filter(({ event, peer }) => event === 'attach:opened' && peer !== undefined)
-  const lines = opened.slice(-SHOWN_ATTACHMENTS).map(({ id, peer = '', program, t }) => {
+  const lines = opened.slice(-MAX_SHOWN_SESSIONS).map(({ id, peer = '', program, t }) => {
     const closed = events.find((event) => event.event === 'attach:closed' && event['id'] === id)
     const time = closed === undefined ? `since ${dateTime(t)}` : `${dateTime(t)}, for ${duration(Number(closed['ms']))}`
     return `${program === 'ssh' ? 'ssh' : 'shell'} on ${nameOf(view, peer)}, ${time}`

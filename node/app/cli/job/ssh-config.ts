@@ -42,8 +42,8 @@ async function hostsOf(invocation: Invocation<unknown>): Promise<Host[]> {
   const { name, members } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   // ssh would read other job names as patterns, options or multiple names.
   const jobNames = [...(/^\w[\w.-]*$/.test(name) ? [name] : []), job]
-  // A confined node could return the name of a real host and hijack its connections. So use the bare name only if the
-  // user typed it.
+  // The job's name comes from the node. A compromised confined node could return the name of a real host and hijack SSH
+  // connections to it. So use the name without `.swarm` only if the user typed it.
   const isConfined = hasRootSettings((await findNode(invocation.flags, invocation.env)).dataDir)
   const bareNames = isConfined && name !== invocation.args[0] ? [job] : jobNames
   const ranks = members.length > 1 ? members.map((_, rank) => rank) : []

@@ -16,7 +16,7 @@ import { hasRun } from '../../job-text/outcome.ts'
 import { missingOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
-import { listWorkloads, notAJobError, stopRun, type Workload, workloadCommand } from './workloads.ts'
+import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workloadCommand } from './workloads.ts'
 import { CANCELED_WHILE_UNREACHABLE } from '../../../core/text/unreachable.ts'
 import { within } from '../../../core/waiting.ts'
 import { LEAD_LOST_PREFIX } from '../../../../protocol/requester/losses.ts'
@@ -46,14 +46,14 @@ export async function stopJobs(invocation: Invocation<StopFlags>): Promise<numbe
   if (args.length === 0 && flags.all !== true)
     throw new UsageError("missing required argument 'job'", 'give an ID or a name from `swarm ps`, or use --all')
   const context: StopContext = { ...invocation, args, client: await connect(invocation), failures: [] }
-  const report = flags.all === true ? await stopAll(context) : await stopGiven(context)
+  const report = flags.all === true ? await stopAll(context) : await stopNamedJobs(context)
   if (output.json) printJson(output, report)
   const exitCodes = context.failures.map((error) => printFailure(error, { ...output, json: false }, false))
   return exitCodes.at(-1) ?? ExitCode.ok
 }
 
 /** With `--json`, one job is an object and several are `{"jobs": […]}`. */
-async function stopGiven(context: StopContext): Promise<object> {
+async function stopNamedJobs(context: StopContext): Promise<object> {
   const { client, args, failures } = context
   const ids = new Set<string>()
   for (const word of args) ids.add(await resolveJob(client, word))
@@ -91,7 +91,7 @@ async function stopAll(context: StopContext): Promise<object> {
   // Pipelines go first, since they stop their own maps.
   const pipelines = runs.filter(({ kind }) => kind === 'pipeline')
   const others = runs.filter(({ kind }) => kind !== 'pipeline')
-  const workloads = [...(await stopRuns(context, pipelines)), ...(await stopRuns(context, others))]
+  const workloads = [...(await stopBatchWorkloads(context, pipelines)), ...(await stopBatchWorkloads(context, others))]
   const jobs = await mapConcurrently(context, found, (view) => stopJob(context, view))
   if (found.length === 0 && runs.length === 0) output.err.line('no jobs to stop')
   for (const service of services) {
@@ -129,13 +129,14 @@ function belongsTo(workloads: readonly Workload[], { job }: JobView): boolean {
   return workloads.some(({ jobs }) => jobs.includes(job))
 }
 
-async function stopRuns(
+/** Stops studies, maps and pipelines. */
+async function stopBatchWorkloads(
   context: StopContext,
   runs: readonly Workload[]
 ): Promise<Array<Pick<Workload, 'kind' | 'name'>>> {
   return await mapConcurrently(context, runs, async (run) => {
     context.output.err.line(`stopping the ${run.kind} ${plain(run.name)}`)
-    await stopRun(context.client, run)
+    await stopBatchWorkload(context.client, run)
     return { kind: run.kind, name: run.name }
   })
 }

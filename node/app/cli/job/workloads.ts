@@ -14,17 +14,24 @@ export interface Workload {
   jobs: string[]
 }
 
-/** A list that cannot be fetched, for example from an older node, counts as empty. */
+/**
+ * Lists the workloads of all kinds. A list that cannot be fetched, for example from an older node, counts as empty. In
+ * the API, pipelines are called `steps`.
+ */
 export async function listWorkloads(client: ApiClient): Promise<Workload[]> {
   const lists = await Promise.allSettled([
     responseJson(client.services.$get()).then(({ services }) =>
-      services.map((one) => workloadOf('service', one, one.replicas))
+      services.map((workload) => workloadOf('service', workload, workload.replicas))
     ),
-    responseJson(client.maps.$get()).then(({ maps }) => maps.map((one) => workloadOf('map', one, one.workers))),
+    responseJson(client.maps.$get()).then(({ maps }) =>
+      maps.map((workload) => workloadOf('map', workload, workload.workers))
+    ),
     responseJson(client.studies.$get()).then(({ studies }) =>
-      studies.map((one) => workloadOf('study', one, one.trials))
+      studies.map((workload) => workloadOf('study', workload, workload.trials))
     ),
-    responseJson(client.steps.$get()).then(({ steps }) => steps.map((one) => workloadOf('pipeline', one, one.steps)))
+    responseJson(client.steps.$get()).then(({ steps }) =>
+      steps.map((workload) => workloadOf('pipeline', workload, workload.steps))
+    )
   ])
   return lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []))
 }
@@ -43,7 +50,7 @@ function workloadOf(
 }
 
 /** Stops a map, study or pipeline, unless it has just ended. Does not wait for its jobs. */
-export async function stopRun(client: ApiClient, { kind, name }: Workload): Promise<void> {
+export async function stopBatchWorkload(client: ApiClient, { kind, name }: Workload): Promise<void> {
   try {
     if (kind === 'map') await responseJson(client.maps[':map'].stop.$post({ param: { map: name } }))
     if (kind === 'study') await responseJson(client.studies[':study'].stop.$post({ param: { study: name } }))

@@ -1,6 +1,7 @@
 /**
- * `swarm slurm relay`. A relay runs only while its state file in the shared home directory refers to it, so any login
- * node can stop it by deleting that file.
+ * `swarm slurm relay`: runs a relay on a login node, through which providers on compute nodes without internet access
+ * connect. A relay runs only while its state file in the shared home directory refers to it, so any login node can stop
+ * it by deleting that file.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

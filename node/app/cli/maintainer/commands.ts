@@ -1,4 +1,7 @@
-/** Defines `swarm maintainer`: for the people who maintain an open network. */
+/**
+ * Defines `swarm maintainer`, for the people who maintain an open network. "Keeper" is the former word for a
+ * maintainer, and a "seed" is a bootstrap node.
+ */
 import { type Command, Option } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
 import { formerly } from '../../command/help.ts'

@@ -16,7 +16,7 @@ import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { printJson } from '../../terminal/output.ts'
-import { time, whole } from '../../submit/job/values.ts'
+import { time, readInteger } from '../../submit/job/values.ts'
 import { loadNetworkFileArgument, writeNewNetworkFile } from './files.ts'
 import { fileJson, showFile } from './show.ts'
 
@@ -111,11 +111,11 @@ function applyFlags(draft: Draft, flags: DraftFlags): Draft {
     ...draft,
     keepers: maintainers,
     seeds,
-    threshold: flags.threshold === undefined ? defaultThreshold : whole('--threshold', flags.threshold, 1, 9),
+    threshold: flags.threshold === undefined ? defaultThreshold : readInteger('--threshold', flags.threshold, 1, 9),
     rules:
       flags.strangers === undefined
         ? draft.rules
-        : { strangersPercent: whole('--strangers', flags.strangers, minPercent, maxPercent) }
+        : { strangersPercent: readInteger('--strangers', flags.strangers, minPercent, maxPercent) }
   }
 }
 
@@ -145,6 +145,7 @@ function parseBootstrapAddress(text: string): Seed {
   return { peer, address: `${kind === 'ip6' ? `[${host}]` : host.toLowerCase()}:${port}` }
 }
 
+/** Builds the entry for `--exclude`, which bans a peer's jobs from the whole network. */
 function newExclusions(
   { exclude, why, for: term = '30d', proof }: ChangeFlags,
   network: string,
@@ -166,8 +167,9 @@ function newExclusions(
 }
 
 /**
- * Reads and validates a proof file: raw bytes, or the base64 text from `swarm providers --json`. Nodes check the proof
- * only after the maximum duration of an unproven exclusion, so without this check a wrong file would be noticed late.
+ * Reads and validates a proof that a peer leased the same unit twice: raw bytes, or the base64 text from `swarm
+ * providers --json`. An exclusion without a proof has a maximum duration, and nodes check the proof only after that has
+ * passed. Without this check, a wrong file would be noticed late.
  */
 function proofAgainst(peer: PeerId, path: string, network: string): Uint8Array {
   const fileBytes = readGivenBytes(path)

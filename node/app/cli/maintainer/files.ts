@@ -1,4 +1,4 @@
-/** Reads and writes the files that maintainers send each other. */
+/** Reads and writes the network files that maintainers send each other. */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { NetworkFileBundle } from '../../../../protocol/network/file-wire.ts'
@@ -21,28 +21,28 @@ export async function loadNetworkFileArgument(
 ): Promise<NetworkFileBundle> {
   if (path !== undefined) return readNetworkFile(resolve(path))
   const { file } = await responseJson((await connect(invocation))['network-file'].$get())
-  const parcel = unpackFile(Buffer.from(file, 'base64'))
-  if ('file' in parcel) return parcel
-  throw new NetworkFileError(`the node's network file cannot be used: ${problemText(parcel)}`)
+  const bundle = unpackFile(Buffer.from(file, 'base64'))
+  if ('file' in bundle) return bundle
+  throw new NetworkFileError(`the node's network file cannot be used: ${problemText(bundle)}`)
 }
 
 /**
  * Writes a new file. Never overwrites an existing one, which may contain signatures.
  * @throws UsageError
  */
-export function writeNewNetworkFile(parcel: NetworkFileBundle, output: string | undefined): string {
-  const { network, version } = parcel.file
+export function writeNewNetworkFile(bundle: NetworkFileBundle, output: string | undefined): string {
+  const { network, version } = bundle.file
   const path = resolve(output ?? `${network}-${version}.network`)
   if (existsSync(path))
     throw new UsageError(`${path} already exists`, 'choose another name with --output, or remove it')
-  write(parcel, path)
+  write(bundle, path)
   return path
 }
 
 /** Writes a world-readable network file. */
-export function write(parcel: NetworkFileBundle, path: string): void {
+export function write(bundle: NetworkFileBundle, path: string): void {
   try {
-    replaceFileSync(path, packFile(parcel), { mode: 0o644 })
+    replaceFileSync(path, packFile(bundle), { mode: 0o644 })
   } catch (cause) {
     throw new UsageError(
       `${path} cannot be written: ${(cause as Error).message}`,

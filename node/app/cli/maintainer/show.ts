@@ -16,29 +16,29 @@ import { type Output, printJson } from '../../terminal/output.ts'
 import { loadNetworkFileArgument } from './files.ts'
 
 export async function checkFile(invocation: Invocation<object>): Promise<void> {
-  const parcel = await loadNetworkFileArgument(invocation.args[0], invocation)
-  if (invocation.output.json) return printJson(invocation.output, fileJson(parcel))
-  showFile(invocation.output, parcel)
+  const bundle = await loadNetworkFileArgument(invocation.args[0], invocation)
+  if (invocation.output.json) return printJson(invocation.output, fileJson(bundle))
+  showFile(invocation.output, bundle)
 }
 
 /** A network file as `--json` prints it. */
-export function fileJson(parcel: NetworkFileBundle) {
-  const { exclusions: _, keepers, ...rest } = parcel.file
-  const signed = signersOf(parcel)
-  const problem = draftProblem(parcel, createVerify())
+export function fileJson(bundle: NetworkFileBundle) {
+  const { exclusions: _, keepers, ...rest } = bundle.file
+  const signed = signersOf(bundle)
+  const problem = draftProblem(bundle, createVerify())
   return {
     ...rest,
     keepers,
     signed,
-    exclusions: exclusionsOf(parcel).map(viewExclusion),
+    exclusions: exclusionsOf(bundle).map(viewExclusion),
     isFinished: problem === undefined,
     ...(problem === undefined ? {} : { problem: problemText(problem) })
   }
 }
 
-function signersOf(parcel: NetworkFileBundle): PeerId[] {
-  const maintainers = new Set([...parcel.file.keepers, ...(parcel.before?.file.keepers ?? [])])
-  return [...signaturesOf(parcel, [...maintainers], createVerify()).keys()]
+function signersOf(bundle: NetworkFileBundle): PeerId[] {
+  const maintainers = new Set([...bundle.file.keepers, ...(bundle.before?.file.keepers ?? [])])
+  return [...signaturesOf(bundle, [...maintainers], createVerify()).keys()]
 }
 
 function exclusionsOf({ list, file }: NetworkFileBundle) {
@@ -46,13 +46,13 @@ function exclusionsOf({ list, file }: NetworkFileBundle) {
   return Array.isArray(parsed) ? parsed : []
 }
 
-export function showFile({ out, err }: Output, parcel: NetworkFileBundle): void {
-  const { file, before } = parcel
-  const signed = new Set(signersOf(parcel))
+export function showFile({ out, err }: Output, bundle: NetworkFileBundle): void {
+  const { file, before } = bundle
+  const signed = new Set(signersOf(bundle))
   const maintainerLine = (maintainer: PeerId): string =>
     `${maintainer}${signed.has(maintainer) ? out.colors.green('  signed') : ''}`
   const leaving = before?.file.keepers.filter((maintainer) => !file.keepers.includes(maintainer)) ?? []
-  const exclusions = exclusionsOf(parcel).map(({ peer, why, untilMs, proof }) => {
+  const exclusions = exclusionsOf(bundle).map(({ peer, why, untilMs, proof }) => {
     const proofText = proof === undefined ? 'without a proof' : 'with a proof'
     return `${peer} until ${formatDay(untilMs)}, ${proofText}: ${plain(why)}`
   })
@@ -64,15 +64,15 @@ export function showFile({ out, err }: Output, parcel: NetworkFileBundle): void 
     'bootstrap nodes': file.seeds.map(seedText).join('\n') || 'none: new nodes need another way to join',
     strangers: `get ${file.rules.strangersPercent} % of the time while others wait`,
     excluded: exclusions.join('\n'),
-    changes: before === undefined ? '' : changes(before.file, file).join('\n')
+    changes: before === undefined ? '' : changeLines(before.file, file).join('\n')
   })
-  const problem = draftProblem(parcel, createVerify())
+  const problem = draftProblem(bundle, createVerify())
   if (problem === undefined) err.line('enough maintainers have signed: it can be published')
   else err.line(`incomplete: ${problemText(problem)}`)
 }
 
 /** Lists the changes from the previous version, for a maintainer to review before signing. */
-function changes(previous: NetworkFile, file: NetworkFile): string[] {
+function changeLines(previous: NetworkFile, file: NetworkFile): string[] {
   const differences = (name: string, old: readonly string[], current: readonly string[]): string[] => [
     ...current.filter((one) => !old.includes(one)).map((one) => `new ${name}: ${one}`),
     ...old.filter((one) => !current.includes(one)).map((one) => `removed ${name}: ${one}`)

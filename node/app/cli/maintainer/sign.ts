@@ -28,11 +28,11 @@ export async function signNetworkFile(
   const path = resolve(args[0] ?? '')
   const keyFile = resolve(flags.key ?? KEY_FILE)
   if (!existsSync(keyFile)) throw new UsageError(`there is no key in ${keyFile}`, 'specify the key file with --key')
-  const parcel = readNetworkFile(path)
-  const signed = signFile(parcel, loadOrCreateIdentity(keyFile))
-  if (flags.replace !== true) checkSignedBefore(keyFile, parcel)
+  const bundle = readNetworkFile(path)
+  const signed = signFile(bundle, loadOrCreateIdentity(keyFile))
+  if (flags.replace !== true) checkSignedBefore(keyFile, bundle)
   if (!output.json && flags.yes !== true && output.err.isTerminal && process.stdin.isTTY) {
-    showFile(output, parcel)
+    showFile(output, bundle)
     const { askYesNo } = await import('../run/progress/confirm.ts')
     if (!(await askYesNo(output.err, 'Sign this?', false, new AbortController().signal)))
       return output.err.line('nothing was signed')
@@ -44,9 +44,9 @@ export async function signNetworkFile(
   output.err.line(nextStepHint(signed, path))
 }
 
-function nextStepHint(parcel: NetworkFileBundle, path: string): string {
-  const { network, version } = parcel.file
-  if (draftProblem(parcel, createVerify()) !== undefined)
+function nextStepHint(bundle: NetworkFileBundle, path: string): string {
+  const { network, version } = bundle.file
+  if (draftProblem(bundle, createVerify()) !== undefined)
     return `your signature is in ${path}; send it to the next maintainer, or back to whoever collects the signatures`
   return version === 1
     ? `to start the network, run on each machine: swarm start --network ${network} --network-file ${shellWord(path)}`
@@ -66,12 +66,12 @@ export async function combineFiles({ args, flags, output }: Invocation<{ output?
 
 export async function publishFile(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
-  const parcel = readNetworkFile(resolve(args[0] ?? ''))
-  const problem = draftProblem(parcel, createVerify())
+  const bundle = readNetworkFile(resolve(args[0] ?? ''))
+  const problem = draftProblem(bundle, createVerify())
   if (problem !== undefined) throw notFinished('this file', problem)
   const client = await connect(invocation)
-  const file = Buffer.from(packFile(parcel)).toString('base64')
+  const file = Buffer.from(packFile(bundle)).toString('base64')
   const view = await responseJson(client['network-file'].$post({ json: { file } }))
   if (output.json) return printJson(output, view)
-  output.err.line(`version ${view.version} is being distributed to all nodes of the network ${parcel.file.network}`)
+  output.err.line(`version ${view.version} is being distributed to all nodes of the network ${bundle.file.network}`)
 }

@@ -15,7 +15,7 @@ import { commandWords } from '../../submit/command-words.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { keepOutOfArchives } from '../../../files/ignored-results.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
-import { ifGiven, readAs, whole } from '../../submit/job/values.ts'
+import { ifGiven, readAs, readInteger } from '../../submit/job/values.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
 import { type MapFlags, parseMapArguments } from './flags.ts'
@@ -39,14 +39,14 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   const invocation = { ...rawInvocation, flags, output: processOutput(flags.json === true) }
   const { output } = invocation
   if (flags.name !== undefined) readAs(plainName, '--name', flags.name)
-  const plan = {
+  const mapOptions = {
     inputs,
-    chunk: ifGiven(flags.chunk, (value) => whole('--chunk', value, 1, 1_000_000_000)),
+    chunk: ifGiven(flags.chunk, (value) => readInteger('--chunk', value, 1, 1_000_000_000)),
     header: flags.header,
     maxCost: flags.maxCost,
     ...readCheck(flags)
   }
-  const { body, project, warnings } = await describeMap({ fields: flags, command: program, env }, plan)
+  const { body, project, warnings } = await describeMap({ fields: flags, command: program, env }, mapOptions)
   const { job, dir, from } = body
   if (dir === '') throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
   for (const warning of warnings) warn(output.err, warning)
@@ -69,7 +69,10 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   return await follow(client, output, view, flags.detach === true)
 }
 
-/** @throws UsageError */
+/**
+ * Parses `--check` and its related flags, which rerun a share of the pieces on a second provider to verify the results.
+ * @throws UsageError
+ */
 function readCheck({ check, tolerance, compare }: MapFlags): { check?: CheckPlan } {
   if (check === undefined) {
     const strayFlagIndex = [tolerance, compare].findIndex((flag) => flag !== undefined)

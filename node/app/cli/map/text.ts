@@ -1,4 +1,4 @@
-/** Formats a map's progress and summary. */
+/** Formats a map's progress and summary. A worker is a job that processes the map's pieces. */
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import { tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -33,7 +33,7 @@ function checksText({ checked, redone, wrongProviders }: MapView): string {
   return `${checkedText}; results from ${listed(wrongProviders.map(plain))} were wrong, so ${count(redone, 'piece')} ran again elsewhere`
 }
 
-/** Nodes up to 0.5.0 report only their estimates. */
+/** The map's cost. Nodes up to 0.5.0 report only an estimate of it. */
 function costOf(view: MapView): HasCost {
   return { cost: view.cost ?? estimatedCost(view) }
 }

@@ -3,7 +3,7 @@ import { configFileOf, readConfigFile } from '../../../core/config/index.ts'
 import {
   chooseNetwork,
   type ClosedNetwork,
-  keepNetwork,
+  saveNetworkSecret,
   knownNetwork,
   networkFingerprintOf
 } from '../../../core/networks/networks.ts'
@@ -55,21 +55,24 @@ export async function enterNetwork(invocation: Invocation<object>, target: Netwo
     return client
   }
   await checkCanSwitch(client, status, name, nodeSelectionFlags(flags))
-  const restore = saveNetworkChoice(node.dataDir, target, output.err)
+  const undoNetworkChoice = saveNetworkChoice(node.dataDir, target, output.err)
   output.err.line(`restarting the node in the network ${name}`)
   try {
     await responseJson(client.shutdown.$post({ json: { force: false, restart: true } }))
   } catch (error) {
     // A job may have arrived in the meantime. Undo the change, so that the next start does not leave that job's
     // network.
-    restore()
+    undoNetworkChoice()
     throw error
   }
   await waitForRestart(client, status, backgroundLog(node.dataDir))
   return client
 }
 
-/** Whether the node is in this network, and not in another with the same name but a different secret. */
+/**
+ * Whether the node is in this network, and not in another with the same name but a different secret. `networkMark` is
+ * the fingerprint of the secret that the node uses.
+ */
 export function isInNetwork(status: NodeStatus, dataDir: string, { name, closed }: NetworkTarget): boolean {
   const { secret } = closed ?? knownNetwork(dataDir, name) ?? {}
   return status.network === name && status.networkMark === (secret && networkFingerprintOf(secret))
@@ -78,7 +81,7 @@ export function isInNetwork(status: NodeStatus, dataDir: string, { name, closed 
 /** Saves the network for the node's next start. Returns a function that undoes this. */
 function saveNetworkChoice(dataDir: string, { name, closed }: NetworkTarget, err: Sink): () => void {
   const previousNetwork = readConfigFile(configFileOf(dataDir))['network'] as string | undefined
-  const saved = closed && keepNetwork(dataDir, name, closed)
+  const saved = closed && saveNetworkSecret(dataDir, name, closed)
   try {
     if (previousNetwork !== name) chooseNetwork(dataDir, name)
   } catch (error) {

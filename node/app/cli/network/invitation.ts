@@ -1,6 +1,6 @@
 /** Builds the invitation to this node's private network, including addresses to dial. */
 import { multiaddr } from '@multiformats/multiaddr'
-import { writeNetworkText } from '../../../core/networks/invitation.ts'
+import { encodeNetworkInvitation } from '../../../core/networks/invitation.ts'
 import { knownNetwork } from '../../../core/networks/networks.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { isDirect } from '../../../network/direct.ts'
@@ -15,7 +15,7 @@ export function invitationOf(
   if (privateNetwork === undefined) return undefined
   // The addresses through which this node joined come last, since they may be stale.
   const addresses = [...new Set([...bootstrapAddresses(status), ...privateNetwork.addresses])]
-  return writeNetworkText({ name: status.network, secret: privateNetwork.secret, addresses })
+  return encodeNetworkInvitation({ name: status.network, secret: privateNetwork.secret, addresses })
 }
 
 /** The addresses through which new nodes can join, public ones first. */

@@ -1,11 +1,11 @@
 /** `swarm join` with an invitation to a private network, or with a network's name. */
-import { NETWORK_INVITATION_PREFIX, readNetworkText } from '../../../core/networks/invitation.ts'
+import { NETWORK_INVITATION_PREFIX, decodeNetworkInvitation } from '../../../core/networks/invitation.ts'
 import { EVERYBODY } from '../../../core/offering/allowed.ts'
 import { knownNetwork, knownNetworks } from '../../../core/networks/networks.ts'
 import { NETWORK_NAME, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { FRIEND_INVITATION_PREFIX } from '../../../jobs/people/friend-text.ts'
 import { responseJson } from '../../http/client.ts'
-import { waitForMembers } from '../../connection/background.ts'
+import { waitForFirstPeer } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -23,8 +23,8 @@ export function isForNetwork(argument: string): boolean {
 }
 
 /**
- * Matches a network name, with or without the `@fingerprint` suffix of a replaced secret. Excludes the start of a
- * friend's invitation, which looks like a name.
+ * Matches a network name. When a network's secret is replaced, the old one stays available as `NAME@fingerprint`, which
+ * also matches. Excludes the start of a friend's invitation, which looks like a name.
  */
 function isNetworkName(argument: string): boolean {
   return NETWORK_NAME.test(withoutFingerprint(argument)) && !argument.startsWith(FRIEND_INVITATION_PREFIX)
@@ -43,7 +43,7 @@ export async function joinNetwork(invocation: Invocation<object>, argument: stri
   if (name === OPEN_NETWORK) for (const line of OPEN_NETWORK_NOTICE) err.line(line)
   const client = await enterNetwork(invocation, target)
   if (name === OPEN_NETWORK) await askDefaultAudience(client, output)
-  await waitForMembers(client, err)
+  await waitForFirstPeer(client, err)
   const status = await responseJson(client.status.$get())
   const { connectedPeers, joinFailures } = status
   const kind = networkKindOf(name, knownNetwork(dataDir, name) !== undefined)
@@ -63,7 +63,7 @@ export async function joinNetwork(invocation: Invocation<object>, argument: stri
 }
 
 function targetFromInvitation(text: string): NetworkTarget {
-  const { name, ...privateNetwork } = readNetworkText(text)
+  const { name, ...privateNetwork } = decodeNetworkInvitation(text)
   return { name, closed: privateNetwork }
 }
 

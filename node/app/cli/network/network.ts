@@ -1,6 +1,6 @@
 /** `swarm network`: shows this node's network, and manages private networks with `new`, `renew` and `leave`. */
 import {
-  checkClosedName,
+  checkPrivateNetworkName,
   chooseNetwork,
   knownNetwork,
   knownNetworks,
@@ -78,7 +78,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
 export async function newNetwork(invocation: Invocation<object>): Promise<void> {
   const { flags, args, env } = invocation
   const [name = ''] = args
-  checkClosedName(name)
+  checkPrivateNetworkName(name)
   const { dataDir } = await findNode(flags, env)
   if (knownNetwork(dataDir, name) !== undefined)
     throw new UsageError(

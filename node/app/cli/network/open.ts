@@ -11,7 +11,7 @@ export const OPEN_NETWORK_NOTICE = [
 
 /**
  * Advice for a node that has no peers. `networkMark`, the fingerprint of the network's secret, is set only in a private
- * network.
+ * network. `seeds` are the bootstrap nodes.
  */
 export function noPeersHint({ network, networkMark, networkFile, reach }: NodeStatus): string {
   if (networkMark !== undefined && reach?.isPublic === true)

@@ -8,7 +8,7 @@ import { chooseNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import { EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
-import { waitForMembers } from '../../connection/background.ts'
+import { waitForFirstPeer } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
@@ -30,7 +30,7 @@ interface PromptDeps {
   ask: typeof askConsent
   /** Whether this machine can host jobs at all. */
   canOffer: boolean
-  /** Tests running confined. Resolves with the problem, or undefined on success. */
+  /** Tests whether jobs and GPUs work if the node runs confined. Resolves with the problem, or undefined on success. */
   tryConfined: (config: Config) => Promise<string | undefined>
 }
 const DEFAULT_DEPS: PromptDeps = {
@@ -51,7 +51,8 @@ export async function askBeforeStart(
   const isProvider = canOffer && config.offer && config.sandbox === 'full'
   const shouldAskAllow = isProvider && sources.allow === 'default'
   const allowChoice = shouldAskAllow ? await askWhoMayRunJobs(err, ask) : undefined
-  // Save friends as an empty list, which means the same and works in older versions of Swarm that have no keywords.
+  // Save "friends" as an empty list. It means the same, and also works in older versions of Swarm, which do not know
+  // keywords such as "friends".
   if (allowChoice !== undefined)
     patchConfigFile(configFileOf(config.dataDir), { allow: allowChoice === FRIENDS ? [] : [allowChoice] })
   if (shouldAskAllow && allowChoice === undefined) return false
@@ -83,12 +84,15 @@ export async function askIfAlone(invocation: Invocation<object>, node: NodeLocat
   if (chosenNetwork !== OPEN_NETWORK) return
   await enterNetwork(invocation, { name: OPEN_NETWORK })
   await askDefaultAudience(client, output)
-  await waitForMembers(client, output.err)
+  await waitForFirstPeer(client, output.err)
   const status = await responseJson(client.status.$get())
   if (status.connectedPeers === 0) output.err.line(noPeersHint(status))
 }
 
-/** Asks which providers may run the user's jobs, unless that is already set. Then prints the rule in effect. */
+/**
+ * Asks which providers may run the user's jobs (the default for `--only`), unless that is already set. Then prints the
+ * setting in effect.
+ */
 export async function askDefaultAudience(client: ApiClient, output: Output, mayAsk = true): Promise<void> {
   const { err } = output
   const setting = await client.privacy.$get()

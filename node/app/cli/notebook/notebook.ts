@@ -14,7 +14,7 @@ import type { RunFlags } from '../../submit/job/submission.ts'
 import { time } from '../../submit/job/values.ts'
 import { showNotebookUrl } from './page.ts'
 import { watchNotebook } from './watch.ts'
-import { JUPYTERLAB, MEMORY, variablesFor } from '../../submit/notebook.ts'
+import { JUPYTERLAB, NOTEBOOK_MEMORY, notebookVariables } from '../../submit/notebook.ts'
 
 export interface NotebookFlags extends RunFlags {
   idle?: string
@@ -34,7 +34,8 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
     return ExitCode.ok
   }
   const idleMs = time('--idle', flags.idle ?? '30m', ['10s', '7d'])
-  // Validate the user's files before wrapping them, so that errors show the names that the user gave.
+  // Validate the user's requirements files before they are included in a generated one, so that errors show the names
+  // that the user gave.
   const { requirements, packages } = readExtras(flags)
   if (isCondaFile(requirements))
     throw new UsageError('notebooks cannot use a conda environment', 'pass a pip requirements file, or use --image')
@@ -53,7 +54,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
         // With `minNodes` of 1, losing the only provider restarts the job elsewhere.
         flags: {
           name: 'notebook',
-          memory: MEMORY,
+          memory: NOTEBOOK_MEMORY,
           ...runFlags,
           minNodes: '1',
           // An image must provide its own JupyterLab.
@@ -63,7 +64,7 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
       },
       {
         isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined),
-        variables: variablesFor(idleMs),
+        variables: notebookVariables(idleMs),
         hasOwnVariables: true,
         follow: async (options) => await watchNotebook(options, { browser, leaves: detach === true || output.json })
       }

@@ -33,17 +33,17 @@ export async function openDashboard(invocation: Invocation<DashboardFlags>): Pro
 }
 
 /**
- * Grants the results directory up front: a confined node cannot see the home directory, and a browser cannot request a
- * grant.
+ * Gives a confined node access to the results directory up front. Such a node sees only the directories granted to it,
+ * and a browser cannot request a grant.
  */
 async function grantResults({ flags, env, output }: Invocation<DashboardFlags>): Promise<void> {
   const { dataDir } = await findNode(flags, env)
   if (!hasRootSettings(dataDir)) return
-  const { askMonitor } = await import('../../http/grants/monitor.ts')
+  const { callMonitor } = await import('../../http/grants/monitor.ts')
   const { homeResults } = await import('../../submit/job/result-folder.ts')
   const path = homeResults()
   try {
-    await askMonitor(dataDir, {
+    await callMonitor(dataDir, {
       type: 'add',
       owner: 'dashboard',
       wanted: [{ path, access: 'write' }],

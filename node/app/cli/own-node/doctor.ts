@@ -30,6 +30,7 @@ export async function showDoctor(invocation: Invocation<DoctorFlags>): Promise<n
   const context = await contextOf(loadConfig({ dataDir, apiSocket }, env), env)
   if (flags.gpu === true) return await showGpus(context, output)
   const reports = await withProgress(output.err, output.json, (check) => runCheck(check, context))
+  // Whether this machine can submit jobs (`request`) and host them (`provide`).
   const can = { request: isReady(reports, 'requester'), provide: isReady(reports, 'provider') }
   if (output.json) printJson(output, { can, checks: reports })
   else {

@@ -19,7 +19,10 @@ export interface DrainFlags {
   deadline?: string
 }
 
-/** How a drain ended: no jobs are left, the user stopped waiting, or the provider was resumed. */
+/**
+ * How a drain ended: no jobs are left (`idle`), the user stopped waiting (`interrupted`), or the provider was resumed
+ * (`offering`).
+ */
 export type DrainOutcome = 'idle' | 'interrupted' | 'offering'
 
 const POLL_MS = 250
@@ -101,7 +104,7 @@ export async function untilIdle(
       if (view === undefined || remaining.length === 0) return { result: 'idle', jobs }
       if (interrupt.aborted) return { result: 'interrupted', jobs }
       steps.now(waitingText({ ...view, leases: remaining }))
-      await pause(interrupt)
+      await sleepUntilNextPoll(interrupt)
       view = await fetchProviderView(client)
     }
   } finally {
@@ -124,7 +127,7 @@ function waitingText({ leases, drainsUntilAt }: ProviderView): string {
   return remainingMs > 0 ? `${text}, stopping in ${duration(remainingMs)}` : `${text}, stopping; files are packed first`
 }
 
-async function pause(signal: AbortSignal): Promise<void> {
+async function sleepUntilNextPoll(signal: AbortSignal): Promise<void> {
   await delay(POLL_MS, undefined, { signal }).catch(() => {})
 }
 

@@ -8,7 +8,7 @@ import type { Invocation } from '../../command/command.ts'
 import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { internalError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
-import { damageOf, keepCopy, recoverAll } from '../../../core/disk/last-good.ts'
+import { damageOf, updateLastGoodCopy, recoverAll } from '../../../core/disk/last-good.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { forgetOwnerName, excludeConfinedNode } from '../../setup/confinement.ts'
 
@@ -50,7 +50,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   const oldKeyFile = oldPeer === undefined ? undefined : join(dataDir, `identity-${oldPeer.slice(-8)}.key`)
   if (oldKeyFile !== undefined) renameSync(file, oldKeyFile)
   const { peer } = loadOrCreateIdentity(file)
-  keepCopy(file)
+  updateLastGoodCopy(file)
   forgetOwnerName(dataDir)
   if (output.json) return printJson(output, { peer, before: oldPeer, kept: oldKeyFile })
   output.out.line(`this node is now ${peer}`)

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
-import { keepNetwork, newSecret } from '../../../core/networks/networks.ts'
+import { saveNetworkSecret, newSecret } from '../../../core/networks/networks.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
@@ -30,7 +30,7 @@ for (const kind of ['friends', 'members'])
     const secret = newSecret()
     if (kind === 'members')
       for (const name of ['lab', 'anna', 'ben'])
-        keepNetwork(join(network.dir, name), network.name, { secret, addresses: [] })
+        saveNetworkSecret(join(network.dir, name), network.name, { secret, addresses: [] })
     const lab = await network.start('lab', 'provider')
     const anna = await network.start('anna', 'requester')
     const ben = await network.start('ben', 'requester')

@@ -50,7 +50,7 @@ export async function installService(invocation: Invocation<InstallFlags>): Prom
   checkOwnership(loaded.config.dataDir)
   // Save the settings to config.json, where `swarm provider set` can change them later. In the service file they would
   // override every later change.
-  const settingsToSave = givenSettings(loaded)
+  const settingsToSave = unsavedSettings(loaded)
   const file = configFileOf(loaded.config.dataDir)
   checkConfigPatch(file, settingsToSave)
   await takeJoinToken(loaded, env, output.err)
@@ -108,7 +108,7 @@ export async function showService({ flags, env, output }: Invocation<unknown>): 
 }
 
 /** Returns the settings given by flags or environment variables, which are not in config.json yet. */
-function givenSettings({ config, sources }: LoadedConfig): Partial<Config> {
+function unsavedSettings({ config, sources }: LoadedConfig): Partial<Config> {
   const given = Object.entries(config).filter(([key]) => {
     const source = sources[key as keyof Config]
     return (source === 'flag' || source === 'environment') && key !== 'dataDir' && key !== 'apiSocket'

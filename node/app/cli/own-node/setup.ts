@@ -21,7 +21,7 @@ export interface SetupFlags {
 
 export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   const { flags, env, output } = invocation
-  if (flags.remove === true) return await remove(invocation)
+  if (flags.remove === true) return await removeSetup(invocation)
   if (flags.data === true) throw new UsageError('--data requires --remove', 'swarm setup --remove --data')
   const { config } = await findNode(flags, env)
   const { installed, python } = await setUp(config)
@@ -41,7 +41,7 @@ async function stillMissing(config: Config): Promise<string[]> {
   return [`it needs ${rejected.at(-1)?.missing.join('; ')}${config.sandbox === 'auto' ? '' : weakerSandboxHint}`]
 }
 
-async function remove({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
+async function removeSetup({ flags, env, output }: Invocation<SetupFlags>): Promise<void> {
   const { dataDir, socket } = await findNode(flags, env)
   if (flags.data === true) checkNoWallet(dataDir)
   await excludeConfinedNode(dataDir)

@@ -9,7 +9,7 @@ import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../
 import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
 import { requestCommand } from '../../connection/connect.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
-import { LEASE_PHASES, requesterName, wantedText } from '../../format/hosted.ts'
+import { LEASE_PHASES, requesterName, requestedResourcesText } from '../../format/hosted.ts'
 import { newerVersion, ownerOf } from '../../format/node.ts'
 import { type Fields, printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -18,7 +18,7 @@ import { bytes, count, duration, hours } from '../../format/units.ts'
 import { momentText } from '../../../core/offering/moment.ts'
 import { noPeersHint } from '../network/open.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
-import { CONFIRM } from '../../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../../core/disk/recoveries.ts'
 import { sandboxAudience } from '../../../core/offering/sandbox.ts'
 import type { Isolation } from '../../../machine/privileged/isolation.ts'
 import { confinedText, sandboxFields } from '../../format/sandbox.ts'
@@ -101,7 +101,7 @@ function noPeersText(status: NodeStatus): string {
   ].join('\n')
 }
 
-/** Summarizes an open network's maintainers and bootstrap nodes (`seeds`). Empty in other networks. */
+/** Summarizes an open network's maintainers (`keepers`) and bootstrap nodes (`seeds`). Empty in other networks. */
 function maintainersText({ networkFile: file }: NodeStatus): string {
   if (file === undefined) return ''
   const { version, keepers: maintainers, threshold, seeds, endsAt } = file
@@ -187,10 +187,10 @@ export function nodeOfferFields({ colors }: Sink, { peer, provider, owner }: Nod
       settings.attach === false ? 'disabled: requesters cannot connect to their running jobs (--no-attach)' : '',
     'accepts jobs from':
       provider.isOwnerOnly === true
-        ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM}`
+        ? `this node only, because a file was damaged or restored; check your friends and bans, then run: ${CONFIRM_COMMAND}`
         : owner === undefined
           ? allowText(settings.allow, peer, settings.friends?.length, provider.isolation)
-          : ownersAllowText(provider, peer),
+          : joinedMachineAllowText(provider, peer),
     banned: (settings.banned ?? []).join('\n')
   }
 }
@@ -229,7 +229,7 @@ export function allowText(allow: readonly string[], self: string, machines = 0, 
 }
 
 /** Like `allowText`, for a machine that joined with a join token. */
-function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provider'], self: string): string {
+function joinedMachineAllowText({ settings: { allow }, isolation }: NodeStatus['provider'], self: string): string {
   const audience = sandboxAudience(isolation)
   if (audience === 'owner') return 'only its owner, because jobs can read your files here'
   if (audience === 'anyone' && allow.includes(EVERYBODY)) return 'everybody'
@@ -238,7 +238,10 @@ function ownersAllowText({ settings: { allow }, isolation }: NodeStatus['provide
   return [ownerAndFriends, ...allow.filter((entry) => ![self, ME, FRIENDS].includes(entry))].join('\n')
 }
 
-/** Empty until this machine has provided compute to others. */
+/**
+ * Describes this node's reputation (`standing` in the API, where `gaveMs` is the compute time provided). Empty until
+ * this machine has provided compute to others.
+ */
 function reputationText(standing: NodeStatus['standing'] = NO_REPUTATION): string {
   const { gaveMs, providers } = standing
   if (gaveMs === 0 && providers === 0) return ''
@@ -251,7 +254,7 @@ const MAX_SHOWN_QUEUED = 10
 function queueText(queue: readonly QueuedView[]): string {
   const lines = queue.slice(0, MAX_SHOWN_QUEUED).map((entry) => {
     const waited = duration(Math.max(0, Date.now() - entry.sinceAt))
-    return `${entry.job} for ${requesterName(entry)}: has waited ${waited} for ${wantedText(entry)}`
+    return `${entry.job} for ${requesterName(entry)}: has waited ${waited} for ${requestedResourcesText(entry)}`
   })
   const hiddenCount = queue.length - lines.length
   return [...lines, ...(hiddenCount === 0 ? [] : [`and ${hiddenCount} more; --json lists all`])].join('\n')

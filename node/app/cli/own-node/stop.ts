@@ -9,7 +9,7 @@ import {
   NODE_RESPONSE_TIMEOUT_MS,
   backgroundLog,
   findNode,
-  notRunning,
+  nodeNotRunningError,
   nodeSelectionFlags
 } from '../../connection/connect.ts'
 import { deadlineOf, drain, type DrainFlags, reportDrainInterrupted, drainCanceledError } from './drain.ts'
@@ -41,7 +41,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   const monitorPid = monitorOf(node.dataDir)
   if (!(await isAlive(node.socket)))
     throw monitorPid === undefined
-      ? notRunning(node, flags)
+      ? nodeNotRunningError(node, flags)
       : nodeHangsError(node.dataDir, 'does not answer', monitorPid)
   const client = apiClient(node.socket)
   const init = { signal: AbortSignal.timeout(NODE_RESPONSE_TIMEOUT_MS) }
@@ -52,12 +52,14 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
   })
   const { activeJobs, paidJobs = [], warnings } = status
   await confirmEndOfPaidJobs(output, paidJobs, flags.force === true)
-  // Prefer the PID of a confined node's monitor process: the node itself could report a dead PID and keep running.
+  // For a confined node, use the PID of its privileged monitor process. The node itself is not trusted: it could report
+  // a dead PID and keep running.
   const pid = monitorPid ?? status.pid
+  // Errors from state that the node could not write to disk.
   const unwritten = new Set(warnings.filter((warning) => warning.includes('cannot be written')))
   const eventStream = new AbortController()
-  const unclaimed: string[] = []
-  const failuresCollected = collectFailures(client, unwritten, unclaimed, requestedAt, eventStream.signal)
+  const unclaimedPayments: string[] = []
+  const failuresCollected = collectFailures(client, unwritten, unclaimedPayments, requestedAt, eventStream.signal)
   try {
     if (flags.whenIdle === true || deadlineMs !== undefined) {
       const { result } = await drain(client, { deadlineMs, stop: true, err: output.err })
@@ -78,7 +80,7 @@ export async function stopNode({ flags, env, output }: Invocation<StopFlags>): P
     // If the node keeps running, the open event stream would keep this command alive.
     eventStream.abort()
   }
-  for (const text of unclaimed) warn(output.err, plain(text))
+  for (const text of unclaimedPayments) warn(output.err, plain(text))
   if (output.json) {
     printJson(output, {
       stopped: true,
@@ -107,13 +109,13 @@ function nodeHangsError(dataDir: string, problem: string, pid: number | undefine
 }
 
 /**
- * Collects the errors of a stopping node: failed writes in `writeErrors`, and unclaimed payments in `unclaimed`.
+ * Collects the errors of a stopping node: failed writes in `writeErrors`, and unclaimed payments in `unclaimedPayments`.
  * Resolves when the node has exited.
  */
 async function collectFailures(
   client: ApiClient,
   writeErrors: Set<string>,
-  unclaimed: string[],
+  unclaimedPayments: string[],
   sinceAt: number,
   signal: AbortSignal
 ): Promise<void> {
@@ -123,7 +125,7 @@ async function collectFailures(
       client.events.$get({ query }, { init: { signal } })
     ))
       if ((event === 'disk:unwritten' || event === 'node:failed') && typeof reason === 'string') writeErrors.add(reason)
-      else if (event === 'alert:raised' && rule === 'claim-due') unclaimed.push(String(text))
+      else if (event === 'alert:raised' && rule === 'claim-due') unclaimedPayments.push(String(text))
   } catch {
     // The connection breaks when the node exits.
   }

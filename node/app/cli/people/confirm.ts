@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { recoverAll } from '../../../core/disk/last-good.ts'
-import { CONFIRM, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
 import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
 import { readAttestationFile } from '../../../jobs/attestation/attestation.ts'
 import { People } from '../../../jobs/people/people.ts'
@@ -31,7 +31,8 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   const isRunning = await isAlive(socket)
   if (!isRunning) {
     recoverAll(dataDir)
-    // Check this first: after the confirmation, nothing would reveal that the network's name was lost.
+    // Recovery from a damaged file may have lost the network's name. Check that first, because nothing would reveal it
+    // after the confirmation.
     if (config.network === DEFAULT_NETWORK) checkNetworkNotLost(dataDir, config.network)
   }
   const recovered = unconfirmedRecoveries(dataDir)
@@ -73,7 +74,7 @@ async function askAboutRestore({ flags, output }: Invocation<unknown>): Promise<
       continue
     throw new UsageError(
       'this node was restored from a backup and is still not confirmed',
-      `once the old node is off and friends and bans are current, run: ${CONFIRM}${canAsk(output) ? '' : ' --yes'}${nodeSelectionFlags(flags)}`
+      `once the old node is off and friends and bans are current, run: ${CONFIRM_COMMAND}${canAsk(output) ? '' : ' --yes'}${nodeSelectionFlags(flags)}`
     )
   }
 }

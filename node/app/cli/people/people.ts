@@ -101,10 +101,11 @@ function checkFriendName(name: string): void {
 
 /** Connects to the local node, after switching it to the friend's network if the user agrees. */
 async function nodeForInvitation(invitation: string, invocation: Invocation<JoinFlags>): Promise<ApiClient> {
-  const { readFriendText } = await import('../../../jobs/people/friend-text.ts')
-  const { network: name, secret, addrs } = readFriendText(invitation)
+  const { decodeFriendInvitation } = await import('../../../jobs/people/friend-text.ts')
+  const { network: name, secret, addrs } = decodeFriendInvitation(invitation)
   const node = await findNode(invocation.flags, invocation.env)
   const direct = addrs.filter(isDirect)
+  // `closed` holds the secret and addresses of a private network.
   const target = { name, closed: secret && { secret, addresses: direct } }
   if (await isInTargetNetwork(node, target)) return await ensureLocalNode(invocation)
   const isNetworkUnconfigured = node.sources.network === 'default' && !(await isAlive(node.socket))

@@ -1,4 +1,7 @@
-/** `swarm only` and `swarm own`: which providers may see this node's jobs. */
+/**
+ * `swarm only` sets which providers may run, and so see, this node's jobs. `swarm own` marks machines as the user's
+ * own, for `--only mine`.
+ */
 import { ANYONE } from '../../../core/text/only.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -25,23 +28,23 @@ export async function only(invocation: Invocation<object>): Promise<void> {
 
 export async function listOwn(invocation: Invocation<object>): Promise<void> {
   const client = await connectToNode(invocation)
-  printOwn(invocation, await responseJson(client.people.own.$get()))
+  printOwnMachines(invocation, await responseJson(client.people.own.$get()))
 }
 
 export async function addOwn(invocation: Invocation<object>): Promise<void> {
   const [who = ''] = invocation.args
   const client = await connectToNode(invocation)
-  printOwn(invocation, await responseJson(client.people.own[':who'].$put({ param: { who } })))
+  printOwnMachines(invocation, await responseJson(client.people.own[':who'].$put({ param: { who } })))
 }
 
 export async function removeOwn(invocation: Invocation<object>): Promise<void> {
   const [who = ''] = invocation.args
   const client = await connectToNode(invocation)
-  printOwn(invocation, await responseJson(client.people.own[':who'].$delete({ param: { who } })))
+  printOwnMachines(invocation, await responseJson(client.people.own[':who'].$delete({ param: { who } })))
   await warnOfRunningJobs(client, invocation.output.err)
 }
 
-function printOwn(
+function printOwnMachines(
   { output }: Invocation<object>,
   ownMachines: { machines: Array<{ peer: string; friend?: string }> }
 ): void {

@@ -29,9 +29,13 @@ export async function createToken(
   await waitForAddresses(client, await findNode(flags, invocation.env), err)
   // Fail on an older node, which lacks this route. It would ignore `attested` and create a token that admits anyone.
   if (flags.attested) await responseJson(client.attestation.$get())
-  const terms = { mine: flags.mine === true, ...(flags.attested && { attested: true }), expiresAt: Date.now() + ttlMs }
-  const created = await responseJson(client.people.tokens.$post({ json: terms }))
-  if (output.json) printJson(output, { ...created, ...terms })
+  const tokenOptions = {
+    mine: flags.mine === true,
+    ...(flags.attested && { attested: true }),
+    expiresAt: Date.now() + ttlMs
+  }
+  const created = await responseJson(client.people.tokens.$post({ json: tokenOptions }))
+  if (output.json) printJson(output, { ...created, ...tokenOptions })
   else {
     out.line(created.token)
     err.line(
@@ -40,7 +44,7 @@ export async function createToken(
         : 'on each machine, set SWARM_JOIN_TOKEN to this and run: swarm start --sandbox auto'
     )
     err.line(
-      `machines can join until ${dateTime(terms.expiresAt)}, and count for ${terms.mine ? '--only mine' : '--only friends, but not for --only mine'}`
+      `machines can join until ${dateTime(tokenOptions.expiresAt)}, and count for ${tokenOptions.mine ? '--only mine' : '--only friends, but not for --only mine'}`
     )
     const risk = flags.attested ? '' : 'keep it secret: its holder can receive your jobs. '
     err.line(`${risk}To revoke it: swarm token revoke ${created.id}`)
@@ -74,7 +78,10 @@ export const listTokens = requestCommand((client) => client.people.tokens.$get()
   }
 )
 
-/** In the response, `untold` lists the machines that could not be notified. */
+/**
+ * In the response, `untold` lists the machines that could not be notified. In the node's status, `networkMark` is set
+ * only in a private network.
+ */
 export async function revokeToken(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const { err } = output

@@ -3,7 +3,7 @@
  * price.
  */
 import type { ProviderListing } from '../../../jobs/node.ts'
-import type { Missed } from '../../../jobs/hosted/passed-by.ts'
+import type { MissedJobs } from '../../../jobs/hosted/passed-by.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
@@ -15,7 +15,8 @@ import { readNeeds } from '../../submit/job/needs.ts'
 import { withoutPoolProviders } from '../../format/pools.ts'
 import { chargeText } from '../../../core/offering/price.ts'
 
-const DAYS = 30
+/** How many days back to count the jobs that skipped this machine. */
+const LOOKBACK_DAYS = 30
 const MAX_PROVIDERS = 1024
 
 /** Other providers' prices per GPU hour, in millionths of this machine's currency. */
@@ -40,9 +41,10 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
     ({ self, advert }) => !self && advert.payment?.currency === currency
   )
   const markets = models.flatMap((model) => marketOf(model, others))
-  const missed = await responseJson(client.provider.missed.$get({ query: { days: String(DAYS) } }))
+  const missed = await responseJson(client.provider.missed.$get({ query: { days: String(LOOKBACK_DAYS) } }))
   const priceMicro = settings.priceMicroPerGpuHour
-  if (output.json) return printJson(output, { priceMicro, currency, markets, missed: { days: DAYS, ...missed } })
+  if (output.json)
+    return printJson(output, { priceMicro, currency, markets, missed: { days: LOOKBACK_DAYS, ...missed } })
   const { out, err } = output
   out.line(`this machine charges ${chargeText(settings)}`)
   if (markets.length > 0)
@@ -58,10 +60,14 @@ export async function showPrice(invocation: Invocation<object>): Promise<void> {
   err.line('to change it: swarm provider set --price AMOUNT')
 }
 
-/** `withoutLimit` counts the jobs that had no spending limit in this currency. Nodes up to 0.5.0 omit it. */
-function missedLines({ jobs, withoutLimit = 0, bestMicro }: Missed, currency: string | undefined): string[] {
-  if (jobs === 0) return [`no job skipped this machine because of its price in the last ${DAYS} days`]
-  const skipped = `${count(jobs, 'job')} skipped it because of its price in the last ${DAYS} days`
+/**
+ * Describes the jobs that skipped this machine because of its price. `bestMicro` is the most that one would have paid.
+ * `withoutLimit` counts those that had no spending limit in this currency, and so could not pay in it. Nodes up to
+ * 0.5.0 omit it.
+ */
+function missedLines({ jobs, withoutLimit = 0, bestMicro }: MissedJobs, currency: string | undefined): string[] {
+  if (jobs === 0) return [`no job skipped this machine because of its price in the last ${LOOKBACK_DAYS} days`]
+  const skipped = `${count(jobs, 'job')} skipped it because of its price in the last ${LOOKBACK_DAYS} days`
   const bestOfferText = `would have paid up to ${priceText(bestMicro, currency)}`
   if (withoutLimit === 0) return [`${skipped}; they ${bestOfferText}`]
   const cannotPayText =

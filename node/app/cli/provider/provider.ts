@@ -8,7 +8,7 @@ import { withheldText } from '../../../lease/gpus/withheld.ts'
 import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
-import { connect, findNode, notRunning, intendedRootNode } from '../../connection/connect.ts'
+import { connect, findNode, nodeNotRunningError, intendedRootNode } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -53,10 +53,9 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   )
   const node = await findNode(flags, env)
   const client = (await isAlive(node.socket)) ? apiClient(node.socket) : undefined
-  // If root's node is the one running on this machine, fail: saving the change for this user's node would have no
-  // effect on it.
+  // If the node on this machine belongs to root, fail: a change saved for this user's node would not affect it.
   if (client === undefined && flags.sandbox === undefined && intendedRootNode(node) !== undefined)
-    throw notRunning(node, flags)
+    throw nodeNotRunningError(node, flags)
   const previousStatus = client === undefined ? undefined : await responseJson(client.status.$get())
   const { config: saved } = loadConfig({ dataDir: node.dataDir }, env)
   // Compute the saved patch separately: peers allowed only by a flag of the running node must not be saved for later

@@ -10,14 +10,14 @@ import { INSTALLED_IN } from '../../../core/installation.ts'
 import { KEYS, SEAWEED_MISSING, startSeaweed } from '../../../files/buckets/_seaweed.ts'
 import { listen } from '../../../files/web/_server.ts'
 import type { JobResult } from '../../../jobs/job.ts'
-import { whyNot } from '../../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { makePlace, swarm } from '../_harness.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 
 const RELEASE_0_3 = 'ce02738c'
 const git = execa({ cwd: INSTALLED_IN, reject: false, buffer: false })
 const noHistory = (await git`git cat-file -e ${RELEASE_0_3}`).failed ? `the commit ${RELEASE_0_3}` : undefined
-const missing = SEAWEED_MISSING ?? noHistory ?? (await whyNot())
+const missing = SEAWEED_MISSING ?? noHistory ?? (await unavailableReason())
 const it = missing ? test.serial.skip : test.serial
 const NEEDS = missing ? ` (needs ${missing})` : ''
 

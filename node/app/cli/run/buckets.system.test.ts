@@ -8,13 +8,13 @@ import { execa } from 'execa'
 import { stringify } from 'yaml'
 import { KEYS, SEAWEED_MISSING, startSeaweed } from '../../../files/buckets/_seaweed.ts'
 import { listen } from '../../../files/web/_server.ts'
-import { whyNot } from '../../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { socketPath } from '../../http/socket.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { makePlace, swarm } from '../_harness.ts'
 import { INSTALLED_IN } from '../../../core/installation.ts'
 
-const missing = SEAWEED_MISSING ?? (await whyNot())
+const missing = SEAWEED_MISSING ?? (await unavailableReason())
 const it = missing ? test.serial.skip : test.serial
 const SMALL = ['--ray', 'none', '--cpus', '1', '--memory', '300MB']
 const COPY = ['--', 'sh', '-c', 'cp $SWARM_DATA/d/a $SWARM_OUTPUT/a']

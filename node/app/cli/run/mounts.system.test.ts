@@ -7,11 +7,11 @@ import test, { type ExecutionContext } from 'ava'
 import { stringify } from 'yaml'
 import { hostLayer, miniImage } from '../../../files/images/_mini-image.ts'
 import { savedImages } from '../../../files/images/file/_saved.ts'
-import { whyNot } from '../../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { makePlace, swarm } from '../_harness.ts'
 
-const missing = existsSync('/usr/bin/rsync') ? await whyNot() : 'rsync: scripts/setup/test-programs.sh'
+const missing = existsSync('/usr/bin/rsync') ? await unavailableReason() : 'rsync: scripts/setup/test-programs.sh'
 const it = missing ? test.serial.skip : test.serial
 const NEEDS = missing ? ` (needs ${missing})` : ''
 const SMALL = ['-y', '--cpus', '1', '--memory', '300MB']

@@ -1,7 +1,7 @@
 /** `swarm run`: submits a program as a job, follows it, and exits with the program's exit code. */
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
-import { withShipped } from '../../../core/installation.ts'
+import { resolveShippedPath } from '../../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -101,8 +101,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { flags, args, output, env } = invocation
   const shouldConfirm = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const request = { ...options, fields: flags, command: args, env, confirm: shouldConfirm }
-  const { body: described, project, notes, warnings } = await describeJob(request)
-  const dir = workingDirOf(described)
+  const { body: describedJob, project, notes, warnings } = await describeJob(request)
+  const dir = workingDirOf(describedJob)
   const marks = options.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
@@ -114,18 +114,18 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const swarmVariables = options.hasOwnVariables === true ? Object.keys(options.variables ?? {}) : []
   const outgoing = {
-    job: described,
-    variables: Object.keys(described.env).filter((name) => !swarmVariables.includes(name))
+    job: describedJob,
+    variables: Object.keys(describedJob.env).filter((name) => !swarmVariables.includes(name))
   }
-  if ('dir' in described.source)
+  if ('dir' in describedJob.source)
     await confirmSecrets(
       { flags, output: options.terminal ?? output },
-      [{ ...described.source, job: described }],
+      [{ ...describedJob.source, job: describedJob }],
       options.passwordWarnings
     )
   const audience = await chooseAudience(client, { flags, output: options.terminal ?? output }, [outgoing])
-  const recipe = { ...described.recipe, flags: { ...described.recipe?.flags, ...audience } }
-  let submission: Submission = { ...described, ...marks, ...audience, recipe }
+  const recipe = { ...describedJob.recipe, flags: { ...describedJob.recipe?.flags, ...audience } }
+  let submission: Submission = { ...describedJob, ...marks, ...audience, recipe }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)
@@ -217,7 +217,7 @@ async function withJobFile(rawInvocation: Invocation<RunFlags>): Promise<{
   if (first === undefined || !isYamlFile(first)) return { invocation: rawInvocation }
   const { readJobFile, withFlags } = await import('../../submit/job-file.ts')
   const { flags: userFlags, args: commandArgs } = flagsAroundFile('run', rawInvocation.flags, rest, addRunFlags)
-  const file = readJobFile(withShipped(first), rawInvocation.env, userFlags)
+  const file = readJobFile(resolveShippedPath(first), rawInvocation.env, userFlags)
   const { flags, label } = withFlags(file, userFlags)
   const args = commandArgs.length > 0 ? commandArgs : file.command
   const output = processOutput((flags as CommonFlags).json === true)

@@ -1,4 +1,7 @@
-/** `swarm serve list`, `show`, `scale`, `stop` and `schema`. */
+/**
+ * `swarm serve list`, `show`, `scale`, `stop` and `schema`. `requestCommand` builds a command from one API request, and
+ * its `telling` callback prints the response as text.
+ */
 import { responseJson } from '../../http/client.ts'
 import type { JoinedView } from '../../../workloads/serving/joined.ts'
 import type { ServiceView } from '../../../workloads/serving/setup.ts'

@@ -27,7 +27,10 @@ export class DowntimePrompt {
     return this.#activePrompt !== undefined
   }
 
-  /** Prompts once if capacity is lacking (`lacksRoom`), and cancels the prompt if capacity becomes available. */
+  /**
+   * Call with each update of the service. Prompts once if capacity is lacking (`lacksRoom`), and cancels the prompt if
+   * capacity becomes available.
+   */
   see({ name, lacksRoom }: ServiceView): void {
     if (lacksRoom !== true) return this.close()
     if (this.#wasAsked) return

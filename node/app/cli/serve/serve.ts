@@ -25,7 +25,7 @@ import { noteForget } from '../../connection/forget-note.ts'
 import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
-import { RPC_RISK, splitLines } from '../../format/split.ts'
+import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
 import { costText, rateText } from '../../format/cost.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
@@ -38,10 +38,14 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const spec = readService(flags, args, env, await fetchModelMetadata(args, node.config, env, flags), (text) =>
     warn(output.err, text)
   )
-  const { body: described, project, warnings } = await describeService(spec, env, (text) => output.err.line(text))
+  const {
+    body: describedService,
+    project,
+    warnings
+  } = await describeService(spec, env, (text) => output.err.line(text))
   for (const warning of warnings) warn(output.err, warning)
-  const { job } = described
-  const body = { ...described, ...(flags.replace === true ? { mayPause: true } : {}) }
+  const { job } = describedService
+  const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
   await confirmSecrets(invocation, [body])
@@ -59,17 +63,18 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
     view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', noun: 'job', ...view.fineTuning }],
     'replica'
   )
-  // Warn now, because a detached command exits before the providers are known.
+  // A model split across providers requires them to trust each other. Warn now, because a detached command exits before
+  // the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
-    warn(output.err, `this split may include strangers. ${RPC_RISK}`)
+    warn(output.err, `this split may include strangers. ${RPC_RISK_WARNING}`)
   printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)
   return await untilReady(client, output, view, flags.detach === true)
 }
 
 /**
- * The service's jobs and the user's variable names, for the privacy prompt. Variables that Swarm sets for the engine
- * are omitted.
+ * Describes the data that providers will receive, for the privacy prompt: the service's jobs and the names of the
+ * user's variables. Variables that Swarm sets for the engine are omitted.
  */
 function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocation<ServeFlags>): Outgoing[] {
   const userVariables = [...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')), ...(flags.envFile ?? [])]
@@ -114,7 +119,8 @@ async function untilReady(
   const canPrompt = canAsk(output)
   try {
     while (!isDetached && !isSettled(view)) {
-      // Clear the live status line to make way for the prompt.
+      // `lacksRoom` means that no provider has capacity for the new version beside the old one. Clear the live status
+      // line to make way for the downtime prompt.
       if (canPrompt && view.lacksRoom === true) steps.now('')
       if (canPrompt) downtimePrompt.see(view)
       if (!downtimePrompt.isOpen) {

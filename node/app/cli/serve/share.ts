@@ -13,7 +13,7 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago, count, dateTime } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
-import { ifGiven, time, whole } from '../../submit/job/values.ts'
+import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 
 interface LimitFlags {
   requestsPerMinute?: string
@@ -24,9 +24,9 @@ interface LimitFlags {
 
 function limitsOf({ requestsPerMinute, tokensPerDay, maxRequests, expires }: LimitFlags) {
   return {
-    requestsPerMinute: ifGiven(requestsPerMinute, (value) => whole('--requests-per-minute', value, 1, 1e9)),
-    tokensPerDay: ifGiven(tokensPerDay, (value) => whole('--tokens-per-day', value, 1, 1e15)),
-    maxRequests: ifGiven(maxRequests, (value) => whole('--max-requests', value, 1, 100_000)),
+    requestsPerMinute: ifGiven(requestsPerMinute, (value) => readInteger('--requests-per-minute', value, 1, 1e9)),
+    tokensPerDay: ifGiven(tokensPerDay, (value) => readInteger('--tokens-per-day', value, 1, 1e15)),
+    maxRequests: ifGiven(maxRequests, (value) => readInteger('--max-requests', value, 1, 100_000)),
     expiresAt: ifGiven(expires, (value) => Date.now() + time('--expires', value))
   }
 }

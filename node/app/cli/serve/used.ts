@@ -4,6 +4,9 @@ import { table, type TableSink } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { duration } from '../../format/units.ts'
 
+/**
+ * On a narrow terminal, a column is truncated to no less than `least` characters, or dropped in order of `leaveOut`.
+ */
 const COLUMNS = [
   { head: 'WHO', least: 8 },
   { head: 'MODEL', least: 8, leaveOut: 1 },

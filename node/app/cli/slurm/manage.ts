@@ -9,7 +9,7 @@ import { count } from '../../format/units.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { PoolNode } from './pool-node.ts'
 import { allocationsOf } from './prepare.ts'
-import { removeGivenTokens } from './token.ts'
+import { removeCopiedTokens } from './token.ts'
 import { follow, printAllocations, reasonsOf, viewOf } from './views.ts'
 
 const MAX_FAILURE_AGE_MS = 3 * DAY_MS
@@ -19,18 +19,18 @@ export async function listProviders({ flags, env, output }: Invocation<object>):
   const { out, err } = output
   const allocations = allocationsOf((await findNode(flags, env)).dataDir)
   const logs = await allocations.logs()
-  const listed = await allocations.list()
+  const knownAllocations = await allocations.list()
   for (const { id, ageMs } of logs) {
-    if (ageMs > MAX_FAILURE_AGE_MS || listed.some((one) => one.id === id)) continue
+    if (ageMs > MAX_FAILURE_AGE_MS || knownAllocations.some((one) => one.id === id)) continue
     const pastAllocation = await allocations.ended(id)
-    if (pastAllocation.phase === 'failed') listed.push(pastAllocation)
+    if (pastAllocation.phase === 'failed') knownAllocations.push(pastAllocation)
   }
-  listed.sort((a, b) => Number(a.id) - Number(b.id))
-  const views = await Promise.all(listed.map((one) => viewOf(allocations, one)))
-  const node = new PoolNode(allocations.folder)
-  const status = await node.status()
+  knownAllocations.sort((a, b) => Number(a.id) - Number(b.id))
+  const views = await Promise.all(knownAllocations.map((one) => viewOf(allocations, one)))
+  const poolNode = new PoolNode(allocations.folder)
+  const status = await poolNode.status()
   const pool = status?.provider.pool
-  const warnings = status?.warnings ?? [(await node.explainAbsence()) ?? []].flat()
+  const warnings = status?.warnings ?? [(await poolNode.explainAbsence()) ?? []].flat()
   if (output.json) return printJson(output, { allocations: views, pool, warnings })
   for (const warning of warnings) warn(err, plain(warning))
   if (pool !== undefined) out.line(plain(poolLine(pool)))
@@ -52,11 +52,11 @@ export async function stopProviders({ flags, args, env, output }: Invocation<obj
   // Stop the pool first, or it would replace the stopped providers.
   const poolStopped = isAll && (await new PoolNode(allocations.folder).stop())
   if (poolStopped) err.line('stopped the pool')
-  const listed = await allocations.list()
-  const unknownId = args.find((id) => !listed.some((one) => one.id === id))
+  const knownAllocations = await allocations.list()
+  const unknownId = args.find((id) => !knownAllocations.some((one) => one.id === id))
   if (unknownId !== undefined)
     throw new UsageError(`'${plain(unknownId)}' is not one of Swarm's current allocations`, 'see `swarm slurm list`')
-  const chosen = listed.filter(({ id, isActive }) => isActive && (isAll || args.includes(id)))
+  const chosen = knownAllocations.filter(({ id, isActive }) => isActive && (isAll || args.includes(id)))
   const ids = chosen.map(({ id }) => id)
   await allocations.cancel(chosen.filter(({ phase }) => phase === 'pending' || phase === 'failed'))
   await allocations.askToLeave(chosen.filter(({ phase }) => phase === 'running'))
@@ -68,7 +68,8 @@ export async function stopProviders({ flags, args, env, output }: Invocation<obj
       `${count(stillActive.length, 'allocation')} did not end`,
       `scancel ${stillActive.join(' ')}`
     )
-  if (isAll && !(await allocations.list()).some(({ isActive }) => isActive)) await removeGivenTokens(allocations.folder)
+  if (isAll && !(await allocations.list()).some(({ isActive }) => isActive))
+    await removeCopiedTokens(allocations.folder)
   if (output.json) return printJson(output, { stopped: ids, poolStopped })
   for (const line of reasonsOf(views.filter(({ phase }) => phase === 'failed'))) warn(err, line)
   err.line(ids.length === 0 ? 'no allocations are left' : `ended ${count(ids.length, 'allocation')}: ${ids.join(', ')}`)

@@ -67,10 +67,10 @@ export class PoolNode {
     throw internalError('ERR_SLURM', `the pool was started on ${host}`, hint)
   }
 
-  async start(description: object, settings: Record<string, string>): Promise<BackgroundNode> {
+  async start(poolConfig: object, settings: Record<string, string>): Promise<BackgroundNode> {
     // Reuse the previous port: after a crash, the pool's providers reconnect to it.
     const port = await freePort((await this.#address())?.port ?? 0).catch(() => freePort(0))
-    await replaceFile(this.#configFile, `${JSON.stringify(description, null, 2)}\n`)
+    await replaceFile(this.#configFile, `${JSON.stringify(poolConfig, null, 2)}\n`)
     const { TMPDIR, SWARM_METRICS_PORT } = process.env
     const poolEnv = {
       SWARM_POOL: this.#configFile,
@@ -87,7 +87,10 @@ export class PoolNode {
     return started
   }
 
-  /** Returns whether it was running. @throws CliError */
+  /**
+   * Returns whether the node was running.
+   * @throws CliError
+   */
   async stop(): Promise<boolean> {
     await this.checkHost()
     const pid = (await this.status())?.pid

@@ -1,13 +1,13 @@
 /** `swarm slurm pool`: starts a node that submits allocations while jobs wait. */
 import { parseClaimedGpus, isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { formatDuration } from '../../../core/text/duration.ts'
-import { slurm } from '../../../jobs/pool/slurm/client.ts'
+import { runSlurmCommand } from '../../../jobs/pool/slurm/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { time, whole } from '../../submit/job/values.ts'
+import { time, readInteger } from '../../submit/job/values.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { PoolNode } from './pool-node.ts'
 import { type AllocationFlags, prepare, printDryRun } from './prepare.ts'
@@ -35,20 +35,20 @@ export async function startPool(invocation: Invocation<PoolFlags>): Promise<void
   const { allocations, script, env, longestJob, setUp } = await prepare(invocation, request)
   if (flags.dryRun === true) return printDryRun(output, allocations.sbatchFlags(request.flags, 0), script)
   const { folder } = allocations
-  const node = new PoolNode(folder)
+  const poolNode = new PoolNode(folder)
   const stopCommand = `swarm slurm stop${nodeSelectionFlags(flags)}`
-  await node.checkHost()
-  if ((await node.status()) !== undefined)
+  await poolNode.checkHost()
+  if ((await poolNode.status()) !== undefined)
     throw internalError(
       'ERR_NODE_RUNS',
       'a pool is already running',
       `\`${stopCommand}\` stops it; a second one needs --data-dir`
     )
-  await slurm('sbatch', ['--test-only', ...request.flags], { input: script })
+  await runSlurmCommand('sbatch', ['--test-only', ...request.flags], { input: script })
   await setUp()
   const provider = { gpus, claimed: claimGpus !== '', cpus, memoryMib, maxTime: longestJob }
-  const started = await node.start({ ...policy, ...provider, slurm: { folder, flags: request.flags, script } }, env)
-  const status = await node.status()
+  const started = await poolNode.start({ ...policy, ...provider, slurm: { folder, flags: request.flags, script } }, env)
+  const status = await poolNode.status()
   if (output.json) return printJson(output, { ...started, status })
   for (const warning of status?.warnings ?? []) warn(output.err, plain(warning))
   output.err.line(`the pool submits up to ${count(policy.max, 'allocation')} while jobs wait`)
@@ -58,8 +58,8 @@ export async function startPool(invocation: Invocation<PoolFlags>): Promise<void
 
 function policyOf({ max, idle = '2m', startTimeout = '1h' }: PoolFlags) {
   return {
-    // One less than the limit, because the pool's own node joins with the token too.
-    max: whole('--max', max, 1, MAX_PROVIDERS - 1),
+    // One less than the number of nodes that a join token admits, because the pool's own node joins with the token too.
+    max: readInteger('--max', max, 1, MAX_PROVIDERS - 1),
     idle: formatDuration(time('--idle', idle, ['1s', '1d'])),
     startTimeout: formatDuration(time('--start-timeout', startTimeout, ['1m', '7d']))
   }

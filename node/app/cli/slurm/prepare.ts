@@ -9,7 +9,7 @@ import { COMMANDS_FOLDER, INSTALLED_IN, IS_PACKAGE } from '../../../core/install
 import { CONSENT, CONSENT_HINT } from '../../../core/offering/sandbox.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 import { Allocations } from '../../../jobs/pool/slurm/allocations.ts'
-import { slurm } from '../../../jobs/pool/slurm/client.ts'
+import { runSlurmCommand } from '../../../jobs/pool/slurm/client.ts'
 import { relayFile } from '../../../network/login-relay/file.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -17,7 +17,7 @@ import { setUpIfFresh } from '../../connection/join-token.ts'
 import { shellWord } from '../../format/text.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
-import { longestJobMs, takesOrdinaryJobs } from '../../daemon/slurm/times.ts'
+import { longestJobMs, fitsDefaultTimeLimit } from '../../daemon/slurm/times.ts'
 import { shareCode } from '../../daemon/slurm/code.ts'
 import type { Request } from './request.ts'
 import { providerSettings } from './settings.ts'
@@ -66,26 +66,26 @@ export async function prepare(invocation: Invocation<AllocationFlags>, request: 
   const { scratch, name = 'slurm' } = flags
   if (scratch !== undefined && !/^[/$]/.test(scratch))
     throw new UsageError('--scratch needs an absolute path', 'name a directory of the compute nodes, like /local')
-  const killWait = Number(/^KillWait\s*= (\d+)/m.exec(await slurm('scontrol', ['show', 'config']))?.[1] ?? 30)
-  const loaded = await loadConfigWithConsent(invocation)
-  const allocations = allocationsOf(loaded.config.dataDir)
+  const killWait = Number(/^KillWait\s*= (\d+)/m.exec(await runSlurmCommand('scontrol', ['show', 'config']))?.[1] ?? 30)
+  const loadedConfig = await loadConfigWithConsent(invocation)
+  const allocations = allocationsOf(loadedConfig.config.dataDir)
   const { folder } = allocations
-  const token = tokenFile(invocation, loaded, folder)
-  const env = { ...providerSettings(loaded), SWARM_NAME: name, SWARM_JOIN_TOKEN_FILE: token.path }
+  const token = tokenFile(invocation, loadedConfig, folder)
+  const env = { ...providerSettings(loadedConfig), SWARM_NAME: name, SWARM_JOIN_TOKEN_FILE: token.path }
   const { minutes, gpus } = request
   const args = { folder, minutes, gpus, 'kill-wait': killWait, ...(scratch === undefined ? {} : { scratch }) }
   const script = batchScript({ ...env, SWARM_LOGIN_RELAY: relayFile(invocation.env) }, args)
   const longestMs = longestJobMs(minutes * MINUTE_MS, killWait)
   const longestJob = `${Math.max(1, Math.floor(longestMs / MINUTE_MS))}m`
-  if (!takesOrdinaryJobs(longestMs))
+  if (!fitsDefaultTimeLimit(longestMs))
     warn(
       output.err,
       `with ${minutes}m, providers take only jobs whose limit fits into the time left, at most \`swarm run --max-time ${longestJob}\`; for maps and other jobs without a limit, use --time 2h or more`
     )
   const setUp = async (): Promise<void> => {
-    takeOwnership(loaded.config.dataDir, 'slurm')
+    takeOwnership(loadedConfig.config.dataDir, 'slurm')
     await makeFolder(folder, 0o700)
-    await setUpIfFresh({ ...loaded.config, offer: true }, output.err)
+    await setUpIfFresh({ ...loadedConfig.config, offer: true }, output.err)
     await token.write()
     await allocations.removeOldLogs(await allocations.list())
     output.err.line("preparing Swarm's files for the compute nodes …")
@@ -114,9 +114,9 @@ exec ${command.map(shellWord).join(' ')}
 async function loadConfigWithConsent({ flags, env, output }: Invocation<AllocationFlags>): Promise<LoadedConfig> {
   const { dataDir, apiSocket, allow, name } = flags
   const load = (sandbox?: string): LoadedConfig => loadConfig({ dataDir, apiSocket, allow, name, sandbox }, env)
-  const loaded = load(flags.sandbox)
-  if (loaded.config.sandbox !== 'full' || process.getuid?.() === 0) return loaded
-  if (loaded.sources.sandbox === 'default' && (await askSandboxConsent(output))) return load('auto')
+  const loadedConfig = load(flags.sandbox)
+  if (loadedConfig.config.sandbox !== 'full' || process.getuid?.() === 0) return loadedConfig
+  if (loadedConfig.sources.sandbox === 'default' && (await askSandboxConsent(output))) return load('auto')
   throw new UsageError('allocations lack the privileges for the full sandbox', `add --sandbox auto (${CONSENT_HINT})`)
 }
 

@@ -4,7 +4,10 @@ import { settingOf } from '../../../core/config/setting.ts'
 import { configuredPrice, isPaid } from '../../../core/offering/price.ts'
 import { UsageError } from '../../command/errors.ts'
 
-/** These settings either describe the Swarm node on the login node, or come from the join token or the allocation. */
+/**
+ * Settings that are not passed on. They either describe the Swarm node on the login node, or come from the join token
+ * or the allocation.
+ */
 const NOT_PASSED: readonly ConfigKey[] = [
   'monthlyLimit',
   ...(['dataDir', 'apiSocket', 'eventLog', 'environmentsDir', 'name', 'notify', 'only', 'projectKey'] as const),

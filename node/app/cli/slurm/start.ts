@@ -4,7 +4,7 @@ import type { Invocation } from '../../command/command.ts'
 import { internalError } from '../../command/errors.ts'
 import { nodeSelectionFlags } from '../../connection/connect.ts'
 import { count } from '../../format/units.ts'
-import { ifGiven, whole } from '../../submit/job/values.ts'
+import { ifGiven, readInteger } from '../../submit/job/values.ts'
 import { printJson } from '../../terminal/output.ts'
 import { type AllocationFlags, prepare, type PreparedSubmission, printDryRun } from './prepare.ts'
 import { requestOf } from './request.ts'
@@ -20,10 +20,10 @@ export async function startProviders(
 ): Promise<void> {
   const { flags, args, output } = invocation
   const { err, out } = output
-  const allocationCount = whole('--count', flags.count ?? 1, 1, MAX_PROVIDERS)
+  const allocationCount = readInteger('--count', flags.count ?? 1, 1, MAX_PROVIDERS)
   const request = requestOf(args, {
     time: flags.time,
-    gpus: ifGiven(flags.gpus, (text) => (isNoGpu(text) ? 0 : whole('--gpus', text, 0, 64)))
+    gpus: ifGiven(flags.gpus, (text) => (isNoGpu(text) ? 0 : readInteger('--gpus', text, 0, 64)))
   })
   const prepared = await prepare(invocation, request)
   const { allocations, script } = prepared

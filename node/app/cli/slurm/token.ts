@@ -22,8 +22,8 @@ export interface TokenFile {
 }
 
 /**
- * Uses the join token from the environment, or else a token issued by the user's node on this machine. @throws
- * UsageError
+ * Uses the join token from the environment, or else a token issued by the user's node on this machine.
+ * @throws UsageError
  */
 export function tokenFile(invocation: Invocation<object>, loaded: LoadedConfig, folder: string): TokenFile {
   const text = joinTokenFromEnv(loaded, invocation.env)
@@ -55,7 +55,7 @@ async function writeOwnToken(invocation: Invocation<object>, path: string): Prom
 }
 
 /** Deletes the copies of other nodes' tokens. */
-export async function removeGivenTokens(folder: string): Promise<void> {
+export async function removeCopiedTokens(folder: string): Promise<void> {
   for (const name of await readdir(folder).catch(() => []))
     if (/^token-[0-9a-f]{8}$/.test(name)) await rm(join(folder, name), { force: true })
 }

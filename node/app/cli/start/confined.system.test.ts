@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { defaultDataDir } from '../../../core/config/paths.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
 import { findEnvironment } from '../../../lease/environment/environment.ts'
-import { allPids, commandLine, identify, signalProcess } from '../../../machine/privileged/host/process-table.ts'
+import { allPids, commandLine, identifyProcess, signalProcess } from '../../../machine/privileged/host/process-table.ts'
 import { readText } from '../../../machine/privileged/host/read.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { confinementProblem } from '../../../machine/privileged/monitor/support.ts'
@@ -55,7 +55,7 @@ confinable(`${NEEDS} a detached node with its socket elsewhere gives up root, an
   const started = await swarm(...START, '--no-offer', '--detach', '--json', '--api-socket', socket).ended
   t.is(started.code, 0, started.stderr)
   const { pid, status } = JSON.parse(started.stdout) as { pid: number; status: NodeStatus }
-  const monitor = identify(pid)
+  const monitor = identifyProcess(pid)
   t.teardown(() => void (monitor && signalProcess(monitor, 'SIGKILL')))
   t.like(status, { pid, confined: true, installed: { newer: undefined } })
   const node = nodePid()

@@ -37,8 +37,8 @@ export async function previewOffer(loaded: LoadedConfig, env: NodeJS.ProcessEnv)
 
 async function previewPool(config: Config, path: string): Promise<OfferPreview> {
   const file = (await import('../../../jobs/pool/file.ts')).readPoolFile(path)
-  const { expectedOffer } = await import('../../../jobs/pool/offer.ts')
-  return { units: expectedOffer(config, file, '').units, poolMax: file.max, problems: [], missing: [] }
+  const { expectedCapabilities } = await import('../../../jobs/pool/offer.ts')
+  return { units: expectedCapabilities(config, file, '').units, poolMax: file.max, problems: [], missing: [] }
 }
 
 function blockingProblems(reports: readonly Report[]): OfferPreview['missing'] {

@@ -36,19 +36,23 @@ export interface StartFlags {
   dryRun?: true
 }
 
-/** Resolves when the node exits or, with `--detach`, when it is ready. @throws CliError if a node is already running */
+/**
+ * Resolves when the node exits or, with `--detach`, when it is ready.
+ * @throws CliError if a node is already running
+ */
 export async function start(invocation: Invocation<StartFlags>): Promise<number> {
   const { flags, output, env, command } = invocation
+  // Set only in a confined node, which receives its startup state from the privileged monitor that launched it.
   const handoverState = handover()
   if (handoverState !== undefined)
     return await runNode(resumeStart(handoverState), processOutput(output.json, env), flags)
   const configFlags = { ...givenFlags(command), dataDir: flags.dataDir, apiSocket: flags.apiSocket }
-  let loaded = loadConfig(configFlags, env)
-  const { config, warnings } = loaded
+  let loadedConfig = loadConfig(configFlags, env)
+  const { config, warnings } = loadedConfig
   for (const warning of [...bareTimeWarnings(configFlags), ...warnings]) warn(output.err, warning)
   if (flags.dryRun === true) {
     const { previewOffer, printOffer } = await import('./offer.ts')
-    printOffer(output, config, await previewOffer(loaded, env))
+    printOffer(output, config, await previewOffer(loadedConfig, env))
     return ExitCode.ok
   }
   const socket = configuredSocket(config)
@@ -56,23 +60,28 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
   if (config.confine) await (await import('../../setup/confinement.ts')).excludeConfinedNode(config.dataDir)
   checkOwnership(config.dataDir)
   if (config.confine) await (await import('../../daemon/confine.ts')).checkConfinable(config)
-  const hasNewToken = await takeJoinToken(loaded, env, output.err)
-  if (hasNewToken) loaded = loadConfig(configFlags, env)
-  if (membershipIn(loaded.config) !== undefined) {
-    // A confined node can write its own membership.
+  const hasNewToken = await takeJoinToken(loadedConfig, env, output.err)
+  if (hasNewToken) loadedConfig = loadConfig(configFlags, env)
+  if (membershipIn(loadedConfig.config) !== undefined) {
+    // This node joined with a token, so it is set up unattended. But a confined node can forge its membership file, so
+    // in a data directory that one has used, only a new token triggers the setup.
     if (hasNewToken || !hasRootSettings(config.dataDir)) await setUpIfFresh(config, output.err)
   } else if (canAsk(output) && !isRestartedProcess(env)) {
     const { askBeforeStart } = await import('../network/questions.ts')
-    if (await askBeforeStart(output.err, loaded)) loaded = loadConfig(configFlags, env)
+    if (await askBeforeStart(output.err, loadedConfig)) loadedConfig = loadConfig(configFlags, env)
   }
   if (flags.detach === true) return await startDetached(invocation, config, socket)
-  loaded = await withFreePort(loaded, output.err)
-  if (!loaded.config.confine)
-    return await runNode({ loaded: { ...loaded, config: withSafeLayers(loaded.config) }, socket }, output, flags)
+  loadedConfig = await withFreePort(loadedConfig, output.err)
+  if (!loadedConfig.config.confine)
+    return await runNode(
+      { loaded: { ...loadedConfig, config: withSafeLayers(loadedConfig.config) }, socket },
+      output,
+      flags
+    )
   const { execMonitor, checkConfinable } = await import('../../daemon/confine.ts')
   // The user has just enabled confinement at a prompt, so it has not been checked yet.
-  if (!config.confine) await checkConfinable(loaded.config)
-  return await execMonitor(loaded, socket, env)
+  if (!config.confine) await checkConfinable(loadedConfig.config)
+  return await execMonitor(loadedConfig, socket, env)
 }
 
 async function runNode({ loaded, ...startOptions }: StartState, output: Output, flags: CommonFlags): Promise<number> {

@@ -5,7 +5,7 @@ import { formerly } from '../../command/help.ts'
 
 const PIPELINE = new Argument('<pipeline>', 'name of a pipeline')
 
-export function addStepsCommands(program: Command): void {
+export function addPipelineCommands(program: Command): void {
   const loadManage = () => import('./manage.ts')
   const add = subcommandAdder(
     formerly('steps', subcommandAdder(program)('pipeline', 'manage pipelines started with `swarm run steps.yaml`'))

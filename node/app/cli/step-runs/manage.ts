@@ -1,4 +1,7 @@
-/** `swarm pipeline list`, `show`, `stop` and `remove`. */
+/**
+ * `swarm pipeline list`, `show`, `stop` and `remove`. The API calls a pipeline `steps`. Each command sends one request,
+ * and its `telling` callback prints the response as text.
+ */
 import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { requestCommand } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'

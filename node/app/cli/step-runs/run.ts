@@ -1,6 +1,9 @@
-/** `swarm run steps.yaml` and `swarm pipeline watch`: start or resume a pipeline, and follow it until it finishes. */
+/**
+ * `swarm run steps.yaml` and `swarm pipeline watch`: start or resume a pipeline, and follow it until it finishes. The
+ * API and its types call a pipeline `steps`.
+ */
 import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
-import { withShipped } from '../../../core/installation.ts'
+import { resolveShippedPath } from '../../../core/installation.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
@@ -42,7 +45,7 @@ export async function runSteps(rawInvocation: Invocation<RunFlags>): Promise<num
       `--dry-run is for a single job, but ${file} is a pipeline`,
       'use it with the command of a single step'
     )
-  return await startSteps(invocation, readStepsFile(withShipped(file), flags, env))
+  return await startSteps(invocation, readStepsFile(resolveShippedPath(file), flags, env))
 }
 
 export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBody): Promise<number> {
@@ -65,9 +68,9 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     body.steps.map(({ job }) => job)
   )
   for (const step of body.steps) {
-    const { body: described, project, warnings } = await describeWorkload(step, env)
+    const { body: describedStep, project, warnings } = await describeWorkload(step, env)
     for (const warning of warnings) warn(output.err, `${step.name}: ${warning}`)
-    step.job = { ...audience, ...described.job }
+    step.job = { ...audience, ...describedStep.job }
     printPackages(output.err, project)
   }
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
@@ -82,12 +85,12 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     return await follow(client, output, view, flags.detach === true)
   } catch (error) {
     if (!isUnreachableError(error)) throw error
-    return await giveUp(client, output, view.name)
+    return await stopUnreachablePipeline(client, output, view.name)
   }
 }
 
 /** Stops a pipeline with a step that stays unreachable. The calling script gets the exit code of a failed step. */
-async function giveUp(client: ApiClient, output: Output, name: string): Promise<number> {
+async function stopUnreachablePipeline(client: ApiClient, output: Output, name: string): Promise<number> {
   warn(
     output.err,
     `stopping the pipeline because of a step: ${CANCELED_WHILE_UNREACHABLE}; use --detach to outlast an outage`

@@ -26,7 +26,7 @@ export function stepTable(sink: Sink, { steps }: StepsView, now: number): string
   ])
 }
 
-/** Status text for a running step, keyed by the phase of its job. */
+/** Status text for a running step, keyed by the phase of its job (the step's `doing` field). */
 const JOB_PHASE_TEXTS: Readonly<Record<string, string>> = {
   running: 'running',
   finishing: 'saving the result',

@@ -1,4 +1,7 @@
-/** Shows a running study: on a terminal as a table that is updated in place, elsewhere as a line for each change. */
+/**
+ * The board displays a running study: on a terminal as a table that is updated in place, elsewhere as a line for each
+ * change.
+ */
 import { shortNumber } from '../../../workloads/studies/tables.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { plain } from '../../format/text.ts'
@@ -27,6 +30,7 @@ function terminalBoard(sink: Sink): Board {
 }
 
 function boardLines(sink: Sink, view: StudyView): string[] {
+  // The phase 'asked' means that a trial's parameters were requested from the searcher, but it has not started yet.
   const ended = view.trials.filter(({ phase }) => phase !== 'running' && phase !== 'stopping' && phase !== 'asked')
   const active = view.trials.filter((trial) => !ended.includes(trial))
   const best = ended.filter(({ number }) => number === view.best)

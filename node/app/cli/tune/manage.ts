@@ -71,8 +71,8 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
   // Each trial installs its own packages, so the other trials can have different package changes.
   const changes = new Set(result.packageChanges)
   for (const job of new Set(view.trials.flatMap((trial) => trial.job ?? []))) {
-    const other = await responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
-    for (const change of other?.packageChanges ?? []) changes.add(change)
+    const trialJob = await responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
+    for (const change of trialJob?.packageChanges ?? []) changes.add(change)
   }
   printPackageChanges(output.err, [...changes])
   printMissingOutputs(

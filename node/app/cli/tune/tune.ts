@@ -1,6 +1,6 @@
 /** `swarm tune study.yaml`, `resume` and `watch`: start or resume a study, and follow it until it finishes. */
 import { responseJson, type ApiClient } from '../../http/client.ts'
-import { withShipped } from '../../../core/installation.ts'
+import { resolveShippedPath } from '../../../core/installation.ts'
 import type { StudyView } from '../../../workloads/studies/view.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
@@ -23,7 +23,8 @@ import { describeWorkload } from '../../submit/describe.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
 
 /**
- * Starts a study, or resumes an earlier study with the same name. @throws UsageError, CliError, and the node's errors
+ * Starts a study, or resumes an earlier study with the same name.
+ * @throws UsageError, CliError, and the node's errors
  */
 export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const { flags, args, output, env } = invocation
@@ -38,7 +39,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const studyFile = readStudyFile(withShipped(file), flags, env, (text) => warn(output.err, text))
+  const studyFile = readStudyFile(resolveShippedPath(file), flags, env, (text) => warn(output.err, text))
   const { body, project, warnings } = await describeWorkload(studyFile, env)
   const { job } = body
   for (const warning of warnings) warn(output.err, warning)

@@ -14,7 +14,10 @@ const MAX_SHOWN_FILES = 5
 /** Large, because the whole changelog is read from git's stdout. */
 const MAX_OUTPUT_BYTES = 64 * 2 ** 20
 
-/** Fetches the newest commit without changing the working tree. @throws CliError with a suggested command */
+/**
+ * Fetches the newest commit without changing the working tree.
+ * @throws CliError with a suggested command
+ */
 export async function prepareClone(root: string): Promise<PreparedUpdate> {
   const gitCommand = `git -C ${shellWord(root)}`
   if (!existsSync(join(root, '.git')))
@@ -95,7 +98,10 @@ function pullHint(problem: string, gitCommand: string): string {
   return `try it yourself: ${gitCommand} pull --ff-only`
 }
 
-/** Runs git with English error messages. @throws Error with the first line of its stderr */
+/**
+ * Runs git with English error messages.
+ * @throws Error with the first line of its stderr
+ */
 async function git(root: string, ...args: string[]): Promise<string> {
   const { env, ...user } = asOwner(root)
   const options = {

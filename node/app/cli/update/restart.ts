@@ -58,8 +58,8 @@ export async function restartNode(
       true,
       `the running node stays at ${installed.running}. To restart it: ${SUGGESTED_COMMANDS.swarm} update --yes${nodeFlags}, or use --drain to let hosted jobs finish first`
     )
-  // Release the current copy of the code, so that the node can put the new copy at the same path, where Node's compile
-  // cache already covers the modules.
+  // Swarm may run from a snapshot of its code (`COPY`). Release this command's snapshot, so that the node can put the
+  // new one at the same path, where the compile cache of Node.js already covers the modules.
   if (COPY !== undefined) releaseCopy(ROOT)
   if (flags.drain === true) {
     const { result } = await drain(client, { deadlineMs, stop: true, restart: true, err })

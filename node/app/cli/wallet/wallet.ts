@@ -18,7 +18,10 @@ import { responseJson, type ApiClient } from '../../http/client.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 
-/** Longer than one request of the deposit search takes, since that search prints its own progress. */
+/**
+ * `withdraw` searches the chain for deposits in several requests, and prints its own progress after each. This delay is
+ * longer than one such request takes.
+ */
 const PROGRESS_NOTE_DELAY_MS = 8_000
 
 async function connect(invocation: Invocation<object>): Promise<ApiClient> {

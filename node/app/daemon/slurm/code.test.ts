@@ -2,7 +2,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { shareCode, sharedCode } from './code.ts'
+import { shareCode, sharedCodeDir } from './code.ts'
 
 test('an edited clone gets a new copy, and the old one stays while allocations run', async (t) => {
   const root = fs.mkdtempSync(join(tmpdir(), 'swarm-slurm-code-'))
@@ -12,7 +12,7 @@ test('an edited clone gets a new copy, and the old one stays while allocations r
     fs.writeFileSync(join(root, 'package.json'), text)
     await shareCode({ root, isPackage: false }, root, async () => isInUse)
     for (const name of fs.readdirSync(join(root, 'code'))) fs.utimesSync(join(root, 'code', name), 0, 0)
-    return join(await sharedCode(root), 'package.json')
+    return join(await sharedCodeDir(root), 'package.json')
   }
   const first = await share('first', false)
   const second = await share('second', true)

@@ -9,16 +9,19 @@ import { versionLine } from '../../../core/installation.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 
 const CURRENT_COPY_FILE = 'current'
-/** A newer copy may belong to a concurrent command that has not submitted its allocation yet. */
+/**
+ * Younger copies are not deleted, since they may belong to a concurrent command that has not submitted its allocation
+ * yet.
+ */
 const MIN_COPY_AGE_MS = 30 * MINUTE_MS
 
 /**
- * Makes sure that the shared copy is up to date, and deletes unused ones. @param isInUse whether allocations may still
- * be running from earlier copies
+ * Makes sure that the shared copy is up to date, and deletes unused ones.
+ * @param isInUse whether allocations may still be running from earlier copies
  */
 export async function shareCode(source: Source, folder: string, isInUse: () => Promise<boolean>): Promise<void> {
   const codeDir = join(folder, 'code')
-  let copy = await sharedCode(folder).catch(() => undefined)
+  let copy = await sharedCodeDir(folder).catch(() => undefined)
   if (copy === undefined || !isCopyOf(source, copy)) {
     // Use a new directory: `useCopy` cannot see processes on other hosts, and would replace a copy that is in use.
     copy = await useCopy(source, join(codeDir, randomUUID().slice(0, 8)), versionLine)
@@ -33,6 +36,6 @@ export async function shareCode(source: Source, folder: string, isInUse: () => P
   }
 }
 
-export async function sharedCode(folder: string): Promise<string> {
+export async function sharedCodeDir(folder: string): Promise<string> {
   return await readFile(join(folder, 'code', CURRENT_COPY_FILE), 'utf8')
 }

@@ -8,8 +8,8 @@ import { GIVEN_COPY } from '../../../core/code/copies.ts'
 import { FIRST_START } from '../../../core/offering/lifetime.ts'
 import { formatDuration, MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
 import { Allocations, PROVIDER_LEFT_LINE, PROVIDER_STARTED_LINE } from '../../../jobs/pool/slurm/allocations.ts'
-import { slurm } from '../../../jobs/pool/slurm/client.ts'
-import { sharedCode } from './code.ts'
+import { runSlurmCommand } from '../../../jobs/pool/slurm/client.ts'
+import { sharedCodeDir } from './code.ts'
 import { runProvider } from './provider.ts'
 import { resourceVariables } from './resources.ts'
 import { resolveScratchDir, makeDataDir, removeAbandoned, removeDataDir } from './scratch.ts'
@@ -36,7 +36,8 @@ const gpus = Number(values.gpus)
 async function remainingMs(): Promise<number> {
   const options = { variables: { SLURM_TIME_FORMAT: '%s' }, signal: AbortSignal.timeout(15 * SECOND_MS) }
   const end =
-    env['SLURM_JOB_END_TIME'] ?? (await slurm('squeue', ['-h', '-j', id, '-o', '%e'], options).catch(() => ''))
+    env['SLURM_JOB_END_TIME'] ??
+    (await runSlurmCommand('squeue', ['-h', '-j', id, '-o', '%e'], options).catch(() => ''))
   return (Number(end) * SECOND_MS || performance.timeOrigin + Number(values.minutes) * MINUTE_MS) - Date.now()
 }
 
@@ -50,7 +51,7 @@ async function runAllocation(stop: AbortSignal): Promise<number> {
   env['TMPDIR'] = scratchDir
   await removeAbandoned(scratchDir)
   const times = providerTimeLimits(await remainingMs(), Number(values['kill-wait']))
-  const codeDir = await sharedCode(values.folder)
+  const codeDir = await sharedCodeDir(values.folder)
   const dataDir = await makeDataDir(scratchDir)
   const settings = {
     SWARM_NAME: `${env['SWARM_NAME']?.slice(0, 31 - id.length)}-${id}`,
@@ -81,7 +82,7 @@ async function runAllocation(stop: AbortSignal): Promise<number> {
 
 const stopping = new AbortController()
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => stopping.abort())
-// A full home directory must not stop the provider.
+// Ignore write errors: the log is usually in the home directory, and a full disk there must not stop the provider.
 process.stderr.on('error', () => {}).write(`${PROVIDER_STARTED_LINE}\n`)
 try {
   process.exitCode = await runAllocation(stopping.signal)

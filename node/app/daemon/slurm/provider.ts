@@ -25,7 +25,10 @@ export interface ProviderOptions {
   onReady: (status: NodeStatus) => Promise<void>
 }
 
-/** Resolves with the node's exit code. Never settles before the node has exited. @throws SlurmError */
+/**
+ * Resolves with the node's exit code. Never settles before the node has exited.
+ * @throws SlurmError
+ */
 export async function runProvider(options: ProviderOptions): Promise<number> {
   const { dataDir, env, stop, stopMs } = options
   if (stop.aborted) return 0

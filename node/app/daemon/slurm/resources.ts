@@ -8,7 +8,8 @@ export interface ComputeNode {
 }
 
 /**
- * Returns the variables to set or unset in the batch script's environment. @param gpus the number of GPUs requested
+ * Returns the variables to set or unset in the batch script's environment.
+ * @param gpus the number of GPUs requested
  * @throws SlurmError
  */
 export function resourceVariables(env: NodeJS.ProcessEnv, gpus: number, host: ComputeNode): NodeJS.ProcessEnv {

@@ -18,7 +18,8 @@ const DELETE_TIMEOUT_MS = 120_000
 
 /**
  * Returns the scratch directory. Expands environment variables in `--scratch` on the compute node, since many sites
- * have per-job directories. @throws SlurmError
+ * have per-job directories.
+ * @throws SlurmError
  */
 export function resolveScratchDir(scratchFlag: string, env: NodeJS.ProcessEnv): string {
   const expanded = scratchFlag.replaceAll(/\$(?:\w+|\{\w+\})/g, (reference) => {
@@ -29,7 +30,10 @@ export function resolveScratchDir(scratchFlag: string, env: NodeJS.ProcessEnv): 
   return expanded || env['SLURM_TMPDIR'] || env['TMPDIR'] || '/tmp'
 }
 
-/** The name contains this pid, so that other providers can detect an abandoned directory. @throws SlurmError */
+/**
+ * The name contains this pid, so that other providers can detect an abandoned directory.
+ * @throws SlurmError
+ */
 export async function makeDataDir(scratchDir: string): Promise<string> {
   try {
     await makeFolder(scratchDir, 0o700)
@@ -60,7 +64,8 @@ export async function removeAbandoned(scratchDir: string): Promise<void> {
 }
 
 export async function removeDataDir(dataDir: string): Promise<void> {
-  // Process sandboxes are outside the data directory, which holds the only record of their paths.
+  // Sandboxes of the `process` level keep their files outside the data directory. Remove them first, since the data
+  // directory holds the only record of their paths.
   const sandboxRecords = (): Traces => new Traces(join(dataDir, 'host', LEVELS.process.stateDir))
   await Promise.allSettled(
     sandboxRecords()

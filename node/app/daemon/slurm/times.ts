@@ -21,6 +21,6 @@ export function longestJobMs(limitMs: number, killWaitSeconds: number): number {
 }
 
 /** Whether `longestMs` is enough for jobs without --max-time. */
-export function takesOrdinaryJobs(longestMs: number): boolean {
+export function fitsDefaultTimeLimit(longestMs: number): boolean {
   return fitsIn({ termMs: DEFAULT_TERM_MS }, longestMs)
 }

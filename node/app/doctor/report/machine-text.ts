@@ -24,7 +24,8 @@ const SYSTEM_PATH =
 const PLAIN_PYTHON = /^(?:python)?[\d.]*$/
 
 export function redactMachineText(text: string, { config, env }: Pick<CheckContext, 'config' | 'env'>): string {
-  // Paths known from the config and the environment are replaced literally, so any characters in them are covered.
+  // Paths known from the config and the environment are first replaced literally, so any characters in them are
+  // covered. Their placeholder `/own` is itself a path, which `withoutPaths` then redacts.
   const privatePaths = [ROOT, tmpdir(), ...Object.values(config), ...Object.values(env)]
     .filter((value): value is string => typeof value === 'string' && /^\/.+\//.test(value) && !SYSTEM_PATH.test(value))
     .concat(config.python === undefined || PLAIN_PYTHON.test(config.python) ? [] : config.python)

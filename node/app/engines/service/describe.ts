@@ -10,7 +10,10 @@ import { fetchModelMetadata } from './model.ts'
 import { readService, type ServiceBody } from './submission.ts'
 import { commandWarnings, type Described, describeWorkload } from '../../submit/describe.ts'
 
-/** Builds the service from an API request, as `swarm serve` would when run in `folder`. @throws UsageError */
+/**
+ * Builds the service from an API request, as `swarm serve` would when run in `folder`.
+ * @throws UsageError
+ */
 export async function requestedService(
   { folder, job = {}, model, ...otherFields }: z.output<typeof RunServiceSchema>,
   config: Pick<Config, 'modelHub'>,
@@ -30,7 +33,8 @@ export async function requestedService(
 }
 
 /**
- * Adds the Python project's details to a service. @param onNotice receives the notice about a third-party engine build
+ * Adds the Python project's details to a service.
+ * @param onNotice receives the notice about a third-party engine build
  */
 export async function describeService(
   service: ServiceBody,

@@ -8,7 +8,7 @@ import type { KnownModel } from '../../../files/models/known-model.ts'
 import { plainName } from '../../../jobs/fields/kinds.ts'
 import { withoutSingleJobFields } from '../../../jobs/job.ts'
 import { UsageError } from '../../command/errors.ts'
-import { withShipped } from '../../../core/installation.ts'
+import { resolveShippedPath } from '../../../core/installation.ts'
 import { isYamlFile } from '../../submit/after-file.ts'
 import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf, readPart, withBudgetUnit } from '../../submit/job/needs.ts'
@@ -104,7 +104,7 @@ export function readService(
   const fields = readPart('service', flags, label)
   const budgetCurrency = flags.budget === undefined ? undefined : writtenUnit(flags.budget)
   return {
-    // A program's name may not be valid in a URL.
+    // The default name comes from the program. Sanitize it, since it may not be valid in a URL.
     name: flags.name === undefined ? (plainName.read?.(name) ?? 'job') : readAs(plainName, label('name'), name),
     ...(isHubAddress(first) && cliFlags.name === undefined ? { namedAfter: parseHubAddress(first).repository } : {}),
     ...(tuning === undefined ? {} : { tuning: withLimitUnit(tuning, budgetCurrency ?? limitUnitOf(submission.needs)) }),
@@ -125,7 +125,10 @@ function readServiceFile(
   warn?: Warn
 ): ServiceInput {
   const fields = VERBATIM_FIELDS.flatMap((field) => [`job.${field}`, `fineTuning.job.${field}`])
-  const { value, at } = readYamlFile(withShipped(file), ServiceFileSchema, { asWritten: fields, secret: ['job.env'] })
+  const { value, at } = readYamlFile(resolveShippedPath(file), ServiceFileSchema, {
+    asWritten: fields,
+    secret: ['job.env']
+  })
   const { job: fileJob, fineTuning: section, ...serviceFields } = withoutUnset(value, cliFlags)
   const job = jobWithoutUnset(fileJob, cliFlags)
   const parts = jobParts(job, resolve(file), (path) => at(['job', ...path]), env)

@@ -17,7 +17,7 @@ import { ifGiven } from '../../submit/job/values.ts'
 import { isLocal } from '../../../jobs/fields/kinds.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
-import { withOwnRule } from '../../submit/job/own-rule.ts'
+import { withStricterOnly } from '../../submit/job/own-rule.ts'
 import { limitUnitOf } from '../../../jobs/fields/limit-unit.ts'
 
 const MODEL_HINT = "the name of one of the job's datasets, or a model on the Hugging Face Hub such as ORG/NAME"
@@ -104,11 +104,11 @@ export function readTuning(
       'use one of its datasets, or add egress: internet for a model from the Hugging Face Hub'
     )
   const parts = jobParts(trainingJobFile, file, (path) => at(['fineTuning', 'job', ...path]), env)
-  const trainingOnlyRule = (section.job as JobFile | undefined)?.only
+  const trainingAudience = (section.job as JobFile | undefined)?.only
   const flags = {
     ...parts.flags,
     ...omitUndefined({
-      only: withOwnRule(cliFlags, trainingOnlyRule, label('job', 'only')).only,
+      only: withStricterOnly(cliFlags, trainingAudience, label('job', 'only')).only,
       forget: cliFlags.forget
     }),
     ray: NO_RAY,
@@ -147,7 +147,8 @@ export function withLimitUnit(tuning: TuningBody, limitUnit: string | undefined)
 /** The flags that the command still needs for the engine to load LoRA adapters at runtime. */
 function missingFlags(engine: TuningEngine, command: string): string[] {
   if (engine === TuningEngine.restart) return []
-  // If SGLang starts without an adapter, it needs their size up front. The rank matches `finetune.py`.
+  // If SGLang starts without an adapter, it needs the rank and target modules of future adapters up front. The rank
+  // matches `finetune.py`.
   const sglangSizeFlags = ['--max-lora-rank 16', '--lora-target-modules all']
   const isSized = engine !== TuningEngine.sglang || command.includes('--lora-paths')
   return ['--enable-lora', ...(isSized ? [] : sglangSizeFlags)].filter(

@@ -26,13 +26,13 @@ export interface DescribedTraining extends Described<Submission> {
 /** @throws UsageError, CliError */
 export async function describeTraining(
   { address, file, flags: userFlags }: TrainingRequest,
-  reading: ExamplesContext & { env: NodeJS.ProcessEnv },
+  context: ExamplesContext & { env: NodeJS.ProcessEnv },
   probe: Probe
 ): Promise<DescribedTraining> {
-  const { env } = reading
+  const { env } = context
   const withoutFolder = (text: string): string => text.replaceAll(`${dirname(file)}/`, '')
-  const model = await fetchModelMetadata([address], reading, env)
-  const training = await readTraining(address, file, userFlags, reading, model).catch((cause: unknown) => {
+  const model = await fetchModelMetadata([address], context, env)
+  const training = await readTraining(address, file, userFlags, context, model).catch((cause: unknown) => {
     throw cause instanceof UsageError ? new UsageError(withoutFolder(cause.message), cause.hint, { cause }) : cause
   })
   const { flags, variables, memory, sets } = training

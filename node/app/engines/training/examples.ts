@@ -48,7 +48,7 @@ export interface ExampleSet {
   findings: Findings
 }
 
-interface Rules {
+interface ReadRules {
   columns: ColumnMap
   template: string | undefined
 }
@@ -57,7 +57,7 @@ interface Rules {
 export async function readExamples(
   name: SetName,
   location: string,
-  rules: Rules,
+  rules: ReadRules,
   context: ExamplesContext
 ): Promise<ExampleSet> {
   const onProgress = (examples: number): void =>

@@ -55,7 +55,10 @@ export function exportsOf({ export: flagValues = [] }: FinetuneFlags): ExportFor
   return EXPORT_FORMATS.filter((format) => formats.includes(format))
 }
 
-/** Parses `--validation 5%` as 0.05. Undefined if the flag names a file. @throws UsageError */
+/**
+ * Parses `--validation 5%` as 0.05. Undefined if the flag names a file.
+ * @throws UsageError
+ */
 export function validationShare(validation: string | undefined): number | undefined {
   if (validation === undefined || !/^[-\d.,]+ ?%?$/.test(validation) || existsSync(validation)) return undefined
   const share = validation.endsWith('%') ? Number(`${validation.slice(0, -1).trim()}e-2`) : NaN

@@ -55,7 +55,10 @@ export interface Training {
   sets: ExampleSet[]
 }
 
-/** @param model the model's metadata, if the hub responded @throws UsageError */
+/**
+ * @param model the model's metadata, if the hub responded
+ * @throws UsageError
+ */
 export async function readTraining(
   address: string,
   file: string,

@@ -82,6 +82,7 @@ export class Forwarding {
     if (state === this.#lastReportedState) return
     this.#lastReportedState = state
     if (!isRunning) return this.#emit({ type: 'waiting', phase })
+    // In `roles`, the lead is called 'driver'.
     const lead = members.findIndex(({ roles }) => roles.includes('driver'))
     this.#emit({ type: 'running', attempt, providers: members.map(({ name }) => name), lead })
   }

@@ -9,7 +9,7 @@ import { join } from '../../../files/transfer/bridge.ts'
 export interface Forward {
   /** The port inside the job. */
   port: number
-  /** See `PortTarget`. */
+  /** The rank of the member to connect to. See `PortTarget`. */
   rank?: number | undefined
   /** The local port. Default: the same number as `port`. 0 means any free port. */
   local?: number | undefined
@@ -89,7 +89,7 @@ export class PortListener {
 async function listen(port: number): Promise<Server> {
   const server = createServer({ allowHalfOpen: true })
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  // Keep this listener attached: a later accept failure also emits 'error', and must not crash the node.
+  // Keep this error handler attached: a later accept failure also emits 'error', and must not crash the node.
   server.on('error', reject)
   server.listen(port, HOST, resolve)
   await promise

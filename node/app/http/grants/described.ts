@@ -1,7 +1,7 @@
 /**
  * With a confined node, the client handles `/v1/run/` requests itself, building the full submission as the CLI always
- * does. That reads env files, virtual environments, credentials and project files from anywhere, and a file hidden from
- * the node would silently change the job.
+ * does. Building it reads env files, virtual environments, credentials and project files from anywhere. A confined node
+ * may not see those files, which would silently change the job.
  */
 import { requestedJob, requestedMap, requestedStudy } from '../../submit/requests.ts'
 import type { Described } from '../../submit/describe.ts'

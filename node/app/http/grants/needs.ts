@@ -29,12 +29,12 @@ export const GRANT_RETENTION_MS = 30 * 86_400_000
 /** Above this many files, as from a shell glob, their parent directories are granted instead. Each grant is a mount. */
 const MAX_SINGLE_FILES = 64
 
-export interface Needs {
+export interface GrantNeeds {
   /** The paths to grant. */
   wanted: RequestedGrant[]
   /**
-   * The owner that takes over the grants once the node has accepted the request. Grants marked `isBrief` end with the
-   * request.
+   * Each grant has an owner, such as a workload, and ends when that owner is released. This is the owner that takes
+   * over the grants once the node has accepted the request. Grants marked `isBrief` end with the request.
    */
   heir?: Pick<Grant, 'owner' | 'endsAt'>
 }
@@ -46,16 +46,16 @@ const OWNER_KINDS = { maps: 'map', studies: 'study', steps: 'pipeline', services
 const CODE_DIRS = ['dist', 'node', 'node_modules', 'proto', 'protocol', 'scripts']
 const BUCKET_LOGIN = 'bucket login'
 
-function route<S extends z.ZodType>(schema: S, needs: (body: z.output<S>) => Needs | Promise<Needs>) {
-  return async (body: unknown): Promise<Needs> => await needs(check(schema, body))
+function route<S extends z.ZodType>(schema: S, needs: (body: z.output<S>) => GrantNeeds | Promise<GrantNeeds>) {
+  return async (body: unknown): Promise<GrantNeeds> => await needs(check(schema, body))
 }
 
-export const GRANTS_BY_ROUTE: Readonly<Record<string, (body: unknown) => Promise<Needs>>> = {
+export const GRANTS_BY_ROUTE: Readonly<Record<string, (body: unknown) => Promise<GrantNeeds>>> = {
   'POST /v1/jobs': route(SubmitSchema, async (job) => {
     const { source, output, needs } = job
-    const packed =
+    const sourceGrants =
       'dir' in source ? await folderGrants(source.dir, ...source.alsoFrom) : forRequestOnly(readGrants(source.archive))
-    const wanted = [...packed, ...forRequestOnly(await environmentGrants(job)), ...dataGrants(job)]
+    const wanted = [...sourceGrants, ...forRequestOnly(await environmentGrants(job)), ...dataGrants(job)]
     if (job.dryRun) return { wanted }
     wanted.push(job.reserveOutput === true ? { path: dirname(output), access: 'write' } : writeGrant(output))
     return { wanted, heir: jobsOwner(needs.termMs + (job.waitMs ?? 0)) }
@@ -173,10 +173,10 @@ function forRequestOnly(wanted: RequestedGrant[]): RequestedGrant[] {
   return wanted.map((one) => ({ ...one, isBrief: true }))
 }
 
-function jobsOwner(termMs: number): NonNullable<Needs['heir']> {
+function jobsOwner(termMs: number): NonNullable<GrantNeeds['heir']> {
   return { owner: 'jobs', endsAt: Date.now() + termMs + GRANT_RETENTION_MS }
 }
 
-function ownedByName(kind: keyof typeof OWNER_KINDS, { name }: { name: string }, wanted: RequestedGrant[]): Needs {
+function ownedByName(kind: keyof typeof OWNER_KINDS, { name }: { name: string }, wanted: RequestedGrant[]): GrantNeeds {
   return { wanted, heir: { owner: `${OWNER_KINDS[kind]} ${name}` } }
 }

@@ -5,7 +5,7 @@ import { asCaller, CALLER_HEADER, callerHeaders } from '../../../core/caller-env
 import { homeOf } from '../../../files/archive/git-repository.ts'
 import { describeError } from '../../schema/errors.ts'
 import { NodeUnreachableError, unixFetch } from '../unix-fetch.ts'
-import { askMonitor } from './monitor.ts'
+import { callMonitor } from './monitor.ts'
 import { GRANT_RETENTION_MS, GRANTS_BY_ROUTE, grantOwnerAt } from './needs.ts'
 
 /** A refused grant is returned as an error response, like the node's own errors. */
@@ -30,7 +30,7 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
     const owner = grantOwnerAt(pathname)
     const response = await send(request)
     if (owner !== undefined && (response.ok || response.status === 404))
-      await askMonitor(dataDir, { type: 'release', owner })
+      await callMonitor(dataDir, { type: 'release', owner })
     return response
   }
   if (pathname.startsWith('/v1/run/')) {
@@ -49,9 +49,10 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
     .catch(() => undefined)
   const { wanted, heir } = await needsOf(body)
   if (wanted.length === 0) return await send(request)
-  // The grants outlive this process if it dies, because the node may still have accepted the request.
+  // The grants are first owned by this request, and handed over to their `heir` once it is accepted. They outlive this
+  // process if it dies, because the node may still have accepted the request.
   const owner = `request ${randomBytes(6).toString('hex')}`
-  await askMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid, endsAt: Date.now() + GRANT_RETENTION_MS })
+  await callMonitor(dataDir, { type: 'add', owner, wanted, pid: process.pid, endsAt: Date.now() + GRANT_RETENTION_MS })
   let response: Response | undefined
   try {
     response = await send(request)
@@ -59,9 +60,9 @@ async function route(dataDir: string, send: typeof fetch, request: Request): Pro
   } finally {
     // Ignore a failed release: the response matters more, and the grants expire anyway.
     const newOwner = response?.ok === false ? undefined : heir
-    const released = askMonitor(dataDir, { type: 'release', owner, heir: newOwner }).catch(() => {})
-    // Wait for the handover to a workload, which must own its grants before it can be removed. For an accepted job,
-    // nothing depends on it.
+    const released = callMonitor(dataDir, { type: 'release', owner, heir: newOwner }).catch(() => {})
+    // A workload (a `heir` without `endsAt`) must own its grants before it can be removed, so wait for that handover.
+    // For an accepted job, nothing depends on it.
     if (response?.ok !== true || (heir !== undefined && heir.endsAt === undefined)) await released
   }
 }

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { COMMANDS_FOLDER } from '../../../core/installation.ts'
-import { unreachable } from '../unix-fetch.ts'
+import { nodeUnreachableError } from '../unix-fetch.ts'
 
 export async function sendGranting(dataDir: string, socket: string, request: Request): Promise<Response> {
   const { method, url, signal } = request
@@ -25,7 +25,7 @@ export async function sendGranting(dataDir: string, socket: string, request: Req
   const running = promisify(execFile)(join(COMMANDS_FOLDER, 'swarm'), args, { signal, maxBuffer: Infinity })
   running.child.stdin?.on('error', () => {}).end(input)
   const { stdout } = await running.catch((cause: Error) => {
-    throw unreachable(socket, cause)
+    throw nodeUnreachableError(socket, cause)
   })
   const { status, body } = JSON.parse(stdout) as { status: number; body: string }
   return new Response(body, { status, headers: { 'content-type': 'application/json' } })

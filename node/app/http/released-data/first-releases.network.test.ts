@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import OpenAI from 'openai'
-import { readNetworkText } from '../../../core/networks/invitation.ts'
+import { decodeNetworkInvitation } from '../../../core/networks/invitation.ts'
 import { networkFingerprintOf } from '../../../core/networks/networks.ts'
 import { isNodeFileName } from '../../../core/store/node-files.ts'
 import { startOld, unpackOld } from '../../../jobs/_released.ts'
@@ -52,7 +52,7 @@ test('nodes of 0.3.0 keep their friends, bans and projects, and meet again in th
   t.like(await responseJson(ann.client.people.$get()), answered(dir, 'ann-people'))
   t.like(await responseJson(ann.client.people.projects.$get()), answered(dir, 'ann-people-projects'))
 
-  const { secret } = readNetworkText(printed(dir, 'network.txt').split('\n').at(-1) ?? '')
+  const { secret } = decodeNetworkInvitation(printed(dir, 'network.txt').split('\n').at(-1) ?? '')
   for (const { node } of [olga, ann])
     t.like(await node.status(), { network: 'lab', networkMark: networkFingerprintOf(secret) })
   await eventually(async () =>

@@ -1,4 +1,8 @@
-/** Routes under `/v1/data`: named datasets, and credentials for hubs, registries and buckets. */
+/**
+ * Routes under `/v1/data`: named datasets, and credentials for hubs, registries and buckets. A dataset's rule (`only`)
+ * limits the providers that may receive it. `/admit` checks files against these rules before they are sent to a running
+ * job or another node.
+ */
 import { Hono } from 'hono'
 import type { ApiContext } from '../context.ts'
 import {
@@ -25,14 +29,16 @@ export function dataRoutes({ node }: ApiContext) {
         path,
         only !== undefined && parseRule(only) !== undefined ? only : undefined
       )
+      // Jobs with this dataset that may use more providers than its new rule allows.
       const lessRestrictedJobs = await node.datasetRules.apply(name)
       return c.json({ ...dataset, widerJobs: lessRestrictedJobs.length === 0 ? undefined : lessRestrictedJobs }, 201)
     })
     .post('/admit', accept('json', DataAdmitSchema), async (c) => {
       const { job, path, morePaths = [], rank } = c.req.valid('json')
-      // Throws if the job has no such member to copy to. Check that first, because an admission cannot be undone.
+      // Throws if the job has no such member to copy to. Check that first, because `datasetRules.admit` cannot be
+      // undone.
       if (job !== undefined) memberAt(await node.findJob(job), rank)
-      for (const one of [path, ...morePaths]) checkGranted(one)
+      for (const filePath of [path, ...morePaths]) checkGranted(filePath)
       await node.datasetRules.admit(job, [path, ...morePaths])
       return c.json({ admitted: true, paths: 1 + morePaths.length })
     })

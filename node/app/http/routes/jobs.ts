@@ -1,4 +1,7 @@
-/** Routes below `/v1/jobs`: the jobs that this node requested. */
+/**
+ * Routes under `/v1/jobs`: the jobs that this node requested. `/story` is a job's full event history, and `/road` its
+ * shorter timeline.
+ */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { HttpBindings } from '@hono/node-server'
 import { Hono } from 'hono'

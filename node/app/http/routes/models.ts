@@ -31,26 +31,26 @@ export function modelRoutes(context: ApiContext) {
   const finetuneBody = accept('json', FinetuneSchema)
   return new Hono()
     .post('/run/model/quote', serveBody, async (c) => {
-      const { service, warnings } = await serviceOf(context, c.req.valid('json'))
+      const { service, warnings } = await buildServiceSubmission(context, c.req.valid('json'))
       const limits = { budgetMicro: service.budgetMicroPerHour }
       return c.json({ ...(await quoteOf(node, service.job, limits)), summary: service.name, warnings })
     })
     .post('/run/model', serveBody, async (c) => {
-      const { service, notes, warnings } = await serviceOf(context, c.req.valid('json'))
+      const { service, notes, warnings } = await buildServiceSubmission(context, c.req.valid('json'))
       const job = { ...service.job, ...omitUndefined({ prices: c.req.valid('json').prices }) }
       return c.json({ ...(await beginWorkload(node, services, { ...service, job }, notes)), warnings }, 201)
     })
     .post('/uploads/:upload/finetune/quote', upload, finetuneBody, async (c) => {
       const folder = uploads.folder(c.req.valid('param').upload)
       using scratch = await scratchFolder()
-      const { job, summary, warnings } = await trainingOf(
+      const { job, summary, warnings } = await buildTrainingJob(
         context,
         folder,
         c.req.valid('json'),
         scratch,
         c.req.raw.signal
       )
-      const exposure = await examplesExposure(node, job)
+      const exposure = await trainingDataWarnings(node, job)
       return c.json({ ...(await quoteOf(node, job)), summary, warnings: [...exposure, ...warnings] })
     })
     .post('/uploads/:upload/finetune', upload, finetuneBody, async (c) => {
@@ -58,7 +58,7 @@ export function modelRoutes(context: ApiContext) {
       const input = c.req.valid('json')
       const { signal } = c.req.raw
       using scratch = await scratchFolder()
-      const { job, notes, warnings } = await trainingOf(context, uploads.folder(id), input, scratch, signal)
+      const { job, notes, warnings } = await buildTrainingJob(context, uploads.folder(id), input, scratch, signal)
       const submitted = await submitJob(node, { ...job, prices: input.prices }, signal, notes)
       // `swarm finetune --resume` reads the examples again.
       await uploads.keep(id)
@@ -66,7 +66,7 @@ export function modelRoutes(context: ApiContext) {
     })
 }
 
-async function serviceOf(
+async function buildServiceSubmission(
   { services, modelHub }: ApiContext,
   { model, prices: _, ...flags }: z.output<typeof ServeModelSchema>
 ) {
@@ -88,7 +88,7 @@ async function scratchFolder() {
   return new Scratch(join(cacheFolder(process.env), 'swarm', 'finetune'))
 }
 
-async function trainingOf(
+async function buildTrainingJob(
   { node, modelHub }: ApiContext,
   folder: string,
   { model, file, prices: _, ...flags }: z.output<typeof FinetuneSchema>,
@@ -122,7 +122,8 @@ async function quoteOf(
   return { prices, ...omitUndefined({ unitsPerJob, isPriceCeiling, maxCostMicro }) }
 }
 
-async function examplesExposure(node: SwarmNode, job: z.output<typeof SubmitSchema>): Promise<string[]> {
+/** Warns if strangers' providers could receive the training examples. */
+async function trainingDataWarnings(node: SwarmNode, job: z.output<typeof SubmitSchema>): Promise<string[]> {
   if (job.only !== undefined) return []
   const data = job.data.flatMap(({ path = '', convertedFrom = path }) =>
     isHubAddress(path) ? [] : { name: 'examples', path: convertedFrom }

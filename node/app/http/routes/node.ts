@@ -1,4 +1,7 @@
-/** Routes about the node itself: status, dashboard, peers, metrics, events, the network file, and shutdown. */
+/**
+ * Routes about the node itself: status, dashboard (`page` in the context), peers, metrics, events, the network file
+ * that the maintainers sign, and shutdown.
+ */
 import { join } from 'node:path'
 import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'

@@ -14,8 +14,8 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
   return new Hono()
     .post('/job', accept('json', RunJobSchema), async (c) => {
       const { requestedJob } = await import('../../submit/requests.ts')
-      const described = await requestedJob(c.req.valid('json'), requestEnv())
-      return c.json(await submitDescribed(node, described, c.req.raw.signal).catch(described.onRefused), 201)
+      const submission = await requestedJob(c.req.valid('json'), requestEnv())
+      return c.json(await submitDescribed(node, submission, c.req.raw.signal).catch(submission.onRefused), 201)
     })
     .post('/map', accept('json', RunMapSchema), async (c) => {
       const { requestedMap } = await import('../../submit/requests.ts')
@@ -32,7 +32,7 @@ export function runRoutes({ node, modelHub, maps, studies, services }: ApiContex
     })
     .post('/service', accept('json', RunServiceSchema), async (c) => {
       const { requestedService } = await import('../../engines/service/describe.ts')
-      // The node's `modelHub` setting takes precedence over the caller's hub.
+      // The node's `modelHub` setting takes precedence over the model hub in the caller's environment.
       const env = modelHub === undefined ? requestEnv() : withCallerPython()
       const { body, notes, warnings } = await requestedService(c.req.valid('json'), { modelHub }, env)
       return c.json(

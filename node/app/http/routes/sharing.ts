@@ -12,8 +12,8 @@ export function sharingRoutes({ services }: ApiContext) {
       c.json(await services.sharing.addKey(c.req.valid('json')), 201)
     )
     .post('/invitations', accept('json', InviteSchema), async (c) => {
-      const { service, ...plan } = c.req.valid('json')
-      return c.json(await services.sharing.invite(service, plan), 201)
+      const { service, ...keyOptions } = c.req.valid('json')
+      return c.json(await services.sharing.invite(service, keyOptions), 201)
     })
     .delete('/keys/:name', name, async (c) => {
       await services.sharing.removeKey(c.req.valid('param').name)

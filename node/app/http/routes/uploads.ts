@@ -12,8 +12,9 @@ import { accept, acceptBytes } from '../validate.ts'
 export const UploadParam = z.object({ upload: z.string().regex(/^[0-9a-f]{32}$/, 'must be the id of an upload') })
 const UploadFileQuery = z.object({ path: z.string().min(1).max(4096) })
 /**
- * Kept out of `AgainSchema`'s flags: a repeated job has files and variables that the dashboard must not be able to send
- * to other providers.
+ * These fields choose the providers that may see a job, and whether they delete it afterwards. They are not among
+ * `AgainSchema`'s flags, because the dashboard must not be able to send a resubmitted job's files and variables to
+ * other providers.
  */
 const PRIVACY_FIELDS = { only: z.string().max(4096).optional(), forget: z.boolean().optional() }
 /** `gpus` has the syntax of `swarm run --gpus`. */
@@ -26,7 +27,7 @@ const UploadRunSchema = z.object({
 })
 
 /** Matches the file upload route, which is exempt from the body size limit because it streams to disk. */
-export const UPLOADED_FILE = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
+export const FILE_UPLOAD_PATH = /^\/v1\/uploads\/[0-9a-f]{32}\/file$/
 
 export function uploadRoutes({ node, uploads }: ApiContext) {
   const upload = accept('param', UploadParam)
@@ -42,8 +43,8 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
       const { command, flags, keep = false, ...privacy } = c.req.valid('json')
       const { uploadedJob } = await import('../../submit/requests.ts')
       const request = { command, env: withCallerPython(), isKept: keep }
-      const described = await uploadedJob(uploads.folder(id), { ...flags, ...omitUndefined(privacy) }, request)
-      const submitted = await submitDescribed(node, described, c.req.raw.signal)
+      const submission = await uploadedJob(uploads.folder(id), { ...flags, ...omitUndefined(privacy) }, request)
+      const submitted = await submitDescribed(node, submission, c.req.raw.signal)
       await (keep ? uploads.keep(id) : uploads.remove(id))
       return c.json(submitted, 201)
     })
@@ -53,12 +54,12 @@ export function uploadRoutes({ node, uploads }: ApiContext) {
     })
     .post('/notebooks', accept('json', NotebookSchema), async (c) => {
       const { gpus, ...privacy } = c.req.valid('json')
-      const { notebookIn } = await import('../../submit/notebook.ts')
+      const { buildNotebookJob } = await import('../../submit/notebook.ts')
       const id = await uploads.begin()
       try {
         const flags = omitUndefined({ gpus: gpus || undefined, ...privacy })
-        const described = await notebookIn(uploads.folder(id), flags, withCallerPython())
-        return c.json(await submitDescribed(node, described, c.req.raw.signal), 201)
+        const submission = await buildNotebookJob(uploads.folder(id), flags, withCallerPython())
+        return c.json(await submitDescribed(node, submission, c.req.raw.signal), 201)
       } finally {
         await uploads.remove(id)
       }

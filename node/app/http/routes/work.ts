@@ -1,4 +1,4 @@
-/** Routes for studies, maps and pipelines, which share one interface. */
+/** Routes for studies, maps and pipelines (`steps` in the API), which share one interface. */
 import { Hono } from 'hono'
 import * as z from 'zod'
 import type { ApiContext } from '../context.ts'
@@ -26,8 +26,8 @@ function nameParam<const One extends string>(paramName: One) {
 }
 
 /**
- * @param paramName the name of the path parameter, such as `study` @param listField the name of the list response's
- * field, such as `studies`
+ * @param paramName the name of the path parameter, such as `study`
+ * @param listField the name of the list response's field, such as `studies`
  */
 function workRoutes<
   const One extends string,

@@ -26,6 +26,7 @@ export interface Extras extends PartOf<'job'> {
 export interface PackageChoice {
   /** The selected extras and groups. Present only if the project's package files should be read. */
   sets?: PackageSets | undefined
+  /** The launcher that the command starts with, such as `uv run`. */
   runner?: ReturnType<typeof runnerOf>
   /** The requirements files after the first. */
   moreFiles?: string[] | undefined
@@ -99,9 +100,9 @@ function readLocal({ requirements = [], ignoreLocal }: FieldFlags, label: LabelO
 
 function readRequirements({ requirements = [] }: FieldFlags, flag: string): string[] {
   const paths = [requirements].flat()
-  if (paths.some((one) => isNone(one)))
+  if (paths.some((path) => isNone(path)))
     throw new UsageError(`${flag}: none cannot be combined with a file`, 'remove one of them')
-  const files = [...new Set(paths.map((one) => resolveExistingPath(flag, one, 'file')))]
+  const files = [...new Set(paths.map((path) => resolveExistingPath(flag, path, 'file')))]
   const conda = files.find(isCondaFile)
   if (conda !== undefined && files.length > 1)
     throw new UsageError(

@@ -1,6 +1,7 @@
 /**
  * Selects the local virtualenv or conda environment whose package versions a job uses, and reports what is taken from
- * it.
+ * it. `local.takes` says how much: all its packages, only their versions, only those that the program imports, or
+ * nothing.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

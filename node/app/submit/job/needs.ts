@@ -2,11 +2,11 @@
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { type FieldFlags, fieldsOf, type Part, type PartOf } from '../../../jobs/fields/parts.ts'
 import type { NeedsInput } from '../../schema/common.ts'
-import { gpus, readAs, whole } from './values.ts'
+import { gpus, readAs, readInteger } from './values.ts'
 import { withSync } from '../../../jobs/fields/sync.ts'
 import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
-import { type Limited, limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
+import { type CostLimits, limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 
 /** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
@@ -40,7 +40,8 @@ function priceUnit(maxPrice: FieldFlags['maxPrice']): Pick<NeedsInput, 'limitUni
 
 /**
  * The currency of `--max-cost`.
- * @throws UsageError for credits: delegates can sign for those too, so the requester cannot cap them
+ * @throws UsageError for credits: delegates (members that sign receipts on the requester's behalf) can spend those too,
+ * so the requester cannot cap them
  */
 function costCurrency({ maxCost }: FieldFlags, label: LabelOf): string | undefined {
   if (maxCost === undefined) return undefined
@@ -56,7 +57,11 @@ function costCurrency({ maxCost }: FieldFlags, label: LabelOf): string | undefin
  * Applies the currency of a workload's budget, if any, to its job.
  * @throws UsageError if the job's price limit uses a different currency
  */
-export function withBudgetUnit<Job extends { needs: Limited }>(job: Job, unit: string | undefined, flag: string): Job {
+export function withBudgetUnit<Job extends { needs: CostLimits }>(
+  job: Job,
+  unit: string | undefined,
+  flag: string
+): Job {
   if (unit === undefined) return job
   const jobUnit = limitUnitOf(job.needs) ?? unit
   if (jobUnit !== unit)
@@ -75,7 +80,7 @@ export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsI
       `${label('sync')} runs the program on every provider`,
       'remove --no-per-node or perNode: false'
     )
-  if (flags.minNodes !== undefined) whole(label('minNodes'), flags.minNodes, 1, needs.nodes)
+  if (flags.minNodes !== undefined) readInteger(label('minNodes'), flags.minNodes, 1, needs.nodes)
   const minima = readPart('gpus', flags, label)
   if (flags.gpus === undefined || isNoGpu(flags.gpus))
     return { ...needs, gpus: undefined, ...(flags.memory === undefined ? {} : { packed: true }) }

@@ -1,4 +1,7 @@
-/** `--only` applies to all jobs of a file, so it must not loosen one job's own restriction. */
+/**
+ * `--only` limits the providers that may run a job. The flag applies to all jobs of a file, so it must not loosen the
+ * `only` rule of a single job.
+ */
 import { stricterOf } from '../../../core/text/only.ts'
 import { UsageError } from '../../command/errors.ts'
 
@@ -6,7 +9,7 @@ import { UsageError } from '../../command/errors.ts'
  * Applies the stricter of `--only` and the job's own rule. `label` locates that rule in error messages.
  * @throws UsageError if they conflict
  */
-export function withOwnRule<F extends { only?: string | undefined }>(
+export function withStricterOnly<F extends { only?: string | undefined }>(
   flags: F,
   jobRule: string | number | undefined,
   label: string

@@ -81,6 +81,7 @@ export async function withProject<T extends ProjectFields>(
   }
 }
 
+/** Like `withProject`, for pip packages (wheels) only. */
 async function withWheels<T extends ProjectFields>(
   job: T,
   dir: string | undefined,
@@ -88,7 +89,9 @@ async function withWheels<T extends ProjectFields>(
   env: NodeJS.ProcessEnv
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   if (dir === undefined || dir === '') return await withoutDirectory(job, env)
-  const { findProject, NOT_NEEDED, UNREAD_WHY } = await import('../../../lease/environment/project/packages.ts')
+  const { findProject, NOT_NEEDED_REASON, UNSUPPORTED_FILE_REASON } = await import(
+    '../../../lease/environment/project/packages.ts'
+  )
   const { sets, added, prefersScript, runner, local } = (job.packages as Extras['packages']) ?? {}
   const isAllLocal = local === 'all'
   const isProjectOverridden = job.image !== undefined || isAllLocal || (job.requirements !== undefined && !isOpen)
@@ -133,7 +136,7 @@ async function withWheels<T extends ProjectFields>(
     env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
-  const unread = unused?.why === UNREAD_WHY ? [`${unused.from} was not read`] : []
+  const unread = unused?.why === UNSUPPORTED_FILE_REASON ? [`${unused.from} was not read`] : []
   const differences = (project.changes ?? []).map(plain)
   const changes = differences.length + unread.length === 0 ? undefined : [...differences, ...unread]
   // A lock file can rule out the oldest allowed Python versions, or all of them.
@@ -182,7 +185,7 @@ async function withWheels<T extends ProjectFields>(
   return {
     job: { ...job, ...detectedFields, ...(explicitFiles && { requirements: undefined }) },
     project: projectDetails,
-    notes: notesOf(projectDetails, NOT_NEEDED)
+    notes: notesOf(projectDetails, NOT_NEEDED_REASON)
   }
 }
 
@@ -203,6 +206,7 @@ async function withoutDirectory<T extends ProjectFields>(
   }
 }
 
+/** Reads the requirements files that the user specified. */
 async function namedFiles(paths: string[], dir: string, env: NodeJS.ProcessEnv): Promise<ProjectOptions['named']> {
   const { readNamedFiles } = await import('../../../lease/environment/project/named-file.ts')
   const file = await readNamedFiles(paths, dir, env)

@@ -35,7 +35,8 @@ export function outputFolder(
 }
 
 /**
- * A job's result destination. Results for a bucket are staged in the default directory. @throws UsageError, BucketError
+ * A job's result destination. Results for a bucket are staged in the default directory.
+ * @throws UsageError, BucketError
  */
 export function jobOutput(
   outputFlag: string | undefined,

@@ -3,7 +3,10 @@ import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 
 const OPTION = /^--(with|extra|group|python)(?:=(.*))?$/s
 
-/** Moves `uv run` options into job flags. If the job has internet access, they stay in the command for uv to handle. */
+/**
+ * Moves `uv run` options into job flags. If the job has internet access, they stay in the command for uv to handle.
+ * @param typed the command as the user typed it
+ */
 export function liftUvOptions<F extends FieldFlags>(originalFlags: F, typed: string[]): { flags: F; typed: string[] } {
   const [tool, verb, ...rest] = typed
   if (tool !== 'uv' || verb !== 'run' || originalFlags.egress === 'internet' || originalFlags.image !== undefined)

@@ -2,9 +2,9 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
-import { withShipped } from '../../../core/installation.ts'
+import { resolveShippedPath } from '../../../core/installation.ts'
 import { isMpiLauncher } from '../../../lease/mpi/command.ts'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
 
@@ -19,7 +19,7 @@ const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcf
 
 /** The absolute path of the working directory. @throws UsageError if it is not a folder */
 export function workingFolder(pathArgument: string | undefined, flag = '--working-dir'): string {
-  const folder = resolve(withShipped(pathArgument ?? '.'))
+  const folder = resolve(resolveShippedPath(pathArgument ?? '.'))
   checkGranted(folder)
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return folder
   const why = existsSync(folder) ? 'is not a directory' : 'does not exist'
@@ -37,9 +37,11 @@ export function workingFolder(pathArgument: string | undefined, flag = '--workin
 export function entryPoint(command: readonly string[], folder: string, hasImage = false, hasSetup = false): string {
   const [program = ''] = command
   const isFile = program.includes('/') || extname(program) === '.py'
-  const scriptArgument = isFile ? program : INTERPRETERS.test(program) ? operand(command) : undefined
+  const scriptArgument = isFile ? program : INTERPRETERS.test(program) ? scriptOperand(command) : undefined
   if (scriptArgument === undefined) return ''
-  const file = scriptArgument.startsWith(`${Inside.work}/`) ? relative(Inside.work, scriptArgument) : scriptArgument
+  const file = scriptArgument.startsWith(`${SandboxPaths.work}/`)
+    ? relative(SandboxPaths.work, scriptArgument)
+    : scriptArgument
   // A setup script may create the file.
   if ((hasImage || hasSetup) && isAbsolute(file)) return ''
   const relativePath = relative(folder, resolve(folder, file))
@@ -67,7 +69,7 @@ export function entryPoint(command: readonly string[], folder: string, hasImage 
 }
 
 /** An interpreter's first non-option argument. Undefined if the program comes from `-c`, `-m` or stdin. */
-function operand([interpreter = '', ...args]: readonly string[]): string | undefined {
+function scriptOperand([interpreter = '', ...args]: readonly string[]): string | undefined {
   const { elsewhere, withValue } = interpreter.startsWith('python') ? PYTHON_OPTIONS : SHELL_OPTIONS
   for (let index = 0; index < args.length; index++) {
     const arg = args[index] as string

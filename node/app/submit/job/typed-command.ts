@@ -3,7 +3,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
 import type { Runner } from '../../../lease/environment/project/extras.ts'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { refuseTask } from './runner-tasks.ts'
 
@@ -97,7 +97,7 @@ export function toSandboxPath(word: string, folder: string): string {
     [realpathSync(word), realpathSync(folder)]
   ] as const) {
     const relativePath = relative(root, path)
-    if (!relativePath.startsWith('..') && !isAbsolute(relativePath)) return join(Inside.work, relativePath)
+    if (!relativePath.startsWith('..') && !isAbsolute(relativePath)) return join(SandboxPaths.work, relativePath)
   }
   return word
 }

@@ -33,7 +33,9 @@ export function unsetOption(fields: readonly string[], origin: string): Option {
   ).argParser((value, previous: string[] = []) => [...previous, ...value.split(',').map(parseField)])
 }
 
-/** The job fields that a kind of file can have, without the command. */
+/**
+ * The job fields that a kind of file can have, without the command. A field's `not` lists the kinds that exclude it.
+ */
 export function fieldsFor(use: 'study' | 'service'): string[] {
   return ALL_FIELDS.filter(([name, { not = [] }]) => name !== 'command' && !not.includes(use)).map(([name]) => name)
 }
@@ -59,7 +61,11 @@ export function jobWithoutUnset<Fields extends { envFile?: string | string[] | u
     : { ...remaining, unreadEnvFiles: [fields.envFile ?? []].flat() }
 }
 
-/** A job stores only the names of its variables, so they can be unset only together. @throws UsageError */
+/**
+ * Applies `--unset` to an earlier job. A job stores only the names of its variables, so they can be unset only
+ * together.
+ * @throws UsageError
+ */
 export function earlierWithoutUnset(earlier: EarlierSubmission, { unset = [] }: UnsetFlag): EarlierSubmission {
   if (unset.includes('env'))
     return { ...earlier, flags: withoutUnset(earlier.flags, { unset: [...unset, 'envFile'] }), variables: [] }

@@ -23,7 +23,7 @@ export function ifGiven<V>(value: string | undefined, read: (value: string) => V
 }
 
 /** A whole number from `min` to `max`. */
-export function whole(flag: string, value: string | number, min: number, max: number): number {
+export function readInteger(flag: string, value: string | number, min: number, max: number): number {
   return readAs(kinds.integer(min, max), flag, value)
 }
 

@@ -18,7 +18,7 @@ import { jobWithoutUnset, type UnreadFiles } from '../job/unset.ts'
 import { readAs } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
-import { withOwnRule } from '../job/own-rule.ts'
+import { withStricterOnly } from '../job/own-rule.ts'
 
 /** The body of the request that starts a pipeline. */
 export type StepsBody = z.input<typeof StepsSubmitSchema>
@@ -92,7 +92,7 @@ export function stepsBody(
         file: resolve(file),
         locate,
         callerEnv,
-        cliFlags: withOwnRule(cliFlags, stepFields.only, locate(['only']))
+        cliFlags: withStricterOnly(cliFlags, stepFields.only, locate(['only']))
       })
     })
   }

@@ -11,7 +11,7 @@ import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission } from '../job/submission.ts'
 import { jobWithoutUnset, type UnsetFlag, withoutUnset } from '../job/unset.ts'
-import { time, whole } from '../job/values.ts'
+import { time, readInteger } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
 import { omitUndefined } from '../../../core/given.ts'
@@ -100,9 +100,9 @@ function planOf(file: StudyFileContent, flags: TuneFlags): Omit<StudyPlan, 'spac
     searcher: typeof searcher === 'string' ? { name: searcher, seed: 0 } : searcher,
     metric,
     mode,
-    trials: maxTrials === undefined ? file.trials : whole('--max-trials', maxTrials, 1, 10_000),
+    trials: maxTrials === undefined ? file.trials : readInteger('--max-trials', maxTrials, 1, 10_000),
     asha: scheduler === 'none' ? undefined : { grace: scheduler.grace, max: scheduler.max, eta: scheduler.eta },
-    parallel: parallel === undefined ? (file.parallel ?? 0) : whole('--parallel', parallel, 1, 10_000),
+    parallel: parallel === undefined ? (file.parallel ?? 0) : readInteger('--parallel', parallel, 1, 10_000),
     maxLosses,
     maxFailures
   }

@@ -1,4 +1,7 @@
-/** Accumulates the job converted from a task file, and everything in the file that Swarm ignores or rejects. */
+/**
+ * Accumulates the job converted from a task file (of SkyPilot, dstack or Slurm), and everything in the file that Swarm
+ * ignores or rejects.
+ */
 import type { FieldPath } from '../../../core/text/schema-fields.ts'
 import type { JobFile } from '../../../jobs/fields/parts.ts'
 import type { RunFlags } from '../job/submission.ts'
@@ -86,7 +89,7 @@ export class Conversion {
   classifyUnconverted(fields: object, rules: UnconvertedFieldRules, locationOf: (name: string) => string): void {
     for (const [name, value] of Object.entries(fields)) {
       if (value === null || value === false) continue
-      // The cap is not converted, so the job must not spend money without one.
+      // The file's price cap is not converted. Set `maxPrice` to 0, so that the job does not spend money without a cap.
       if (PRICE_CAPS.includes(name)) this.set('maxPrice', locationOf(name), 0)
       const why = Object.hasOwn(rules.refused, name) ? rules.refused[name] : undefined
       if (rules.ignored.includes(name)) this.ignored.push(name)

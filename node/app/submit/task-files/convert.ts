@@ -12,7 +12,11 @@ const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: co
 /** The converted command relies on these fields, so they cannot be unset. */
 const NEEDED_FIELDS = ['perNode', 'workingDir', 'data']
 
-/** The caller reports `refusals`. @throws UsageError if the file is malformed */
+/**
+ * Converts a task file. The caller reports the result's `refusals`.
+ * @param typed the flags, arguments and variables from the command line
+ * @throws UsageError if the file is malformed
+ */
 export function convert(tool: Tool, file: string, typed: TaskInvocation): Conversion {
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)

@@ -62,7 +62,10 @@ function hasKey(text: string, keys: string): boolean {
   return new RegExp(`^["']?(${keys})["']?\\s*:`, 'm').test(text)
 }
 
-/** Skips pipes, which can be read only once. Read errors are left for the next reader to report. */
+/**
+ * Returns a file's text, or '' if it is too large or a pipe, which can be read only once. Read errors are left for the
+ * next reader to report.
+ */
 function peek(file: string): string {
   try {
     const stats = statSync(file)

@@ -16,14 +16,14 @@ import {
 import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
-  indexLines,
+  packageIndexLines,
   localPath,
   NODE_IPS,
   noteDifferences,
   remotePath,
   setWorkingDir,
   unsetLauncherDefaults,
-  WORK
+  WORK_DIR_EXPR
 } from './script.ts'
 
 const Text = z.string('text').nullish()
@@ -82,6 +82,7 @@ const UNCONVERTED_FIELDS: UnconvertedFieldRules = {
   }
 }
 
+/** `task.typed` holds the flags, arguments and variables from the command line. */
 export function convertDstack(task: Conversion): void {
   const { file, job, typed } = task
   const { value, at: locatePath } = readYamlFile(file, Task, { asWritten: Object.keys(Task.shape), secret: ['env'] })
@@ -111,13 +112,13 @@ export function convertDstack(task: Conversion): void {
   const script = scriptOf(task, value, at)
   const lines = [
     unsetLauncherDefaults(task),
-    ...indexLines(task),
+    ...packageIndexLines(task),
     ...directoryLines(task, value, at),
     ...exportLines({
       DSTACK_RUN_NAME: shellWord(typed.flags.name ?? value.name ?? String(job.name)),
       DSTACK_RUN_ID: '$SWARM_JOB',
       DSTACK_JOB_ID: '$SWARM_JOB-$SWARM_NODE_RANK',
-      DSTACK_REPO_DIR: WORK,
+      DSTACK_REPO_DIR: WORK_DIR_EXPR,
       DSTACK_WORKING_DIR: '"$PWD"',
       DSTACK_NODE_RANK: '$SWARM_NODE_RANK',
       DSTACK_NODES_NUM: '$SWARM_NUM_NODES',
@@ -189,7 +190,7 @@ function directoryLines(task: Conversion, { repos, files, working_dir: workingDi
   const lines: string[] = []
   if (path !== '.' && workingDir?.startsWith(`${path}/`)) {
     task.startDir = `.${workingDir.slice(path.length)}`
-    lines.push(`cd ${WORK}${shellWord(workingDir.slice(path.length))} || exit`)
+    lines.push(`cd ${WORK_DIR_EXPR}${shellWord(workingDir.slice(path.length))} || exit`)
   } else if (path !== '.' && path !== workingDir)
     task.refuse(
       at('repos'),

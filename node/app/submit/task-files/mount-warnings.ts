@@ -21,6 +21,7 @@ export function swarmignoreWarnings({ files }: MountTree, source: string): strin
   return [`.swarmignore excludes nothing from a mount; move what must stay here out of ${source}`]
 }
 
+/** Lists how a read-only dataset differs from the mount's files. `programs` are the executable files. */
 export function readOnlyWarning({ programs, links, emptyFolders }: MountTree, target: string): string {
   const differences = ['an extra file .complete']
   if (programs.length > 0) differences.push(`no executable bit on ${somePaths(programs)}`)

@@ -1,5 +1,5 @@
 /** Reads the `#SBATCH` lines of a batch script. */
-import { decodeText, wideEncodingOf, withoutUtf8Mark } from '../../../core/disk/text-file.ts'
+import { decodeText, wideEncodingOf, withoutUtf8Bom } from '../../../core/disk/text-file.ts'
 import { readGivenBytes } from '../../command/given-file.ts'
 import { type Conversion, splitWords } from './conversion.ts'
 
@@ -50,7 +50,7 @@ export function readBatchScript(task: Conversion): BatchScript {
   const bytes = readGivenBytes(file)
   const text = decodeText(bytes, file)
   // Providers run the file unchanged, so its encoding matters.
-  const encoding = withoutUtf8Mark(bytes) === bytes ? wideEncodingOf(bytes) : 'UTF-8 with a byte-order mark'
+  const encoding = withoutUtf8Bom(bytes) === bytes ? wideEncodingOf(bytes) : 'UTF-8 with a byte-order mark'
   if (encoding !== undefined) task.refuse(file, `it is ${encoding}, which a shell cannot run; convert it with dos2unix`)
   if (!text.startsWith('#!')) task.refuse(`${file}:1`, 'a batch script starts with its interpreter; add #!/bin/bash')
   if (text.includes('\r\n')) task.refuse(file, 'it has Windows line endings; convert it with dos2unix')

@@ -1,4 +1,7 @@
-/** Shell lines that recreate the environment that a task's script gets from its original tool. */
+/**
+ * Shell lines that recreate the environment that a task's script gets from its original tool: SkyPilot, dstack or
+ * Slurm. A conversion's `typed` holds the flags and variables from the command line.
+ */
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
@@ -31,7 +34,7 @@ export function unsetLauncherDefaults({ job, typed }: Conversion): string {
  * Exports the package index variables for the whole script, because tasks install packages anywhere, not only in
  * `setup`.
  */
-export function indexLines({ job, typed }: Conversion): string[] {
+export function packageIndexLines({ job, typed }: Conversion): string[] {
   const userVariables = { ...job.env, ...typed.variables }
   if (typed.flags.egress === 'internet') return []
   return exportLines(Object.fromEntries(Object.entries(indexVariables()).filter(([name]) => !(name in userVariables))))
@@ -44,7 +47,7 @@ export function localPath(rawPath: string, folder = '.'): string {
 }
 
 /** A shell expression for the job's working directory. */
-export const WORK = `\${SWARM_ROOT-}/work`
+export const WORK_DIR_EXPR = `\${SWARM_ROOT-}/work`
 
 export function remotePath(path: string): string {
   return /^~(\/|$)/.test(path) ? `~/${shellWord(path.slice(2) || '.')}` : shellWord(path.replace(/^-/, './-'))

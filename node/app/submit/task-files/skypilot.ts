@@ -18,13 +18,13 @@ import {
 import { type Mount, mountLines } from './mounts.ts'
 import {
   exportLines,
-  indexLines,
+  packageIndexLines,
   localPath,
   NODE_IPS,
   noteDifferences,
   setWorkingDir,
   unsetLauncherDefaults,
-  WORK
+  WORK_DIR_EXPR
 } from './script.ts'
 
 const Text = z.string('text').nullish()
@@ -60,6 +60,7 @@ const UNCONVERTED_RESOURCES: UnconvertedFieldRules = {
   refused: { volumes: NO_VOLUMES_MESSAGE }
 }
 
+/** `task.typed` holds the flags, arguments and variables from the command line. */
 export function convertSkyPilot(task: Conversion): void {
   const { file, job, typed } = task
   const [document, secondDocument] = parseAllDocuments(readGivenText(file))
@@ -84,10 +85,10 @@ export function convertSkyPilot(task: Conversion): void {
     Object.entries(file_mounts ?? {}).map(([target, from]) => mountOf(task, target, from, at(['file_mounts', target])))
   )
   const preambleLines = (copies: string[]): string[] => [
-    `[ -e ~/sky_workdir ] || ln -s ${WORK} ~/sky_workdir`,
+    `[ -e ~/sky_workdir ] || ln -s ${WORK_DIR_EXPR} ~/sky_workdir`,
     ...copies,
     '[ ! -f ~/.bashrc ] || . ~/.bashrc',
-    `cd ${WORK}`
+    `cd ${WORK_DIR_EXPR}`
   ]
   const variables = exportLines({
     SKYPILOT_NUM_NODES: '$SWARM_NUM_NODES',
@@ -119,9 +120,13 @@ export function convertSkyPilot(task: Conversion): void {
   job.command = [
     'bash',
     '-c',
-    [unsetLauncherDefaults(task), ...indexLines(task), ...variables, ...preambleLines(mounts.command), script].join(
-      '\n'
-    )
+    [
+      unsetLauncherDefaults(task),
+      ...packageIndexLines(task),
+      ...variables,
+      ...preambleLines(mounts.command),
+      script
+    ].join('\n')
   ]
   noteDifferences(task, `${setup}\n${script}`, resources?.['ports'])
 }

@@ -7,7 +7,7 @@ import { shellWord } from '../../format/text.ts'
 import { readAs } from '../job/values.ts'
 import { type Conversion, splitWords, type UnconvertedFieldRules, setCount, setMemory, sizeMib } from './conversion.ts'
 import { arrayIndexes, type BatchScript, limitMinutes, readBatchScript, warningSignal } from './sbatch.ts'
-import { exportLines, indexLines, localPath, unsetLauncherDefaults } from './script.ts'
+import { exportLines, packageIndexLines, localPath, unsetLauncherDefaults } from './script.ts'
 
 type Variables = Record<string, string | number | undefined>
 
@@ -26,6 +26,7 @@ const UNCONVERTED_OPTIONS: UnconvertedFieldRules = {
   }
 }
 
+/** `task.typed` holds the flags, arguments and variables from the command line. */
 export function convertSlurm(task: Conversion): void {
   const { file, job, typed } = task
   const script = readBatchScript(task)
@@ -54,7 +55,7 @@ export function convertSlurm(task: Conversion): void {
   const runnerOptions = [...convertSignal(task, script), ...files, ...convertTime(task, script)]
   const args = [...runnerOptions, `./${path}`, ...typed.args].map(shellWord)
   const lines = [
-    ...indexLines(task),
+    ...packageIndexLines(task),
     ...exportLines(variables),
     `exec python3 -m _swarm_slurm sbatch ${args.join(' ')}`
   ]

@@ -4,7 +4,13 @@
  */
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { DEFAULT_VOLUME, mountPath, NO_DEFAULT_VOLUME, overlap, parseVolumes } from '../../../lease/volumes/spec.ts'
+import {
+  DEFAULT_VOLUME,
+  mountPath,
+  NO_DEFAULT_VOLUME,
+  pathsOverlap,
+  parseVolumes
+} from '../../../lease/volumes/spec.ts'
 import type { Conversion } from './conversion.ts'
 
 /** Removes from the job any volume that the copy would write to. Volumes are caches, and their content is untouched. */
@@ -17,13 +23,13 @@ export function leaveOutVolumes(task: Conversion, source: string, target: string
       `this job runs without the volume ${volume}, which would keep ${target} for later jobs; to use the volume, mount these files outside it`
     )
   const conflicting = volumeSpecs.filter((text) => text.includes(':') && parseVolumes(text).some(isWrittenTo))
-  const kept = volumeSpecs.filter((text) => !conflicting.includes(text))
+  const remainingSpecs = volumeSpecs.filter((text) => !conflicting.includes(text))
   conflicting.forEach(warn)
-  if (!kept.includes(NO_DEFAULT_VOLUME) && isWrittenTo(DEFAULT_VOLUME)) {
-    kept.push(NO_DEFAULT_VOLUME)
+  if (!remainingSpecs.includes(NO_DEFAULT_VOLUME) && isWrittenTo(DEFAULT_VOLUME)) {
+    remainingSpecs.push(NO_DEFAULT_VOLUME)
     if (conflicting.length === 0) warn(DEFAULT_VOLUME.path)
   }
-  if (volumeSpecs.length + kept.length > 0) flags.volume = kept
+  if (volumeSpecs.length + remainingSpecs.length > 0) flags.volume = remainingSpecs
 }
 
 function writesTo(task: Conversion, source: string, target: string, volume: string): boolean {
@@ -34,7 +40,7 @@ function writesTo(task: Conversion, source: string, target: string, volume: stri
       mountPath(task.startDir, home)
     )
     const volumePath = mountPath(volume, home)
-    if (!overlap(targetPath, volumePath)) return false
+    if (!pathsOverlap(targetPath, volumePath)) return false
     // A volume below the target receives only that subdirectory of the source. A bucket's files are unknown, so assume
     // that it does.
     return (
@@ -45,7 +51,10 @@ function writesTo(task: Conversion, source: string, target: string, volume: stri
   })
 }
 
-/** The possible values of `~`. The image has not been read yet, so its home directory is guessed from the paths. */
+/**
+ * The possible values of `~`. The image has not been read yet, so its home directory is guessed from the paths. `typed`
+ * is the command line's input, and its `own` is the caller's environment.
+ */
 function possibleHomeDirs({ job, typed, hasImage }: Conversion, paths: string[]): string[] {
   const homeVariable = typed.variables['HOME'] ?? job.env?.['HOME']
   if (homeVariable !== undefined) return [String(homeVariable ?? typed.own['HOME'])]

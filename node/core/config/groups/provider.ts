@@ -9,6 +9,7 @@ import { MAX_PRICE_MICRO } from '../../offering/price.ts'
 /** The regex source that matches a model hub's URL. */
 export const HUB_ADDRESS = String.raw`https?:\/\/[A-Za-z0-9[][A-Za-z0-9.:[\]-]*(\/[A-Za-z0-9._~-]+)*\/?`
 
+/** The settings of a node in its role as a provider. */
 export const provider = {
   offer: setting<boolean>({
     kind: kinds.boolean,

@@ -1,6 +1,6 @@
 /**
- * Computes an archive's SHA-256 incrementally, resuming from a hash state of the previous archive saved shortly before
- * the first changed group.
+ * Computes an archive's SHA-256 incrementally. An archive is a sequence of independently compressed groups of entries.
+ * Hashing resumes from a state that was saved for the previous archive, shortly before the first changed group.
  */
 import { createHash, type Hash } from 'node:crypto'
 import { pacer } from '../../../core/disk/file-calls.ts'

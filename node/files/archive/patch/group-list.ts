@@ -1,6 +1,7 @@
 /**
- * An archive's group list has one row per group: its length in 4 bytes, and its SHA-256. The SHA-256 of the list
- * therefore also identifies the archive, and can be verified without rereading groups that were already verified.
+ * An archive is a sequence of independently compressed groups of entries. Its group list has one row per group: its
+ * length in 4 bytes, and its SHA-256. The SHA-256 of the list therefore also identifies the archive, and can be
+ * verified without rereading groups that were already verified.
  */
 import { FRAME_END, FRAME_START } from '../segments.ts'
 

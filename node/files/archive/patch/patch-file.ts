@@ -1,6 +1,7 @@
 /**
- * Stores an archive as a patch against an earlier one, its base. A patch file contains the groups missing from the
- * base, then a JSON list of the byte ranges (`Run`) that make up the archive, then the length of that JSON in 4 bytes.
+ * Stores an archive as a patch against an earlier one, its base. An archive is a sequence of independently compressed
+ * groups of entries. A patch file contains the groups missing from the base, then a JSON list of the byte ranges
+ * (`Run`) that make up the archive, then the length of that JSON in 4 bytes.
  */
 import { createHash } from 'node:crypto'
 import { appendFile, open, writeFile } from 'node:fs/promises'

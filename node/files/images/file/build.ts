@@ -82,14 +82,19 @@ export async function buildImage(imageStore: StoredImages, options: BuildOptions
     const platform = env['DOCKER_DEFAULT_PLATFORM'] || platformFor(await options.architectures(signal))
     const advice = adviceFor(builder, platform, folder)
     const cachingOptions = { ...options, env: { ...(await cacheVariables(folder)), ...env } }
-    await run(builder, ['build', `--platform=${platform}`, '--iidfile', idFile, contextDir], cachingOptions, advice)
+    await runBuilder(
+      builder,
+      ['build', `--platform=${platform}`, '--iidfile', idFile, contextDir],
+      cachingOptions,
+      advice
+    )
     const image = (await readFile(idFile, 'utf8')).trim()
     // Builders cache their output, so a rebuild often gives an image that is already stored.
     const origin = `${builder.name} ${image}`
     const storedImage = await imageStore.find(origin)
     if (storedImage !== undefined) return storedImage
     return await imageStore.withArchive(async (file) => {
-      await run(builder, builder.save(image, file), options, advice)
+      await runBuilder(builder, builder.save(image, file), options, advice)
       return await hashImage(await archiveLocator(file), { name: folder, origin, signal })
     })
   } finally {
@@ -137,7 +142,8 @@ async function checkFolder(folder: string): Promise<void> {
  * one, so that its build reports the reason.
  */
 async function findBuilder({ env, folder, signal, onLine }: BuildOptions): Promise<Builder> {
-  // Docker's socket would give a confined node root again, and the other builders need namespaces.
+  // A confined node runs without root. Access to Docker's socket would give it root again, and the other builders need
+  // namespaces.
   if (isConfined())
     throw buildError(
       `a confined node cannot build ${folder}: run \`docker build -t NAME .\` there and \`docker save -o FILE NAME\`, then use --image FILE`
@@ -161,7 +167,12 @@ async function findBuilder({ env, folder, signal, onLine }: BuildOptions): Promi
   )
 }
 
-async function run({ name }: Builder, args: readonly string[], options: BuildOptions, advice: string): Promise<void> {
+async function runBuilder(
+  { name }: Builder,
+  args: readonly string[],
+  options: BuildOptions,
+  advice: string
+): Promise<void> {
   const { folder, env, signal, onLine } = options
   const lastLines: string[] = []
   // Imported lazily, because few nodes build images.

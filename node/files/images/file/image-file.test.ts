@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { rawTar } from '../../archive/_tar.ts'
-import type { Holding } from '../../blob/source.ts'
+import type { ServedBlob } from '../../blob/source.ts'
 import { noise, scratch, writeSet } from '../../data/_sets.ts'
 import { digestOf, layerOf, miniImage, type MiniOptions } from '../_mini-image.ts'
 import { Images, type PinnedImage } from '../images.ts'
@@ -26,7 +26,7 @@ function mini(options: MiniOptions = {}, layers = [LOWER, UPPER]) {
 }
 
 /** The content of a file of the list, as members get it. */
-async function contentOf({ list }: PinnedImage, holding: Holding, path: string): Promise<Buffer> {
+async function contentOf({ list }: PinnedImage, holding: ServedBlob, path: string): Promise<Buffer> {
   const { firstChunk, chunkCount } = list.files.find((file) => file.path === path)!
   const parts = Array.from({ length: chunkCount }, async (_, at) => await holding.read(firstChunk + at))
   return Buffer.concat((await Promise.all(parts)).map((part) => part!))

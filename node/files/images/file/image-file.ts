@@ -42,7 +42,8 @@ export async function importImageFile(
   try {
     const isFolder = (await statOf(path)).isDirectory()
     const stamp = stampOf(isFolder ? await statOf(join(path, OCI_INDEX_FILE)) : await statOf(path))
-    // The `null` keeps the key compatible with images that earlier versions imported.
+    // `origin` is the cache key of the import. The `null` keeps it compatible with images that earlier versions
+    // imported.
     const origin = JSON.stringify([path, stamp, null])
     const storedImage = await imageStore.find(origin)
     if (storedImage !== undefined) return storedImage
@@ -69,7 +70,10 @@ export async function importImageFile(
   }
 }
 
-/** Reads the whole image once to compute its chunk digests. */
+/**
+ * Reads the whole image once to compute its chunk digests. In the result, `list` is the manifest of its files, and
+ * `placed` has their locations on disk and the image's metadata.
+ */
 export async function hashImage(
   locate: ImageFileLocator,
   { name, origin, signal }: { name: string; origin: string; signal: AbortSignal }

@@ -38,7 +38,7 @@ export interface SavedImage {
   config: Uint8Array
   /** The location of its config. */
   configPlace: ImageFileLocation
-  /** The base layer first. */
+  /** The base layer first. `ending` is the file extension for the layer's compression. */
   layers: Array<ImageFileLocation & { ending: LayerEnding }>
 }
 
@@ -142,7 +142,7 @@ async function bytesAt({ file, start, sizeBytes }: ImageFileLocation): Promise<U
   return await readRange(handle, start, sizeBytes)
 }
 
-/** A saved image has a few entries for each layer. */
+/** The maximum number of tar entries to read. A saved image has only a few for each layer. */
 const MAX_ENTRIES = 20_000
 const HARD_LINK = '1'
 const SYMBOLIC_LINK = '2'

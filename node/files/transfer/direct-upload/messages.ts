@@ -1,13 +1,14 @@
 /**
- * The messages on the stream of a `bucket` request. The provider sends a `Listing` of its result. The requester then
- * sends an `PartRequest` for each part, and gets a `Reply` with the same `id`. Each message is JSON with a 4-byte
- * length prefix; an empty message is a keepalive.
+ * The messages of a direct upload, in which a provider sends its result straight to a bucket. They use the stream of a
+ * `bucket` request. The provider sends a `Listing` of its result. The requester then sends a `PartRequest` for each
+ * part, and gets a `Reply` with the same `id`. Each message is JSON with a 4-byte length prefix; an empty message is a
+ * keepalive.
  */
 import * as z from 'zod'
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
 import { Queue } from '../../../core/queues.ts'
 import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
-import { guard } from '../ask.ts'
+import { guardStream } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
 
 const KEEPALIVE_MS = 4000
@@ -42,8 +43,8 @@ export const Reply = z.object({ id: COUNT, value: z.string().max(256) })
 const Failure = z.object({ failure: TEXT })
 
 /**
- * The upload timeout: half the time allowed for one download round, so that the result can still be downloaded
- * afterward.
+ * The upload timeout. It is half the time that the requester allows for one try at downloading a result, so that the
+ * result can still be downloaded afterward.
  */
 export function uploadTimeoutMs(archiveBytes: number): number {
   return Math.min(300_000 + Math.ceil(archiveBytes / SLOWEST_FETCH_BYTES_PER_MS / 2), 2 ** 30)
@@ -57,13 +58,13 @@ export function partHeaders(length: number, md5: string): Record<string, string>
 /** The message channel. Always keep a `receive` call pending, or the idle timeout expires. */
 export class Messages implements Disposable {
   readonly #reader: StreamReader
-  readonly #idleGuard: ReturnType<typeof guard>
+  readonly #idleGuard: ReturnType<typeof guardStream>
   readonly #sendQueue = new Queue()
   readonly #keepalive = setInterval(() => this.send(), KEEPALIVE_MS)
 
   constructor(reader: StreamReader, signal: AbortSignal) {
     this.#reader = reader
-    this.#idleGuard = guard(reader.stream, signal)
+    this.#idleGuard = guardStream(reader.stream, signal)
   }
 
   /** If sending fails, `receive` rejects. */

@@ -1,4 +1,7 @@
-/** The provider's side of a direct upload: it unpacks a result, and sends its parts to the URLs that the requester signs. */
+/**
+ * The provider's side of a direct upload of a job's result to a bucket: it unpacks the result, and sends its parts to
+ * the URLs that the requester signs.
+ */
 import { hash } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -23,7 +26,10 @@ const RETRY_MS = 250
 const MAX_COPIES = 3
 /** The overhead charged per request, so that empty parts are capped too. Also the maximum URL length. */
 const REQUEST_BYTES = 16 * 1024
-/** The longest wait for the results of other providers. Their size is only the requester's claim. */
+/**
+ * The longest that the stream stays open while the job's other providers upload their results. It is capped because
+ * their total size is only the requester's claim.
+ */
 const MAX_WAIT_MS = 6 * 3_600_000
 
 type Blobs = Pick<BlobStore, 'dir' | 'path' | 'sizeOf'>
@@ -85,24 +91,24 @@ export class DirectUploads {
     }
     const unpacked = this.#unpackQueue.run(async () => {
       const result = await this.#unpack(sha256, join(tempDir, 'result'), signal)
-      return { ...result, charge: this.#budget(request, result.files) }
+      return { ...result, charge: this.#createBudget(request, result.files) }
     })
     respond(unpacked.then(({ listing }) => listing))
     while (running.size <= CONCURRENCY) {
-      const order = await messages.receive(PartRequest).catch(() => undefined)
-      if (order === undefined) break
+      const partRequest = await messages.receive(PartRequest).catch(() => undefined)
+      if (partRequest === undefined) break
       const value = unpacked.then(
         async ({ files, charge }) =>
-          await metered(meter, async () => await handlePartRequest(order, files, { web, origin, charge, signal }))
+          await metered(meter, async () => await handlePartRequest(partRequest, files, { web, origin, charge, signal }))
       )
-      respond(value.then((text) => ({ id: order.id, value: text })))
+      respond(value.then((text) => ({ id: partRequest.id, value: text })))
     }
     ended.abort()
     await Promise.allSettled(running)
   }
 
   /** Returns a function to call before sending each part. It counts the bytes, and throws if a limit is exceeded. */
-  #budget({ job, attempt, sha256 }: BucketRequest, files: readonly LocalFile[]): (length: number) => void {
+  #createBudget({ job, attempt, sha256 }: BucketRequest, files: readonly LocalFile[]): (length: number) => void {
     const owner = attemptOwner(job, attempt)
     const sent = this.#sent.find((one) => one.sha256 === sha256 && one.owner === owner) ?? { sha256, owner, bytes: 0 }
     const others = this.#sent.filter((one) => one !== sent && this.#blobs.sizeOf(one.sha256, one.owner) !== undefined)
@@ -153,11 +159,11 @@ async function handlePartRequest(
   if (url.href.length > REQUEST_BYTES) throw new Error('the URL is too long')
   const onSend = (): void => charge(length)
   const headers = partHeaders(length, put.md5)
-  return await send(web, put.url, { method: 'PUT', headers, content, signal, onSend, isAnswer: () => true })
+  return await uploadPart(web, put.url, { method: 'PUT', headers, content, signal, onSend, isAnswer: () => true })
 }
 
 /** Uploads one part, with retries. Resolves with the ETag. */
-async function send(web: WebClient, url: string, request: WebRequest): Promise<string> {
+async function uploadPart(web: WebClient, url: string, request: WebRequest): Promise<string> {
   for (let tryNumber = 1; ; tryNumber++) {
     let isRefused = false
     try {

@@ -1,6 +1,6 @@
 /**
- * The requester's side of a direct upload. It runs the same uploader as for local files, and begins, completes and checks
- * each object itself. Providers only send the bytes.
+ * The requester's side of a direct upload of a job's result from its providers to a bucket. It runs the same uploader
+ * as for local files, and begins, completes and checks each object itself. Providers only send the bytes.
  */
 import type { JobId, Output } from '../../../../protocol/messages/messages.ts'
 import type { S3Client } from '../../buckets/s3-client.ts'
@@ -63,7 +63,7 @@ export async function uploadFromProviders(
   return { uploaded: await uploadFiles(client, all, { ...options, signal }), rows: listings.map(({ row }) => row) }
 }
 
-type SendPartRequest = (order: Omit<PartRequest, 'id'>) => Promise<string>
+type SendPartRequest = (request: Omit<PartRequest, 'id'>) => Promise<string>
 
 function remoteFile(
   client: S3Client,

@@ -1,7 +1,8 @@
 /**
  * A provider's cache of archives, used as bases for incremental uploads. An archive is used only for the requester that
- * sent it. Each file is named `REQUESTER.SKETCH.SIZE`, and contains the archive followed by its listing. The content is
- * not trusted, so it needs no fsync. Unpacked trees use the space that the archives leave.
+ * sent it. Each file is named `REQUESTER.SKETCH.SIZE`, where the sketch is the archive's MinHash. It contains the
+ * archive followed by its listing (the checksums of its chunks). The content is not trusted, so it needs no fsync.
+ * Trees (unpacked working directories) are cached too, in the space that the archives leave.
  */
 import { appendFile, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,7 +14,7 @@ import { unlessMissing } from '../../../core/disk/missing.ts'
 import { Queue } from '../../../core/queues.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
 import type { UploadRequest } from '../wire.ts'
-import { type Channel, type Received, receiveDifference } from './difference.ts'
+import { type Channel, type ReceivedDelta, receiveDifference } from './difference.ts'
 import { MAX_LISTING_BYTES } from './listing.ts'
 import { type TreeRequest, type TreePatchRequest, type Tree, TreeCache, type TreeUnpackRequest } from './trees.ts'
 
@@ -45,7 +46,7 @@ export interface Upload extends Pick<UploadRequest, 'job' | 'attempt'> {
   sketch: string
 }
 
-export interface ReceivedUpload extends Received {
+export interface ReceivedUpload extends ReceivedDelta {
   /** Moves the file into the cache. Call it once the file is verified and unpacked. */
   keep: () => Promise<void>
 }
@@ -108,7 +109,10 @@ export class UploadCache {
     return this.#releaseCallback(unpacking, await this.#trees.unpack(unpacking))
   }
 
-  /** Like `unpack`, but fetches only the groups that a cached tree lacks. Undefined if the whole archive is needed. */
+  /**
+   * Like `unpack`, but fetches only the groups of archive entries that a cached tree lacks. Undefined if the whole
+   * archive is needed.
+   */
   async patch(
     params: Omit<TreePatchRequest, 'exchange'> & Pick<Upload, 'job' | 'attempt'>
   ): Promise<(() => Promise<void>) | undefined> {
@@ -160,18 +164,21 @@ export class UploadCache {
     const freeBytes = await usableBytes(dir)
     // Running jobs have priority for disk space.
     let remainingBytes = freeBytes === 0 ? 0 : Math.min(maxBytes, (usedBytes + freeBytes) / 2)
-    const kept: HeldArchive[] = []
+    const retainedArchives: HeldArchive[] = []
     for (const { name, info } of files.sort((a, b) => b.info.mtimeMs - a.info.mtimeMs)) {
       const [requester = '', sketch = '', size = ''] = name.split('.')
-      const sameRequester = kept.filter((one) => one.requester === requester)
-      const fits = info.size <= remainingBytes && sameRequester.length < MAX_PER_REQUESTER && kept.length < MAX_ARCHIVES
+      const sameRequester = retainedArchives.filter((one) => one.requester === requester)
+      const fits =
+        info.size <= remainingBytes &&
+        sameRequester.length < MAX_PER_REQUESTER &&
+        retainedArchives.length < MAX_ARCHIVES
       if (fits && isSketch(sketch) && Number(size) < info.size && info.mtimeMs > now() - TTL_MS) {
-        kept.push({ requester, sketch, sizeBytes: Number(size) })
+        retainedArchives.push({ requester, sketch, sizeBytes: Number(size) })
         remainingBytes -= info.size
       } else await removeFolder(join(dir, name), trash)
     }
     await this.#trees.evict(remainingBytes, now() - TTL_MS)
-    return kept
+    return retainedArchives
   }
 
   async #names(): Promise<string[]> {

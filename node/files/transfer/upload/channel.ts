@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { PassThrough } from 'node:stream'
-import { guard } from '../ask.ts'
+import { guardStream } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
 import type { Channel } from './difference.ts'
 
-/** Runs an exchange on a stream and then closes the stream. Aborts if the peer stalls. */
+/** Runs a two-way `exchange` of bytes on a stream, and then closes the stream. Aborts if the peer stalls. */
 export async function withChannel<T>(
   reader: StreamReader,
   signal: AbortSignal,
@@ -12,7 +12,7 @@ export async function withChannel<T>(
   exchange: (channel: Channel) => Promise<T>
 ): Promise<T> {
   const { stream } = reader
-  using stallGuard = guard(stream, signal)
+  using stallGuard = guardStream(stream, signal)
   try {
     const result = await exchange({
       async send(bytes) {
@@ -52,9 +52,9 @@ export async function withPipe<T>(
       throw error
     }
   }
-  const up = new PassThrough()
-  const down = new PassThrough()
-  const [received] = await Promise.allSettled([run(receive, up, down), run(serve, down, up)])
+  const toReceiver = new PassThrough()
+  const toServer = new PassThrough()
+  const [received] = await Promise.allSettled([run(receive, toReceiver, toServer), run(serve, toServer, toReceiver)])
   if (received.status === 'rejected') throw failed.signal.reason
   return received.value
 }

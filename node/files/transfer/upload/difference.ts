@@ -1,6 +1,8 @@
 /**
- * Transfers an archive as a delta against one that the provider has (protocol/README.md, "Incremental uploads"). The
- * requester sends the index. The provider requests the listing pages that it lacks, and then the chunks that it lacks.
+ * Transfers an archive as a delta against a base, an archive that the provider already has (protocol/README.md,
+ * "Incremental uploads"). An archive's listing has a row of checksums for each chunk, and the index has such a row for
+ * each page of the listing. The requester sends the index. The provider requests the listing pages that it lacks, and
+ * then the chunks that it lacks.
  */
 import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
@@ -24,7 +26,7 @@ export interface Channel {
 
 /** The requester's side of an exchange. */
 export interface Sender {
-  /** Size of the listing or group list. */
+  /** The size of the listing or, for a patch, of the list of the archive's entry groups (see `patch.ts`). */
   sizeBytes: number
   send: (channel: Channel) => Promise<void>
 }
@@ -34,14 +36,17 @@ export interface ListedArchive {
   listing: Buffer
 }
 
-export interface Received {
+export interface ReceivedDelta {
   listing: Buffer
   reusedBytes: number
   /** Whether the file has the archive's SHA-256. Otherwise it is missing or partly wrong. */
   isComplete: boolean
 }
 
-/** Consecutive parts, at offset `at` in the base. If `at` is undefined, the base lacks them and they must be sent. */
+/**
+ * Consecutive chunks or pages, at offset `at` in the base. If `at` is undefined, the base lacks them and they must be
+ * sent.
+ */
 interface Span {
   at: number | undefined
   /** Their offset in the new file. */
@@ -90,10 +95,10 @@ export async function receiveDifference(
   blob: Blob,
   base: ListedArchive | undefined,
   file: string
-): Promise<Received> {
+): Promise<ReceivedDelta> {
   const baseListing = base?.listing ?? Buffer.alloc(0)
   const listing = await receiveListing(channel, baseListing)
-  const { runs: spans, wanted } = compare(listing, baseListing)
+  const { runs: spans, wanted } = compareRows(listing, baseListing)
   if (lengthOf(spans) !== blob.sizeBytes) throw new Error('the listing does not match the size of the archive')
   const reusedBytes = lengthOf(spans.filter(({ at }) => at !== undefined))
   if (base === undefined || reusedBytes < blob.sizeBytes * MIN_REUSED_SHARE) {
@@ -127,7 +132,7 @@ async function fillFrom(base: FileHandle, target: FileHandle, spans: readonly Sp
 export async function receiveListing(channel: Channel, baseListing: Buffer): Promise<Buffer> {
   const indexBytes = (await channel.receive(4)).readUInt32BE()
   if (indexBytes > MAX_LISTING_BYTES) throw new Error('the index of the archive is too large')
-  const { runs: spans, wanted } = compare(await channel.receive(indexBytes), indexOf(baseListing))
+  const { runs: spans, wanted } = compareRows(await channel.receive(indexBytes), indexOf(baseListing))
   if (lengthOf(spans) > MAX_LISTING_BYTES) throw new Error('the listing of the archive is too large')
   await channel.send(wanted.bytes)
   const pages: Buffer[] = []
@@ -136,7 +141,7 @@ export async function receiveListing(channel: Channel, baseListing: Buffer): Pro
   return Buffer.concat(pages)
 }
 
-function compare(rows: Buffer, baseRows: Buffer): { runs: Span[]; wanted: Bitfield } {
+function compareRows(rows: Buffer, baseRows: Buffer): { runs: Span[]; wanted: Bitfield } {
   const baseOffsets = new Map<string, number>()
   for (const { key, at } of partsOf(baseRows)) baseOffsets.set(key, at)
   const wanted = new Bitfield(Math.floor(rows.length / ROW_BYTES))

@@ -14,13 +14,14 @@ export const ROW_BYTES = 12
 export const MAX_LISTING_BYTES: number = 12 << 20
 const MEAN_PAGE_ROWS = 128
 /**
- * A chunk ends where its compressed segment ends. A long segment is also split between two blocks of at least this
- * size.
+ * An archive is a zstd frame of independently compressed segments (see `segments.ts`), and a chunk ends where its
+ * segment ends. A long segment is also split between two zstd blocks of at least this size.
  */
 const LARGE_BLOCK_BYTES = 64
 const MAX_CHUNK_BYTES = 256 * 1024
 /** Holds an unfinished chunk and the longest block that a header can announce. */
 const BUFFER_BYTES = 3 << 20
+/** The end of `RESET`, the byte sequence that separates two segments. */
 const RESET_END = RESET.subarray(RESET.length / 2)
 
 /** Builds an archive's listing. Returns undefined if the archive was not packed in segments. */
@@ -85,7 +86,8 @@ export function* partsOf(rows: Buffer, rowBytes: number = ROW_BYTES): Generator<
 /**
  * A MinHash of the chunks, weighted by size: the fraction of samples that match approximates the fraction of bytes that
  * two archives share.
- * @param secret prevents recipients of an offer from testing for known files
+ * @param secret keys the hash. The sketch is sent with a job's offer, whose recipients could otherwise test for known
+ * files
  */
 export function sketchOf(listing: Buffer, secret: Uint8Array): string {
   const view = new DataView(listing.buffer, listing.byteOffset, listing.length)

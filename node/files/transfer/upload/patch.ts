@@ -1,6 +1,8 @@
 /**
- * Transfers the file groups that a provider's unpacked tree lacks (protocol/README.md, "Incremental uploads"). The
- * requester sends the group list in the same way as a listing. The provider responds with the groups that it wants.
+ * Transfers a patch: the groups that a provider's cached working directory lacks (protocol/README.md, "Incremental
+ * uploads"). A group is a few consecutive archive entries that are compressed together, and the group list has the
+ * length and digest of each. The requester sends the group list with `sendListing`, which skips the pages that the
+ * provider has. The provider responds with the groups that it wants.
  */
 import { hash } from 'node:crypto'
 import { appendFile } from 'node:fs/promises'
@@ -25,7 +27,8 @@ export async function sendPatch(channel: Channel, list: Buffer, archive: RangeRe
 }
 
 /**
- * @param signed the values from the requester's signed Award message
+ * Receives the group list, and verifies it.
+ * @param signed the values from the Award, the signed message with which the requester selected this provider
  * @param cachedLists cached group lists, whose pages need not be sent
  */
 export async function receiveGroupList(

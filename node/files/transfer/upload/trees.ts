@@ -1,7 +1,8 @@
 /**
  * A cache of unpacked working directories (trees) from earlier jobs. A job borrows one, so that only its changes are
- * unpacked, and returns it when it ends. Trees are not synced to disk, so only the process that created them trusts
- * them.
+ * unpacked, and returns it when it ends. Changes are tracked by group: a few consecutive archive entries that are
+ * compressed together. A tree's patch is a file with the groups that were received after its archive. Trees are not
+ * synced to disk, so only the process that created them trusts them.
  */
 import { createHash, randomUUID } from 'node:crypto'
 import { lstatSync, readdirSync, renameSync } from 'node:fs'
@@ -21,11 +22,11 @@ import { updateTree } from '../../archive/update-tree.ts'
 import type { Channel } from './difference.ts'
 import { receiveGroupList, receiveGroups } from './patch.ts'
 
-/** Each tree's group table costs memory. */
+/** Limited because each tree's table of groups is held in memory. */
 const MAX_TREES = 8
 /**
  * Size limits as fractions of the archive, for one patch and for all patches of a tree. Larger changes are sent as a
- * delta, which takes more CPU time but can be much smaller.
+ * delta of the whole archive (`difference.ts`), which takes more CPU time but can be much smaller.
  */
 const MAX_PATCH_SHARE = 1 / 32
 const MAX_PATCHES_SHARE = 1 / 8
@@ -52,7 +53,9 @@ export interface TreeUnpackRequest extends TreeRequest {
 }
 
 export interface TreePatchRequest extends TreeRequest {
-  /** `archive` and `groupList` come from the requester's Award message. */
+  /**
+   * `archive` and `groupList` come from the Award, the signed message with which the requester selected this provider.
+   */
   archive: Blob
   groupList: Digest
   /** Runs `receive` on a channel to the requester. Resolves with undefined if the requester has no patch. */
@@ -109,7 +112,7 @@ export class TreeCache {
         await deleteFolder(folder)
         return undefined
       }
-      const stats = await fill(workDir, join(folder, 'files'), archive.sizeBytes)
+      const stats = await moveIntoWorkDir(workDir, join(folder, 'files'), archive.sizeBytes)
       return { ...stats, ...layout, requester, folder }
     })
   }
@@ -135,7 +138,7 @@ export class TreeCache {
     const isUpdated = await this.#update(after, job, limits, unpacked).catch(onMiss)
     if (!isUpdated) await rm(unpacked, { recursive: true, force: true })
     const fullUnpack = isUpdated ? undefined : await unpackArchive(file, unpacked, limits)
-    const stats = await fill(workDir, unpacked, size)
+    const stats = await moveIntoWorkDir(workDir, unpacked, size)
     // Do not cache the tree if two groups contain the same directory: an update could not tell when to remove it.
     if (fullUnpack !== undefined && fullUnpack.entries.length !== stats.entries) this.#lent.delete(job)
     await mkdir(folder)
@@ -151,7 +154,7 @@ export class TreeCache {
   ): Promise<GroupLayout | undefined> {
     const { archive, signal } = job
     const received = await job.exchange(async (channel) => {
-      const listed = await receiveGroupList(channel, job, this.#idle.filter(isCandidate).map(listOf))
+      const listed = await receiveGroupList(channel, job, this.#idle.filter(isCandidate).map(groupListOfTree))
       const base = this.#idle.find((tree) => isCandidate(tree) && isPatchable(tree, listed, archive))
       if (base !== undefined) this.#take(base, folder)
       await receiveGroups(channel, listed, ({ digest }) => base?.groups.has(digest) === false, join(folder, 'patch'))
@@ -170,7 +173,10 @@ export class TreeCache {
     return layout
   }
 
-  /** Synchronous, so that a sweep never sees an untracked tree. */
+  /**
+   * Removes a tree from the cache and moves it to `folder`. Synchronous, so that a cache sweep never sees an untracked
+   * tree.
+   */
   #take(base: IdleTree, folder: string): void {
     this.#idle = this.#idle.filter((tree) => tree !== base)
     renameSync(base.folder, folder)
@@ -187,17 +193,17 @@ export class TreeCache {
       [...groups.keys()].filter((digest) => after.groups.has(digest)).length > groups.size / 2
     const base = this.#idle.find((tree) => tree.requester === requester && isSimilar(tree))
     if (base === undefined) return false
-    const taken = join(scratch, 'base')
+    const baseDir = join(scratch, 'base')
     const files = join(scratch, 'base', 'files')
-    this.#take(base, taken)
+    this.#take(base, baseDir)
     try {
       await checkUnchanged(files, base)
-      await updateTree(files, { ...limits, before: archiveIn(taken, base), after, scratch: taken })
+      await updateTree(files, { ...limits, before: archiveIn(baseDir, base), after, scratch: baseDir })
       await rename(files, dest)
       return true
     } finally {
-      // It contains an earlier job's files, which a deletion request would not find here.
-      await deleteFolder(taken)
+      // The folder contains an earlier job's files, which a request to delete that job would not find here.
+      await deleteFolder(baseDir)
     }
   }
 
@@ -253,7 +259,7 @@ function archiveIn(folder: string, { groups, patchBytes }: GroupLayout): Grouped
   return { file: join(folder, 'archive'), ...(patchBytes > 0 && { patchFile: join(folder, 'patch') }), groups }
 }
 
-function listOf({ groups }: GroupLayout): Buffer {
+function groupListOfTree({ groups }: GroupLayout): Buffer {
   return groupListOf([...groups].map(([digest, { length }]) => ({ digest, length })))
 }
 
@@ -282,7 +288,7 @@ async function checkUnchanged(files: string, { stamp }: TreeStats): Promise<void
 }
 
 /** Moves the files of an archive of this size into `workDir`. @throws ArchiveError tooLarge */
-async function fill(workDir: string, files: string, sizeBytes: number): Promise<TreeStats> {
+async function moveIntoWorkDir(workDir: string, files: string, sizeBytes: number): Promise<TreeStats> {
   await moveEntries(files, workDir)
   await rmdir(files)
   const stats = await scanTree(workDir)

@@ -1,4 +1,8 @@
-/** The requester's side of incremental uploads. */
+/**
+ * The requester's side of incremental uploads. A provider that has an earlier archive gets a delta, based on a listing
+ * of chunk checksums (`difference.ts`). One that has an unpacked directory gets a patch, based on a list of the
+ * archive's entry groups (`patch.ts`).
+ */
 import { hash } from 'node:crypto'
 import { open, rm } from 'node:fs/promises'
 import type { Sign } from '../../../../protocol/messages/envelope.ts'
@@ -62,7 +66,7 @@ export class Uploader {
       try {
         await assemble(parts, archive, file)
       } catch (error) {
-        // The next job must not use a damaged base.
+        // Clear the cache of packed archives, so that the next job does not use a damaged base.
         if (error instanceof ArchiveError) this.packCache.stop()
         await rm(file, { force: true })
         throw error
@@ -72,7 +76,10 @@ export class Uploader {
     if (this.#partsOf(job) === undefined) await blobs.release(sha256, archiveOwner(job))
   }
 
-  /** The value of `Requirements.archiveSketch` for an archive in the store. */
+  /**
+   * The MinHash of an archive in the store, with which providers find a similar cached archive. It is the value of
+   * `Requirements.archiveSketch`.
+   */
   async sketch({ sha256, sizeBytes }: Blob): Promise<string | undefined> {
     const listing = sizeBytes < MIN_BYTES ? undefined : await this.#listing(sha256)
     // The signature serves as a secret key: Ed25519 signatures are deterministic, and this one is never sent.

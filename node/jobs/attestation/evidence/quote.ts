@@ -14,18 +14,21 @@ const CLOCK_AND_FIRMWARE_BYTES = 25
 /** The context that a quote is bound to, so that it cannot be replayed in another exchange. */
 export interface Exchange {
   network: string
+  /** The peer ID of the requester that issued the challenge. */
   owner: string
+  /** The peer ID of the node that is being attested. */
   peer: string
   nonce: string
 }
 
+/** The data that the TPM includes in a quote (`qualifyingData` in TPM 2.0): a hash of the exchange. */
 export function qualifyingData({ network, owner, peer, nonce }: Exchange): Buffer {
   return createHash('sha256')
     .update(JSON.stringify([LABEL, network, owner, peer, nonce]))
     .digest()
 }
 
-/** The same for every encoding of a key. */
+/** A hash of a public key that does not depend on how the key is encoded. */
 export function keyFingerprint(key: string): string {
   return createHash('sha256')
     .update(parseKey(key).export({ type: 'spki', format: 'der' }))
@@ -45,7 +48,8 @@ export function checkQuote(evidence: Evidence, qualifying: Buffer): void {
   if (quote.selected.join() !== QUOTED_PCRS.join()) {
     throw new AttestationError(`the quote does not cover exactly PCR ${QUOTED_PCRS.join(', ')}`)
   }
-  // Values of other lengths could shift bytes between registers and keep the digest.
+  // The digest covers the concatenated values. Check each length too, or bytes could be shifted between registers
+  // without changing the digest.
   const values = QUOTED_PCRS.map((index) => evidence.pcrs[index])
   const digest = createHash('sha256').update(values.join(''), 'hex')
   if (!values.every((value) => /^[0-9a-f]{64}$/.test(value)) || !quote.digest.equals(digest.digest())) {

@@ -88,7 +88,10 @@ class TpmTools {
     )
   }
 
-  /** Without a resource manager, keys stay loaded, and a TPM may have room for only three. */
+  /**
+   * Runs a tool, then unloads its transient keys. Without a resource manager they would stay loaded, and a TPM may have
+   * room for only three.
+   */
   async runAndFlush(tool: string, args: string[]): Promise<void> {
     await this.run(tool, args)
     await this.run('tpm2_flushcontext', ['--transient-object'])

@@ -22,7 +22,7 @@ export class KubernetesError extends SwarmError {
 const agent = new Agent({ keepAlive: true, maxSockets: 16 })
 
 /** Gets an object, or merges `patch` into it. @throws KubernetesError */
-export async function call<T>(path: string, signal: AbortSignal, patch?: object): Promise<T> {
+export async function kubernetesRequest<T>(path: string, signal: AbortSignal, patch?: object): Promise<T> {
   const { token, ...server } = await serviceAccount()
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
   const method = patch === undefined ? 'GET' : 'PATCH'

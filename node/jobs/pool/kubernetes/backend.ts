@@ -1,7 +1,10 @@
-/** A pool's slots are the chart's StatefulSets `NAME-SLOT`, with 0 or 1 replicas (charts/swarm/templates/providers.yaml). */
+/**
+ * The Kubernetes backend of a pool. Each slot, which runs at most one provider, is one of the Helm chart's StatefulSets
+ * `NAME-SLOT`, with 0 or 1 replicas (charts/swarm/templates/providers.yaml).
+ */
 import * as z from 'zod'
 import type { PoolBackend } from '../backend.ts'
-import { call, KubernetesError } from './api.ts'
+import { kubernetesRequest, KubernetesError } from './api.ts'
 import { type Pod, type SlotState, stateOf } from './pod.ts'
 
 const Name = z.string().regex(/^[a-z0-9][a-z0-9-]*$/)
@@ -31,7 +34,7 @@ export function createKubernetesBackend({ namespace, name, slots }: KubernetesOp
 
   async function lastEvent(uid: string, signal: AbortSignal): Promise<ClusterEvent | undefined> {
     const path = `${core}/events?fieldSelector=involvedObject.uid%3D${uid}`
-    const events = await call<{ items: ClusterEvent[] }>(path, signal).catch(tolerate(403))
+    const events = await kubernetesRequest<{ items: ClusterEvent[] }>(path, signal).catch(ignoreStatus(403))
     return events?.items.toSorted((a, b) => (a.lastTimestamp ?? '').localeCompare(b.lastTimestamp ?? '')).at(-1)
   }
 
@@ -48,8 +51,8 @@ export function createKubernetesBackend({ namespace, name, slots }: KubernetesOp
 
   async function readSlot(slot: number, signal: AbortSignal): Promise<SlotState | undefined> {
     const [scale, pod] = await Promise.all([
-      call<Scale>(scalePath(slot), signal).catch(tolerate(404)),
-      call<Pod>(`${core}/pods/${name}-${slot}-0`, signal).catch(tolerate(404))
+      kubernetesRequest<Scale>(scalePath(slot), signal).catch(ignoreStatus(404)),
+      kubernetesRequest<Pod>(`${core}/pods/${name}-${slot}-0`, signal).catch(ignoreStatus(404))
     ])
     if (!scale?.spec.replicas) return pod && { phase: 'stopping' }
     if (pod === undefined) return await stateWithoutPod(slot, scale.metadata.uid, signal)
@@ -68,15 +71,15 @@ export function createKubernetesBackend({ namespace, name, slots }: KubernetesOp
     },
     async start(slot, _poolAddrs, signal) {
       missingSince.delete(slot)
-      await call(scalePath(slot), signal, { spec: { replicas: 1 } })
+      await kubernetesRequest(scalePath(slot), signal, { spec: { replicas: 1 } })
     },
     async stop(slot, signal) {
-      await call(scalePath(slot), signal, { spec: { replicas: 0 } }).catch(tolerate(404))
+      await kubernetesRequest(scalePath(slot), signal, { spec: { replicas: 0 } }).catch(ignoreStatus(404))
     }
   }
 }
 
-function tolerate(status: number): (error: unknown) => undefined {
+function ignoreStatus(status: number): (error: unknown) => undefined {
   return (error) => {
     if (error instanceof KubernetesError && error.status === status) return undefined
     throw error

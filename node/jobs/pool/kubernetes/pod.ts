@@ -23,7 +23,7 @@ export interface Pod {
 
 export type SlotState = Omit<ClusterSlot, 'slot'>
 
-/** Admission webhooks may add other containers. */
+/** The name of the provider's container. Admission webhooks may add other containers to the pod. */
 const CONTAINER = 'swarm'
 const STARTING = ['ContainerCreating', 'PodInitializing']
 

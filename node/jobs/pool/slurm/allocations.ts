@@ -4,7 +4,7 @@ import { appendFile, open, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
 import { DAY_MS } from '../../../core/text/duration.ts'
-import { type CallOptions, slurm, SlurmError } from './client.ts'
+import { type CallOptions, runSlurmCommand, SlurmError } from './client.ts'
 import { errorIn, isPendingForever, lastLine, pendingText } from './reasons.ts'
 
 const KEEP_LOGS_MS = 14 * DAY_MS
@@ -20,7 +20,7 @@ export const PROVIDER_LEFT_LINE = 'the provider has left'
 export interface Allocation {
   id: string
   phase: ClusterSlot['phase'] | 'ended'
-  /** Whether it holds resources or waits for them. */
+  /** Whether the Slurm job is running or queued. */
   isActive: boolean
   /** Its pool slot, if a pool submitted it. */
   slot?: number
@@ -44,7 +44,7 @@ export class Allocations {
     return join(this.folder, `${id}.log`)
   }
 
-  /** Contains the provider's name once it accepts jobs. */
+  /** The path of a file that contains the provider's name once the provider accepts jobs. */
   readyFile(id: string): string {
     return join(this.folder, `${id}.ready`)
   }
@@ -58,7 +58,7 @@ export class Allocations {
 
   /** Returns the job's ID. */
   async submit(flags: readonly string[], options: CallOptions, slot?: number): Promise<string> {
-    const printed = await slurm('sbatch', this.sbatchFlags(flags, slot), options)
+    const printed = await runSlurmCommand('sbatch', this.sbatchFlags(flags, slot), options)
     const id = /^(?:Submitted batch job )?(\d+)(?:;.*)?$/m.exec(printed)?.[1]
     if (id === undefined) throw new SlurmError(`sbatch printed no job ID: ${lastLine(printed)}`)
     // Create the log now: Slurm forgets a job minutes after it ends, and a job that cannot start writes no log.
@@ -71,7 +71,7 @@ export class Allocations {
     const args = [USER, '--all', '--states=all', '--noheader', '--sort=i', '--format=%j|%i|%T|%N|%L|%P|%r']
     const rows = new RegExp(`^${this.#name}(?:-pool-(\\d+))?\\|(\\d+)\\|(\\w+)\\|(.*?)\\|(.*?)\\|(.*?)\\|(.*)$`, 'gm')
     const found: Allocation[] = []
-    for (const row of (await slurm('squeue', args, { signal })).matchAll(rows)) {
+    for (const row of (await runSlurmCommand('squeue', args, { signal })).matchAll(rows)) {
       const [, slot, id = '', state = '', host = '', timeLeft = '', partitions = '', reason = ''] = row
       const isActive = !FAILED_STATES.test(state) && !ENDED_STATES.test(state)
       found.push({
@@ -122,7 +122,7 @@ export class Allocations {
   /** Slurm sends SIGTERM to all of their processes, and SIGKILL after its KillWait. */
   async cancel(allocations: readonly Allocation[], signal?: AbortSignal): Promise<void> {
     if (allocations.length === 0) return
-    await slurm('scancel', ['--quiet', ...allocations.map(({ id }) => id)], { signal })
+    await runSlurmCommand('scancel', ['--quiet', ...allocations.map(({ id }) => id)], { signal })
     for (const { id, host, phase, reason } of allocations) {
       const line = phase === 'failed' ? `error: ${reason}` : `canceled in the queue: ${PROVIDER_LEFT_LINE}`
       if (host === undefined) await appendFile(this.logFile(id), `${line}\n`).catch(() => {})
@@ -132,7 +132,7 @@ export class Allocations {
   /** Signals only the providers, which then stop their jobs gracefully. */
   async askToLeave(allocations: readonly Allocation[]): Promise<void> {
     if (allocations.length > 0)
-      await slurm('scancel', ['--quiet', '--batch', '--signal=TERM', ...allocations.map(({ id }) => id)])
+      await runSlurmCommand('scancel', ['--quiet', '--batch', '--signal=TERM', ...allocations.map(({ id }) => id)])
   }
 
   #nameOf(slot?: number): string {

@@ -1,4 +1,4 @@
-/** A pool's providers as Slurm jobs, with the slot in each job's name. */
+/** Runs a pool's providers as Slurm jobs. Each provider has a slot number, which is part of its job's name. */
 import * as z from 'zod'
 import type { ClusterSlot } from '../../../../protocol/pool/types.ts'
 import type { PoolBackend } from '../backend.ts'

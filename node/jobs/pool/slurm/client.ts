@@ -26,7 +26,10 @@ export interface CallOptions {
   signal?: AbortSignal | undefined
 }
 
-/** Slurm stores sbatch's environment, so it must not contain a token under any variable name. */
+/**
+ * Filters the environment for Slurm's commands. Slurm stores sbatch's environment, so it must not contain a join token
+ * under any variable name.
+ */
 export function slurmEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const isKept = ([name, value = '']: [string, string | undefined]): boolean =>
     KEPT_VARIABLES.test(name) ||
@@ -35,7 +38,7 @@ export function slurmEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 }
 
 /** Returns stdout. @throws SlurmError with Slurm's error message */
-export function slurm(program: string, args: readonly string[], options: CallOptions = {}): Promise<string> {
+export function runSlurmCommand(program: string, args: readonly string[], options: CallOptions = {}): Promise<string> {
   const { input = '', variables, signal } = options
   const env = { ...slurmEnvironment(process.env), ...variables }
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** Explains why an allocation is pending or has failed. */
+/** Explains why a Slurm job is pending or has failed. */
 
 /**
  * Slurm accepts jobs with these reasons, but leaves them pending forever. InvalidAccount is not listed: without
@@ -30,7 +30,7 @@ export function pendingText(reason: string): string {
 /** The first Swarm or Node.js error in a log, with its hint. Later errors are its consequences. */
 export function errorIn(log: string): string | undefined {
   const [, message, hint] = /^(?:error|\w*Error(?: \[\w+\])?): (.*)(?:\n→ (.*))?/m.exec(log) ?? []
-  // Drop this advice, because the data directory that it names no longer exists.
+  // Drop the advice on running without a token, because the data directory that it names no longer exists.
   return message && oneLine([message.replace(/; to run this node without a token.*/, ''), hint ?? []].flat().join('; '))
 }
 

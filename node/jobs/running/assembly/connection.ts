@@ -20,7 +20,10 @@ import type { NatTraversal } from '../../../lease/work/parts/network.ts'
 import type { Foundation, InterpreterLink } from './foundation.ts'
 import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
 
-/** Nothing listens yet when this returns. */
+/**
+ * Creates the networking components. Nothing listens yet when this returns. `closedNetwork` is set for a private
+ * network, and `outside` determines which third-party hosts the node may contact.
+ */
 export async function connect(
   foundation: Foundation & { outside: Outside },
   link: Pick<InterpreterLink, 'report' | 'stateOf'>,

@@ -10,7 +10,7 @@ import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
 import { unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
-import { PROGRAM_ROOM, SAVED_ROOM } from '../../../files/storage/room.ts'
+import { PROGRAM_STORAGE, BACKUP_STORAGE } from '../../../files/storage/room.ts'
 import { StorageService } from '../../../files/storage/service.ts'
 import { TransferClient } from '../../../files/transfer/client.ts'
 import { Collector } from '../../../files/transfer/collector.ts'
@@ -22,7 +22,7 @@ import { withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
 import { logWriters } from '../views.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
-import type { Local } from '../../../files/transfer/local.ts'
+import type { LocalResources } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import { trashFolder } from '../host/host.ts'
 import { UploadCache } from '../../../files/transfer/upload/cache.ts'
@@ -52,7 +52,7 @@ export function openExchange(
   const { stateOf, report, emit } = link
   /** Stops a part when the node shuts down. */
   const stopOnClose = <T extends { stop: () => unknown }>(part: T): T =>
-    cleanup.adopt(part, async (one) => void (await one.stop()))
+    cleanup.adopt(part, async (adopted) => void (await adopted.stop()))
   const ownVolumes: OwnVolumes = new OwnVolumes({
     section: parts.store.audit,
     stateOf,
@@ -60,14 +60,16 @@ export function openExchange(
     ask: async (...args) => await client.volumes(...args)
   })
   const access = createAccess(stateOf)
+  // Whether a provider may cache this node's uploads for later jobs.
   const mayKeep = (peer: string): boolean => relationOf(stateOf().requester.contacts, peer) !== 'stranger'
   const uploader = stopOnClose(new Uploader({ ...parts, access, mayKeep }))
-  const local: Local = {
+  const local: LocalResources = {
     ...localParts(parts, stateOf, work),
     uploader,
     env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
     async keep(request) {
-      // Keeping the result would tie up the cluster's GPUs for days. The requester downloads it instead.
+      // A pool's provider stores no results for later jobs: that would tie up the cluster's GPUs for days. The
+      // requester downloads the result instead.
       if (config.poolSlot !== undefined)
         throw new TransferError(TransferErrorCode.refused, "a pool's provider keeps no results")
       return await kept.keep(request)
@@ -90,6 +92,7 @@ export function openExchange(
       blobCacheMib: config.blobCacheMib
     })
   )
+  // Results that this provider stores for the requester's later jobs.
   const kept = new KeptResults({
     ...parts,
     cache: bulk.cache,
@@ -140,9 +143,11 @@ export function openExchange(
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
     })
   )
-  const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_ROOM }))
+  // Stores the checkpoints that programs write to `$SWARM_STORAGE`.
+  const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_STORAGE }))
   /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
-  const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: SAVED_ROOM }))
+  const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: BACKUP_STORAGE }))
+  // The provider of a restartable single-node job. It is also the job's lead (`driver`).
   const onlyProvider = (id: string): string | undefined => {
     const job = stateOf().requester.jobs[id]
     return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
@@ -155,20 +160,21 @@ export function openExchange(
     if (job === undefined || job.result !== undefined) return
     const gang = job.gangs[lastStarted(job)]
     if (gang === undefined) return
-    // There is no result to deliver the log, so copy it now. The backup matters more, so it is restored even if this
-    // fails.
+    // The job ended without a result, which would have included the log, so copy the log now. The checkpoint backup
+    // matters more, so it is restored even if this fails.
     await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
     const [member, ...others] = gang.members
     if (job.lostAt === undefined || record === undefined || member === undefined || others.length > 0) return
-    const row = await saved.stores.withStore(
+    const restoredOutput = await saved.stores.withStore(
       id,
       async (store) => await unpackBackup(store, member, record.output, maxBytes())
     )
-    if (row !== undefined) await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [row] })
+    if (restoredOutput !== undefined)
+      await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [restoredOutput] })
   }
   const backups = stopOnClose(
-    new RequesterCopies({ ...copyOptions, storages: saved, room: SAVED_ROOM, copyEveryMs, onEnded })
+    new RequesterCopies({ ...copyOptions, storages: saved, room: BACKUP_STORAGE, copyEveryMs, onEnded })
   )
   return {
     local,
@@ -196,7 +202,7 @@ function localParts(
   { blobs }: Pick<Records, 'blobs'>,
   stateOf: () => PeerState,
   work: () => WorkRuntime
-): Omit<Local, 'keep' | 'env'> {
+): Omit<LocalResources, 'keep' | 'env'> {
   return {
     blob: (sha256) => (blobs.sizeOf(sha256) === undefined ? undefined : blobs.path(sha256)),
     liveLog(job, attempt) {

@@ -17,10 +17,10 @@ import { NO_METRICS } from '../../../core/events/metrics.ts'
 import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
-import { keepCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
+import { updateLastGoodCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
 import { checkNotRestoring } from '../../../core/disk/restored.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
-import { checkUnclaimed, claim, isOnNetwork } from '../../../core/disk/shared-folder.ts'
+import { checkUnclaimed, claim, isOnNetworkFileSystem } from '../../../core/disk/shared-folder.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
 
 /** @param cleanup collects the teardown of each part */
@@ -39,15 +39,15 @@ export async function openFoundation(
   takeOwnership(inputConfig.dataDir)
   const store = await openStore({ dir: inputConfig.dataDir })
   cleanup.defer(async () => await store.close())
-  if (await isOnNetwork(inputConfig.dataDir)) cleanup.defer(await claim(inputConfig.dataDir))
+  if (await isOnNetworkFileSystem(inputConfig.dataDir)) cleanup.defer(await claim(inputConfig.dataDir))
   recoverAll(inputConfig.dataDir)
   const keyFile = join(inputConfig.dataDir, 'identity.key')
   const identity = loadOrCreateIdentity(keyFile)
-  keepCopy(keyFile)
+  updateLastGoodCopy(keyFile)
   const keyPermissionWarning = restrictKeyFile(keyFile)
   if (keyPermissionWarning !== undefined) warnings.push(keyPermissionWarning)
   const { peer: self, sign } = identity
-  /** The key of the project for which this node works. */
+  /** The project key that this node uses, if any. */
   const projectKey = inputConfig.projectKey === undefined ? undefined : readProjectKey(inputConfig.projectKey)
   /** Set if this node is a provider that joined with a token. */
   const membership = membershipIn(inputConfig)
@@ -117,8 +117,8 @@ function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork |
 }
 
 /**
- * A late-bound handle to the interpreter, which depends on most parts and so is created after them. Do not call it
- * before the interpreter exists.
+ * A late-bound handle to the interpreter, which runs the protocol's state machine. The interpreter depends on most
+ * other components, so it is created after them. Do not use the handle before the interpreter exists.
  */
 export interface InterpreterLink {
   stateOf: () => PeerState

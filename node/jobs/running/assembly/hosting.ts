@@ -1,5 +1,5 @@
 /** Assembles the parts that host other peers' jobs, as far as this machine supports them. */
-import { gpuLevels, measureGpus } from '../host/gpu-metrics.ts'
+import { gpuLevels, updateGpuGauges } from '../host/gpu-metrics.ts'
 import { Hosting, type HostingOptions } from '../host/hosting.ts'
 import { hostWork } from '../host/work.ts'
 import type { Connection } from './connection.ts'
@@ -44,7 +44,7 @@ export async function openHosting(
     leased: () => leasedUnits(link.stateOf()),
     makeWork(host, { layers, pythons, gpus, imageLayers, volumes }) {
       gpus?.samples.subscribe((samples) => {
-        measureGpus(metrics.gpus, samples)
+        updateGpuGauges(metrics.gpus, samples)
         machineUsage.addGpus(gpuLevels(host.resources, samples))
       })
       return makeWork({

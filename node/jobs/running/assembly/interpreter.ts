@@ -76,6 +76,8 @@ export function runProtocol(
   })
   /** Compares this machine's clock with those of peers. */
   const clocks = new PeerClocks(clock)
+  // `take` sees each incoming message first, and returns true if it has consumed it. `twins` detects other machines
+  // that use this node's key, and `passedBy` counts the jobs missed because of this provider's price.
   const interpreter: Interpreter<PeerState, PeerRecord> = new Interpreter({
     stateMachine,
     state,
@@ -89,7 +91,7 @@ export function runProtocol(
     journal: parts.trail.guard(journalOf(store), link.stateOf),
     network: p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
-    transfer: { handle: (effect) => transfer(effect, parts) },
+    transfer: { handle: (effect) => dispatchTransferEffect(effect, parts) },
     pool: parts.pool,
     wallet: (effect) => parts.wallet.handle(effect),
     networkName: config.network,
@@ -126,8 +128,8 @@ function journalOf({ journal, paidStamp }: Store) {
 }
 
 /**
- * Connected peers that are not banned. Those with earlier jobs in common come first, because they are the likeliest to
- * be providers.
+ * Connected peers that are not banned. Those with earlier jobs in common, as recorded in the reputation ledger
+ * (`standing`), come first, because they are the likeliest to be providers.
  */
 function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: PeopleNode }, state: PeerState): PeerId[] {
   const { banned } = people.contacts
@@ -137,7 +139,7 @@ function connectedPeers({ p2p, people }: Pick<Connection, 'p2p'> & { people: Peo
 }
 
 /** Dispatches transfer effects: a provider stores results, and a requester downloads them. */
-function transfer(effect: TransferEffect, { resultHolder, collector }: Exchange): void {
+function dispatchTransferEffect(effect: TransferEffect, { resultHolder, collector }: Exchange): void {
   switch (effect.type) {
     case 'keepOutputs':
       return resultHolder.keep(effect)

@@ -35,7 +35,7 @@ const LOOKUP_LIMIT = 32
 /** @returns the stores, and the state recovered from the journal */
 export async function openRecords(
   foundation: Foundation & Pick<OwnSetsOptions, 'keptSource'> & { p2p: Pick<P2p, 'lookup'> },
-  changes: StateMachineOverrides | undefined,
+  stateMachineOverrides: StateMachineOverrides | undefined,
   cleanup: AsyncDisposableStack
 ) {
   const { config, clock, store, identity, self, sign, verify, events, warnings, keptSource } = foundation
@@ -89,7 +89,7 @@ export async function openRecords(
   const ownImages = new OwnImages(images, (job) => files.get(job)?.image, packages)
   await Promise.all([blobs.open(clock.wallMs()), files.open(), library.open()])
 
-  const stateMachine = createStateMachine(identity, config, changes)
+  const stateMachine = createStateMachine(identity, config, stateMachineOverrides)
   const recovered = await store.recover(stateMachine as Fold<PeerState>)
   if (recovered.replay.truncated)
     warnings.push('the last entry of the journal was incomplete and has been dropped; no other node had relied on it')
@@ -110,6 +110,7 @@ export async function openRecords(
     onFailure: (error) => events.emit({ event: 'housekeeping:failed', reason: error.message })
   })
   cleanup.defer(async () => await hosted.close())
+  // Counts the jobs that this provider missed because of its price.
   const passedBy = new MissedJobCounter(store.hosted, self, () => clock.wallMs())
   cleanup.defer(async () => await passedBy.close())
   const contacted = new ContactedHosts(
@@ -118,8 +119,10 @@ export async function openRecords(
     (error) => events.emit({ event: 'housekeeping:failed', reason: error.message })
   )
   cleanup.defer(async () => await contacted.save())
+  // Which requester uploaded which cached content, for deletion requests.
   const claims = new Claims(store.claims)
   cleanup.defer(async () => await claims.close())
+  // The audit trail of the providers that this node's jobs were awarded to.
   const trail = new Trail(store.audit, files, clock)
   cleanup.defer(async () => await trail.settled())
   await trail.open(state)

@@ -1,4 +1,7 @@
-/** Deletes content-addressed data that jobs can share: datasets, images, stored results and Python environments. */
+/**
+ * Deletes content-addressed data that jobs can share: datasets, images, stored results and Python environments. A claim
+ * records that a requester uses some content, which is deleted only when no claim is left.
+ */
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { takesUnits } from '../../../../protocol/provider/lease-phases.ts'
 import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
@@ -7,7 +10,7 @@ import { eraseEnvironment, hasEnvironment, isBuilding, locksOf } from '../../../
 import { eraseSetupResults } from '../../../lease/environment/layers/setup-results.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
 import { EMPTY_LOCK, manifestsOf } from './claim-recorder.ts'
-import { type DeletionParts, notYet } from './parts.ts'
+import { type DeletionParts, deletionPendingError } from './parts.ts'
 
 interface Content {
   digest: Digest
@@ -19,7 +22,7 @@ interface Content {
 }
 
 /** Drops the requester's claim, and deletes the content if no claim is left. Otherwise returns why it is retained. */
-async function release(
+async function releaseClaim(
   { claims }: DeletionParts,
   { requester }: RequestedJob,
   { digest, isCached: isHere, isNeeded, remove }: Content
@@ -31,7 +34,7 @@ async function release(
   return isShared ? 'other-requester' : undefined
 }
 
-/** Returns the content that is retained. */
+/** Deletes a job's datasets, images and stored results (`claim.kept`). Returns the content that is retained. */
 export async function deleteData(parts: DeletionParts, request: RequestedJob, claim: JobClaim): Promise<Remaining[]> {
   const { bulk, claims, hosting, interpreter } = parts
   const ownDigests = [...new Set([...claim.data, ...claim.kept])]
@@ -39,7 +42,8 @@ export async function deleteData(parts: DeletionParts, request: RequestedJob, cl
   await bulk.openCache()
   const { cache } = bulk
   const images = await hosting.storedImages()
-  // Versions of a dataset or image share files. The pairs are saved, since a retry could no longer find them.
+  // Versions of a dataset or image share files, so find the other manifests that overlap with this job's. The pairs are
+  // saved, because a retry could no longer find them after a partial deletion.
   const overlapPairs: string[] = []
   for (const digest of ownDigests)
     for (const other of [...(await cache.overlapping(digest)), ...(images?.overlapping(digest) ?? [])])
@@ -50,7 +54,7 @@ export async function deleteData(parts: DeletionParts, request: RequestedJob, cl
     const isLeased = Object.values(interpreter.state.provider.table.leases).some(
       (row) => row.requester === request.requester && takesUnits(row.phase) && manifestsOf(row).includes(digest)
     )
-    const reason = await release(parts, request, {
+    const reason = await releaseClaim(parts, request, {
       digest,
       isCached: cache.has(digest) || images?.images.includes(digest) === true,
       isNeeded: isLeased,
@@ -64,11 +68,13 @@ export async function deleteData(parts: DeletionParts, request: RequestedJob, cl
     // files.
     if (reason !== undefined) remaining.set(`${ownDigest} ${reason}`, { kind: 'data', digest: ownDigest, reason })
   }
-  if ((await images?.removeOrphans()) === false) throw notYet('an image is still being unpacked')
+  if ((await images?.removeOrphans()) === false) throw deletionPendingError('an image is still being unpacked')
   return [...remaining.values()]
 }
 
-/** Returns the environments that are retained. */
+/**
+ * Deletes a job's Python environments, each identified by the digest of its lock file. Returns those that are retained.
+ */
 export async function deleteEnvironments(
   parts: DeletionParts,
   request: RequestedJob,
@@ -79,12 +85,12 @@ export async function deleteEnvironments(
     await eraseSetupResults(dir, { self: parts.self, requester: request.requester })
     const locks = new Set(claim.locks)
     for (const requirements of claim.requirements) {
-      if (await isBuilding(dir, requirements)) throw notYet('its requirements are still being resolved')
+      if (await isBuilding(dir, requirements)) throw deletionPendingError('its requirements are still being resolved')
       for (const lock of await locksOf(dir, requirements)) locks.add(lock)
     }
     for (const digest of locks) {
       const remove = async (): Promise<boolean> => await eraseEnvironment(dir, digest)
-      const reason = await release(parts, request, {
+      const reason = await releaseClaim(parts, request, {
         digest,
         isCached: await hasEnvironment(dir, digest),
         isNeeded: false,

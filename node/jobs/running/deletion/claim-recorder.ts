@@ -14,7 +14,10 @@ import type { JobClaim } from '../../hosted/claims.ts'
 import type { DeletionParts } from './parts.ts'
 
 const LEASE_EVENTS: ReadonlySet<string> = new Set(['hold:granted', 'lease:granted', 'lease:ended', 'hub:file'])
-/** The lock shared by all jobs that need no extra packages. It has no content. */
+/**
+ * The digest of the empty lock file, which all jobs that need no extra packages share. There is nothing to delete for
+ * it.
+ */
 export const EMPTY_LOCK: Digest = digestOfText('')
 
 export function manifestsOf({ commit }: LeaseRow): Digest[] {
@@ -27,7 +30,10 @@ function locksIn(event: LogEvent): Digest[] {
 
 export class ClaimRecorder {
   readonly #parts: DeletionParts
-  /** Read once, so that requests for unknown jobs are cheap. */
+  /**
+   * The logged `hold:granted` events, one for each reservation of units for a job. Read once, so that requests for
+   * unknown jobs are cheap.
+   */
   #loggedHolds: LogEvent[] | undefined
 
   constructor(parts: DeletionParts) {
@@ -55,7 +61,10 @@ export class ClaimRecorder {
     await Promise.all([event['isCached'] === false && claims.releaseAll(digest), claims.add(row, { data: [digest] })])
   }
 
-  /** Stale claims on evicted content must not block the deletion of the copy that this lease downloads. */
+  /**
+   * Drops the claims on content that has been evicted from the cache. Otherwise they would block the deletion of the
+   * new copy that this lease downloads.
+   */
   async #dropStale(row: LeaseRow): Promise<void> {
     const { bulk, claims, interpreter } = this.#parts
     const { table, live } = interpreter.state.provider

@@ -1,4 +1,7 @@
-/** Deletes a job at its requester's request and signs a confirmation (protocol/README.md, section 10.4). */
+/**
+ * Deletes a job's data from this provider at its requester's request, and signs a confirmation (protocol/README.md,
+ * section 10.4). Cached content can be shared, so claims record which requesters use it.
+ */
 import type { Digest, PeerId } from '../../../../protocol/messages/messages.ts'
 import { unerasedLeases, whyNotErasable } from '../../../../protocol/provider/erase.ts'
 import type { RequestedJob } from '../../../../protocol/provider/redact.ts'
@@ -16,7 +19,7 @@ import type { JobClaim } from '../../hosted/claims.ts'
 import { deleteData, deleteEnvironments } from './cached-content.ts'
 import { ClaimRecorder } from './claim-recorder.ts'
 import { confirmOnDisk, deleteFiles, deleteLogLines, purgeStore } from './job-content.ts'
-import { type DeletionParts, notYet } from './parts.ts'
+import { type DeletionParts, deletionPendingError } from './parts.ts'
 
 /**
  * How long a request waits for the deletion: less than the client's idle timeout. The deletion then continues, and a
@@ -70,18 +73,18 @@ export class Deleter {
   async #handleRequest({ job, digests }: DeletionScope, requester: PeerId): Promise<SignedDeletion> {
     const { self: provider, clock, sign } = this.#parts
     const slot = this.#waiting.take(requester)
-    if (slot === undefined) throw notYet('too many deletions are waiting')
+    if (slot === undefined) throw deletionPendingError('too many deletions are waiting')
     const deleting = this.#delete({ job, requester }, digests).catch((error: Error) => {
       if (error instanceof TransferError) throw error
       // Paths in the message can contain digests of other users' data, so only the owner sees it.
       this.#parts.events.emit({ event: 'housekeeping:failed', reason: error.message })
-      throw notYet('the provider had an error, which is in its event log')
+      throw deletionPendingError('the provider had an error, which is in its event log')
     })
     const remaining = await within(
       LONG_POLL_MS,
       deleting.finally(() => slot.free())
     )
-    if (remaining === undefined) throw notYet('the deletion is under way')
+    if (remaining === undefined) throw deletionPendingError('the deletion is under way')
     const deletedAt = Math.floor(clock.wallMs())
     return signDeletion({ provider, requester, job, deletedAt, digests: [...digests], remaining }, sign)
   }
@@ -110,17 +113,17 @@ export class Deleter {
   ): Promise<{ claim?: JobClaim; remaining: Remaining[] }> {
     const parts = this.#parts
     const { claims, interpreter, kept, directUploads } = parts
-    if (this.#isStopped) throw notYet('the node is stopping')
+    if (this.#isStopped) throw deletionPendingError('the node is stopping')
     const isKnown = (await this.#recorder.find(request)) !== undefined
     if (!isKnown && (await claims.requestersOf(request.job)).length > 0)
       throw new TransferError(TransferErrorCode.refused, `${request.job} is not a job of this peer`)
     const { data, others } = await this.#partitionManifests(manifests, request, isKnown)
-    // The job is unknown: its Award was refused or never arrived.
+    // The job is unknown here: this provider refused its Award message, or never received it.
     if (!isKnown && data.length === 0) return { remaining: others }
     const reason = whyNotErasable(interpreter.state.provider.table, request)
-    if (reason !== undefined) throw notYet(reason)
-    if (directUploads.has(request.job)) throw notYet('its result is still being uploaded')
-    if (kept.isKeeping(request.job)) throw notYet('its result is still being unpacked')
+    if (reason !== undefined) throw deletionPendingError(reason)
+    if (directUploads.has(request.job)) throw deletionPendingError('its result is still being uploaded')
+    if (kept.isKeeping(request.job)) throw deletionPendingError('its result is still being unpacked')
     interpreter.input({ type: 'command', command: { type: 'eraseJob', ...request } })
     const [claim] = await Promise.all([
       claims.add(request, { data, ...(isKnown ? {} : { isErased: true }) }),
@@ -140,18 +143,20 @@ export class Deleter {
   async #finish(request: RequestedJob, claim: JobClaim, remaining: readonly Remaining[]): Promise<void> {
     const parts = this.#parts
     const { claims, interpreter, events, config } = parts
-    if (this.#isStopped) throw notYet('the node is stopping')
+    if (this.#isStopped) throw deletionPendingError('the node is stopping')
     if (this.#unpurged.has(`${request.job}/${request.requester}`)) {
       await purgeStore(parts, [...this.#unpurged.values()])
       this.#unpurged.clear()
     }
     if (claim.isErased !== true) await deleteLogLines(parts, request)
-    if (unerasedLeases(interpreter.state.provider.table, request).length > 0) throw notYet('another attempt has begun')
+    if (unerasedLeases(interpreter.state.provider.table, request).length > 0)
+      throw deletionPendingError('another attempt has begun')
     await claims.add(request, { isErased: true })
-    if (!(await parts.hosting.volumes.erase(request))) throw notYet('a running job still has one of its volumes')
+    if (!(await parts.hosting.volumes.erase(request)))
+      throw deletionPendingError('a running job still has one of its volumes')
     await confirmOnDisk(config.dataDir)
     if (remaining.some((content) => content.reason === 'in-use')) return
-    // A build that outlived its lease may have logged more.
+    // An environment build that outlived its lease may have logged more lines since the last deletion.
     if (claim.isErased === true && claim.locks.length > 0) await deleteLogLines(parts, request)
     await claims.schedule(request, () => undefined)
     events.emit({ event: 'deletion:done', job: request.job, peer: request.requester, remaining: remaining.length })

@@ -13,7 +13,7 @@ import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import { monitorConnection } from '../../../machine/privileged/monitor/rpc/connection.ts'
 import type { JobClaim } from '../../hosted/claims.ts'
 import { workFolder } from '../host/host.ts'
-import { type DeletionParts, notYet } from './parts.ts'
+import { type DeletionParts, deletionPendingError } from './parts.ts'
 
 /** Deletes outputs, logs and checkpoints, and checks that the sandboxes are gone. */
 export async function deleteFiles(
@@ -30,14 +30,14 @@ export async function deleteFiles(
       hosting.work.lease(job, attempt) !== undefined ||
       (await hasSandboxFiles(config.dataDir, jobName(self, job, attempt)))
     )
-      throw notYet('its sandbox has not been removed')
+      throw deletionPendingError('its sandbox has not been removed')
     await resultHolder.drop(job, attempt)
-    if (resultHolder.isFetching(job, attempt)) throw notYet('its result is still being copied')
+    if (resultHolder.isFetching(job, attempt)) throw deletionPendingError('its result is still being copied')
     await blobs.erase(lease)
   }
   await parts.uploadCache.forget(requester)
   for (const { stores } of [parts.storages, parts.saved])
-    if (!(await stores.erase(job, requester))) throw notYet('its checkpoints are in use')
+    if (!(await stores.erase(job, requester))) throw deletionPendingError('its checkpoints are in use')
 }
 
 export async function hasSandboxFiles(dataDir: string, name: string): Promise<boolean> {
@@ -64,12 +64,12 @@ export async function deleteLogLines(parts: DeletionParts, { job, requester }: R
 }
 
 /**
- * Syncs deletions to disk, so that a power cut cannot undo them. Throws `notYet` if a trash folder still had files,
+ * Syncs deletions to disk, so that a power cut cannot undo them. Throws `deletionPendingError` if a trash folder still had files,
  * since large folders are deleted in the background.
  */
 export async function confirmOnDisk(dataDir: string): Promise<void> {
   if (isConfined() && !(await monitorConnection().call<boolean>('syncDeletions')))
-    throw notYet('files are still being removed')
+    throw deletionPendingError('files are still being removed')
   const foldersWithTrash = [
     workFolder(dataDir),
     ...(isConfined() ? [] : stateDirs(join(dataDir, 'host'))),
@@ -79,7 +79,7 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
   for (const trash of foldersWithTrash.map((folder) => join(folder, 'removed'))) {
     if (((await readdir(trash).catch(unlessMissing)) ?? []).length === 0) continue
     await emptyTrash(trash)
-    throw notYet('files are still being removed')
+    throw deletionPendingError('files are still being removed')
   }
   const otherFolders = [
     'blobs',

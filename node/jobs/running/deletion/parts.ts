@@ -8,6 +8,6 @@ import type { Hosting } from '../host/hosting.ts'
 export type DeletionParts = Foundation & Records & Exchange & RunningProtocol & { hosting: Hosting }
 
 /** The `busy` error that tells the requester to retry. */
-export function notYet(reason: string): TransferError {
+export function deletionPendingError(reason: string): TransferError {
   return new TransferError(TransferErrorCode.busy, `the job is not deleted yet: ${reason}`)
 }

@@ -1,4 +1,7 @@
-/** Authorizes access to a job's files from the current protocol state, so revoking a lease also revokes access. */
+/**
+ * Authorizes access to a job's files from the current protocol state, so revoking a lease also revokes access. A
+ * lease's `commit` is the message that lists the job's members and terms. Its `driver` is the job's lead.
+ */
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isAtLeast } from '../../../../protocol/fit/nvidia.ts'
 import { isRunning } from '../../../../protocol/provider/lease-phases.ts'
@@ -46,7 +49,7 @@ export function createAccess(stateOf: () => PeerState): Access {
       const commit = stateOf().provider.table.leases[`${job}/${attempt}`]?.commit
       return commit?.members.some((member) => member.peer === peer) === true
     },
-    mayFetchBlob: (peer, job, attempt) => readers(stateOf(), `${job}/${attempt}`).includes(peer),
+    mayFetchBlob: (peer, job, attempt) => outputReaders(stateOf(), `${job}/${attempt}`).includes(peer),
     mayReadLog(peer, job, attempt) {
       const state = stateOf()
       const commit = state.provider.table.leases[`${job}/${attempt}`]?.commit
@@ -62,7 +65,10 @@ export function createAccess(stateOf: () => PeerState): Access {
   }
 }
 
-/** The protocol state that a lease's work needs but that no effect includes. Undefined for an unknown lease. */
+/**
+ * The protocol state that is needed to run a lease's program, beyond what the state machine passes in its effects.
+ * Undefined for an unknown lease.
+ */
 export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): LeaseInfo | undefined {
   const row = state.provider.table.leases[lease]
   if (row === undefined) return undefined
@@ -77,8 +83,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   const isElastic = (commit?.minNodes ?? 0) > 0
   const allMembersHave = (feature: Feature): boolean =>
     commit?.members.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
-  // Ray is not deferred for elastic multi-node jobs: a replacement would have to find out whether Ray is running, and
-  // may be an older provider.
+  // Whether Ray may be started on demand. Not for elastic multi-node jobs: a replacement member would have to find out
+  // whether Ray is running, and may be an older provider.
   const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes)
   return {
     requester,
@@ -128,7 +134,7 @@ function requesterOf({ provider }: PeerState, lease: LeaseKey): PeerId | undefin
 }
 
 /** Who may fetch a lease's output and log: the requester, the lead, and the members that may keep a copy. */
-function readers({ provider }: PeerState, lease: LeaseKey): PeerId[] {
+function outputReaders({ provider }: PeerState, lease: LeaseKey): PeerId[] {
   const { leases, gangs, copies } = provider.table
   const commit = leases[lease]?.commit ?? gangs[lease]?.commit
   const peers = [

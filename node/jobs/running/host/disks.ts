@@ -1,4 +1,7 @@
-/** The disks that jobs write to besides that of the data directory. */
+/**
+ * The disks that jobs write to besides that of the data directory. The reserve is the space that jobs must leave free
+ * on a disk (`leaveFreeGib`, or else a default).
+ */
 import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Config } from '../../../core/config/index.ts'

@@ -8,7 +8,7 @@ import type { Config } from '../../../core/config/index.ts'
 import { hasOwnIndex } from '../../../lease/environment/packages/indexes.ts'
 import type { Layers } from '../../../lease/environment/layers/layers.ts'
 import type { PipSettings } from '../../../lease/environment/packages/pip-settings.ts'
-import { type Host, whyNoBuilds } from './host.ts'
+import { type Host, buildsUnavailableReason } from './host.ts'
 
 const GIB = 2 ** 30
 /** Debounces updates to bids, since one build changes several files. */
@@ -29,7 +29,8 @@ export interface Environments {
 /** Opens the environments of this host. Undefined if it builds none. */
 export async function openEnvironments(config: Config, host: Host, clock: Clock): Promise<Environments | undefined> {
   const { privileged, environment } = host
-  if (privileged === undefined || environment === undefined || whyNoBuilds(config, host) !== undefined) return undefined
+  if (privileged === undefined || environment === undefined || buildsUnavailableReason(config, host) !== undefined)
+    return undefined
   const [{ Layers: LayersClass, layersFolder }, { cachedSettings }, { readOnlyPaths }] = await Promise.all([
     import('../../../lease/environment/layers/layers.ts'),
     import('../../../lease/environment/packages/pip-settings.ts'),
@@ -97,8 +98,8 @@ async function isMirrored(settings: () => Promise<PipSettings>): Promise<boolean
  * the host limits watchers, is skipped: other nodes' environments are then noticed only after this node's next build.
  */
 function watchFolders(folders: string[], onChange: () => void): { close: () => void } {
-  // A finished environment is renamed into place. Other events, and those of lock files, occur whenever an environment
-  // is used.
+  // React only to renames, because a finished environment is renamed into place. Other events, and those of lock files,
+  // occur whenever an environment is used.
   const onEvent = (event: string, name: string | null): void => {
     if (event === 'rename' && name?.endsWith('.lock') !== true) onChange()
   }

@@ -1,12 +1,12 @@
 import test from 'ava'
 import { createMetrics } from '../../../core/events/prometheus.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
-import { gpuLevels, measureGpus } from './gpu-metrics.ts'
+import { gpuLevels, updateGpuGauges } from './gpu-metrics.ts'
 
 test('the metrics have each GPU with what its driver tells, until it is gone', async (t) => {
   const { registry, gpus } = createMetrics()
   const gpu = { uuid: 'GPU-a', atMs: 0, utilisationPct: 97, memoryUsedMib: 2, memoryTotalMib: 4, temperatureC: 71 }
-  measureGpus(gpus, [
+  updateGpuGauges(gpus, [
     { ...gpu, powerW: 412.7 },
     { uuid: 'MIG-b', atMs: 0, memoryTotalMib: 1 }
   ])
@@ -16,7 +16,7 @@ test('the metrics have each GPU with what its driver tells, until it is gone', a
   t.regex(text, /^swarm_gpu_power_watts\{gpu="GPU-a"\} 412\.7$/m)
   t.regex(text, /^swarm_gpu_memory_total_bytes\{gpu="MIG-b"\} 1048576$/m)
   t.notRegex(text, /^swarm_gpu_power_watts\{gpu="MIG-b"\}/m)
-  measureGpus(gpus, [gpu])
+  updateGpuGauges(gpus, [gpu])
   t.notRegex(await registry.metrics(), /MIG-b|power_watts\{/)
 })
 

@@ -18,7 +18,7 @@ import { ownerName } from '../../../lease/work/names.ts'
 import { JobDisks } from './disks.ts'
 import { limitWarnings } from './limits.ts'
 import { layersFolder } from '../../../lease/environment/layer-names.ts'
-import { Levels, pythonFolders, type Rejected } from './levels.ts'
+import { Levels, pythonFolders, type RejectedLevel } from './levels.ts'
 import { policyOf } from './policy.ts'
 import type { Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { CONSENT_HINT } from '../../../core/offering/sandbox.ts'
@@ -36,15 +36,16 @@ export interface Host {
   limitsCpu?: boolean
   disks?: JobDisks
   /** The stronger sandboxes that do not work here. */
-  rejected?: Rejected[]
+  rejected?: RejectedLevel[]
   /** The sandbox implementations, reused by later probes. */
   levels?: Levels
   /** Why job traffic cannot be tunneled over streams. Absent if it can. */
   streamsMissing?: string
-  /** Why no environments can be built here. Absent if they can. */
+  /** Why Python environments cannot be built here and attached to sandboxes. Absent if they can. */
   attachMissing?: string
   /**
-   * Why programs cannot block on files that are still downloading. They then start once their datasets are complete.
+   * Why a program cannot start early and block on dataset files that are still downloading. If this is set, programs
+   * start only once their datasets are complete.
    */
   gateMissing?: string
   /** Why jobs cannot run in container images here. Absent if they can. */
@@ -65,15 +66,17 @@ export interface Host {
  */
 export async function probeHost(config: Config, self: string, previous?: Host): Promise<Host> {
   const host: Host = { privileged: undefined, environment: undefined, resources: undefined, missing: [], swept: [] }
-  // A pool offers what its providers have.
+  // A pool runs no jobs itself, and offers what its providers have, so there is nothing to probe.
   if (config.pool !== undefined) return host
   if (process.platform !== 'linux')
     host.missing.push(
       `jobs run on Linux only, and this is ${process.platform}; this node can request jobs but not run them`
     )
   if (host.missing.length > 0) return host
-  // This policy applies to privileged operations in this process. A confined node's monitor has its own.
-  const levels = previous?.levels ?? levelsOf(config.dataDir, self, await policyOf({ ...config, confine: false }))
+  // The policy limits the paths and ports of privileged operations. This one applies to operations in this process; a
+  // confined node's monitor has its own.
+  const levels =
+    previous?.levels ?? createSandboxLevels(config.dataDir, self, await policyOf({ ...config, confine: false }))
   host.levels = levels
   try {
     host.privileged = await levels.full()
@@ -122,7 +125,7 @@ export async function probeHost(config: Config, self: string, previous?: Host): 
   return { ...capabilities, ...probed, privileged, isolation, disks, ...omitUndefined({ egressMissing }) }
 }
 
-export function levelsOf(dataDir: string, self: string, policy?: Policy): Levels {
+export function createSandboxLevels(dataDir: string, self: string, policy?: Policy): Levels {
   return new Levels({ owner: ownerName(self), stateDir: join(dataDir, 'host'), ...omitUndefined({ policy }) })
 }
 
@@ -143,7 +146,10 @@ export function workFolder(dataDir: string): string {
   return join(dataDir, 'work')
 }
 
-/** Where the node's large directories wait for their deletion. A confined node cannot reach `host`. */
+/**
+ * Where the node's large directories wait for their deletion. It is normally in the data directory's `host` folder,
+ * which a confined node cannot access.
+ */
 export function trashFolder(dataDir: string): string {
   return join(isConfined() ? workFolder(dataDir) : join(dataDir, 'host'), 'removed')
 }
@@ -155,7 +161,7 @@ export function trashFolder(dataDir: string): string {
 export async function sweepLeftovers(levels: Levels, dataDir: string): Promise<string[]> {
   const swept = await levels.sweep()
   const isRoot = (await levels.full()) !== undefined
-  // Without any sandbox state, the files in `work` are not Swarm's, whatever their names.
+  // If no sandbox has ever stored state in `host`, the files in `work` are not Swarm's, whatever their names.
   if (!isRoot && !existsSync(join(dataDir, 'host'))) return swept
   const { emptyTrash, removeFolder } = await import('../../../machine/privileged/host/remove-folder.ts')
   const trash = trashFolder(dataDir)
@@ -176,7 +182,7 @@ export async function probeAgain(config: Config, { disks }: Host): Promise<Pick<
 }
 
 /** Why this host builds no environments, or undefined if it does. */
-export function whyNoBuilds(
+export function buildsUnavailableReason(
   config: Pick<Config, 'build'>,
   { environment, attachMissing, missing }: Pick<Host, 'environment' | 'attachMissing' | 'missing'>
 ): string | undefined {
@@ -197,11 +203,12 @@ export function hostWarnings(
 ): string[] {
   if (config.pool !== undefined) return []
   const { resources, gateMissing, imagesMissing, egressMissing } = host
-  const noBuilds = config.build && offering ? whyNoBuilds(config, host) : undefined
+  const buildProblem = config.build && offering ? buildsUnavailableReason(config, host) : undefined
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
   warnings.push(...(resources?.problems ?? []), ...limitWarnings(config, host))
-  if (noBuilds !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${noBuilds}`)
-  // The status lists what a weaker sandbox lacks.
+  if (buildProblem !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${buildProblem}`)
+  // Warn about the next two features only with the full sandbox. For a weaker one, the status already lists what it
+  // lacks.
   const isFull = (host.isolation?.sandbox ?? 'full') === 'full'
   if (isFull && gateMissing !== undefined)
     warnings.push(`programs on this node start only after their datasets are fully downloaded: ${gateMissing}`)

@@ -13,7 +13,7 @@ import { type MeasuredUnit, runInSandbox } from '../../../lease/gpus/meter.ts'
 import type { GpuSandboxes } from '../../../lease/gpus/sandbox.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { GpuDevice } from '../../../machine/privileged/verbs.ts'
-import { OwnUnits } from '../../measuring/own-units.ts'
+import { BenchmarkServer } from '../../measuring/own-units.ts'
 import type { Clock } from '../../../core/clock.ts'
 import { VolumeStore } from '../../../lease/volumes/store.ts'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
@@ -71,7 +71,7 @@ export class Hosting {
   #onChange = (): void => {}
   #retrying: Promise<void> | undefined
   #warnings: string[] = []
-  readonly #ownUnits: OwnUnits
+  readonly #benchmarkServer: BenchmarkServer
 
   private constructor(options: HostingOptions, host: Host) {
     this.#options = options
@@ -79,7 +79,7 @@ export class Hosting {
     this.#work = options.makeWork(host, {})
     const { clock, leased, stateOf } = options
     this.volumes = volumeStore(options, () => this.#onChange())
-    this.#ownUnits = new OwnUnits({
+    this.#benchmarkServer = new BenchmarkServer({
       settings: () => stateOf().provider.live.settings,
       leased,
       units: () => measurableUnits(this.#host),
@@ -155,7 +155,7 @@ export class Hosting {
     return {
       units,
       withheld,
-      testing: [...testing, ...this.#ownUnits.measured],
+      testing: [...testing, ...this.#benchmarkServer.measured],
       ...ncclLimits,
       heldImages,
       heldVolumes: this.volumes.held,
@@ -211,8 +211,8 @@ export class Hosting {
   }
 
   /**
-   * Pre-creates the next job's network, which saves 50 ms between its hold and its first packet. Also starts the GPU
-   * self-tests.
+   * Pre-creates the next job's network, which saves 50 ms between the reservation of its units and its first packet.
+   * Also starts the GPU self-tests.
    */
   keepReady(): void {
     if (this.#host.missing.length > 0) return
@@ -231,7 +231,7 @@ export class Hosting {
 
   /** Lets a requester benchmark this machine's units. @throws TransferError */
   measure(from: PeerId): (connection: Duplex) => Promise<void> {
-    return this.#ownUnits.admit(from)
+    return this.#benchmarkServer.admit(from)
   }
 
   /** Changes the power limit of all GPUs, including leased ones. */
@@ -255,12 +255,15 @@ export class Hosting {
   }
 }
 
-/** Runs before the machine is offered, since a job's other members would time out while Python is copied. */
+/**
+ * Prepares the managed Python for sandboxes that need a copy of it. Runs before the machine is offered, since a job's
+ * other members would time out while Python is copied.
+ */
 async function prepareVenv({ privileged, environment }: Host): Promise<void> {
   if (!hasAbility(privileged, 'copies') || environment === undefined) return
   const { addStartupFiles } = await import('../../../lease/environment/startup-files.ts')
-  const { Inside } = await import('../../../lease/sandbox/spec.ts')
-  await addStartupFiles(environment, Inside.swarm).catch(() => {})
+  const { SandboxPaths } = await import('../../../lease/sandbox/spec.ts')
+  await addStartupFiles(environment, SandboxPaths.swarm).catch(() => {})
   await privileged.prepareVenv(environment.path)
 }
 
@@ -292,7 +295,7 @@ async function openPythons(
   })
 }
 
-/** A machine without GPUs loads none of this. */
+/** Opens the GPU monitoring. A machine without GPUs does not load its modules. */
 async function openGpus(options: HostingOptions, host: Host): Promise<Gpus | undefined> {
   const { config, clock, self, leased, stateOf, events } = options
   const { resources } = host

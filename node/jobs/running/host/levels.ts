@@ -1,6 +1,7 @@
 /**
- * Chooses the sandbox level, an implementation of `Privileged`: the strongest one that the owner allows and that works
- * on this machine.
+ * Chooses the sandbox level (`full`, `userns` or `process`): the strongest one that the owner allows and that works on
+ * this machine. Each level is an implementation of `Privileged`, the interface that creates sandboxes and their
+ * networks.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,11 +17,14 @@ import type { Capabilities, Privileged } from '../../../machine/privileged/verbs
 export interface Level {
   sandbox: LevelName
   load: () => Promise<(options: PrivilegedOptions) => Privileged>
-  /** Set for a variant that only `auto` allows. */
+  /** Set for the variant without a WireGuard device, which only `--sandbox auto` allows. */
   device?: PrivilegedOptions['device']
 }
 
-/** Not in `LEVELS`, because the implementations import that table. */
+/**
+ * Lazy loaders of the implementations. They are not in the `LEVELS` table, because the implementations import that
+ * table.
+ */
 const LOADERS: { [L in LevelName]: () => Promise<(options: PrivilegedOptions) => PrivilegedAt<L>> } = {
   full: async () =>
     isConfined()
@@ -40,16 +44,16 @@ const CANDIDATES = LEVEL_NAMES.filter((sandbox) => sandbox === 'full' || !isConf
 })
 
 /** A level that does not work here. Each line of `missing` says what an administrator must fix. */
-export interface Rejected {
+export interface RejectedLevel {
   sandbox: LevelName
   missing: string[]
 }
 
-export interface Choice {
+export interface LevelChoice {
   /** Absent if no level works. */
   chosen?: { privileged: Privileged; capabilities: Capabilities; isolation: Isolation }
   /** The stronger levels that failed, strongest first. */
-  rejected: Rejected[]
+  rejected: RejectedLevel[]
 }
 
 const NEEDS_ROOT_HINT = 'root: start the node with sudo'
@@ -100,20 +104,20 @@ export class Levels {
 
   /**
    * Tries the levels that the setting allows until one works.
-   * @param mounted folders that real jobs need at their original paths, which the test sandbox does not check
+   * @param getMountedDirs folders that real jobs need at their original paths, which the test sandbox does not check
    */
-  async choose(setting: SandboxSetting, mounted = async (): Promise<string[]> => []): Promise<Choice> {
-    const rejected: Rejected[] = []
+  async choose(setting: SandboxSetting, getMountedDirs = async (): Promise<string[]> => []): Promise<LevelChoice> {
+    const rejected: RejectedLevel[] = []
     for (const level of this.#table) {
       const { sandbox, device } = level
       if (setting !== 'auto' && (setting !== sandbox || device !== undefined)) continue
-      // Root cannot use this level, and the advice for the full sandbox is more useful.
+      // Skip `userns` as root: root cannot use it, and the error hints of the full sandbox are more useful.
       if (setting === 'auto' && sandbox === 'userns' && this.#isRoot) continue
       if (sandbox === 'full' && !this.#isRoot) {
         if (device === undefined) rejected.push({ sandbox, missing: [NEEDS_ROOT_HINT] })
         continue
       }
-      const mountProblem = sandbox === 'userns' ? shadowedPathProblem(await mounted()) : undefined
+      const mountProblem = sandbox === 'userns' ? shadowedPathProblem(await getMountedDirs()) : undefined
       if (mountProblem !== undefined) {
         rejected.push({ sandbox, missing: [mountProblem] })
         continue

@@ -19,13 +19,14 @@ const PYTHON_CODE_DIR = fileURLToPath(new URL('../../../python', import.meta.url
 const MAX_LINKS = 40
 
 /**
- * With `confine`, root calls this outside the confinement, and the call runs the managed Python.
+ * Builds the policy. With `confine`, root calls this outside the confinement, and the call runs the managed Python.
  * @throws PolicyError
  */
 export async function policyOf(config: Settings): Promise<Policy> {
   const { dataDir, environmentsDir, confine: isConfined } = config
   const roots = [...new Set([defaultDataDir(), dataDir].map((dir) => resolve(dir, 'environments')))]
-  // Other nodes trust the shared layers, so a confined node gets its own layers directory.
+  // Layers are the built Python environments. Other nodes on this machine trust the shared layers directory, so a
+  // confined node gets its own.
   const layerRoots = isConfined ? [resolve(dataDir, 'environments')] : roots
   const layers = environmentsDir === undefined ? layerRoots.map((root) => join(root, 'layers')) : [environmentsDir]
   // An earlier run of a confined node may have left symlinks wherever it could write.

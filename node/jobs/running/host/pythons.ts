@@ -41,7 +41,7 @@ export interface PythonsOptions {
   ensure?: typeof ensureEnvironment
 }
 
-interface Installed extends OtherPython {
+interface InstalledPython extends OtherPython {
   environments: Environments | undefined
 }
 
@@ -49,11 +49,11 @@ export class Pythons implements PythonSource {
   readonly #options: PythonsOptions
   readonly #dataDir: string
   readonly #otherVersions: readonly string[]
-  readonly #installed = new Map<string, Installed>()
+  readonly #installed = new Map<string, InstalledPython>()
   readonly #failed = new Map<string, { reason: string; retry: NodeJS.Timeout }>()
   /** The progress line of each installation. */
   readonly #progressLines = new Map<string, string>()
-  readonly #installing = new SharedWork<Installed>(LINGER_MS)
+  readonly #installing = new SharedWork<InstalledPython>(LINGER_MS)
   readonly #closing = new AbortController()
 
   private constructor(options: PythonsOptions) {
@@ -105,7 +105,7 @@ export class Pythons implements PythonSource {
   }
 
   async install(minor: string, signal: AbortSignal): Promise<OtherPython> {
-    const start = async (abortSignal: AbortSignal): Promise<Installed> => await this.#install(minor, abortSignal)
+    const start = async (abortSignal: AbortSignal): Promise<InstalledPython> => await this.#install(minor, abortSignal)
     return this.#installed.get(minor) ?? (await this.#installing.join(minor, start, signal))
   }
 
@@ -116,7 +116,7 @@ export class Pythons implements PythonSource {
     for (const { environments } of this.#installed.values()) await environments?.close()
   }
 
-  async #install(minor: string, abortSignal: AbortSignal): Promise<Installed> {
+  async #install(minor: string, abortSignal: AbortSignal): Promise<InstalledPython> {
     const { installs, condaMirror, onChange, ensure = ensureEnvironment } = this.#options
     if (!installs || !this.#otherVersions.includes(minor))
       throw new Error(`this provider does not install Python ${minor}`)
@@ -151,7 +151,7 @@ export class Pythons implements PythonSource {
     }
   }
 
-  async #add(environment: PythonEnvironment): Promise<Installed> {
+  async #add(environment: PythonEnvironment): Promise<InstalledPython> {
     const environments = await this.#options.openEnvironments(environment)
     environments?.subscribe(this.#options.onChange)
     const installed = { environment, environments, layers: environments?.layers }

@@ -10,7 +10,7 @@ import { whyNoUv } from '../../../lease/environment/packages/uv.ts'
 import { NO_HUB } from '../../../files/models/models.ts'
 import type { MeshMode } from '../../../network/streams/choice.ts'
 import { canMount, type Host } from './host.ts'
-import { sandboxVersions } from '../../../core/offering/sandbox.ts'
+import { advertisedSandbox } from '../../../core/offering/sandbox.ts'
 import { FULL_ISOLATION, levelHas } from '../../../machine/privileged/isolation.ts'
 import { configuredPrice } from '../../../core/offering/price.ts'
 
@@ -67,7 +67,7 @@ export function hostSettings(
     !isolation.hasOwnNetwork ||
     (config.egress === 'internet' && levelHas(isolation.sandbox, 'egress') && host.egressMissing === undefined)
   return {
-    // Each job takes one of these ports.
+    // The number of concurrent jobs on the CPU unit. Each job takes one mesh port, and one port is set aside per GPU.
     maxSlots: canPack ? config.meshPorts.last - config.meshPorts.first + 1 - (resources?.gpus.length ?? 0) : 1,
     units: resources?.units ?? [],
     diskMib: resources?.diskMib ?? 0,
@@ -77,12 +77,13 @@ export function hostSettings(
       python: environment?.pythonMinor ?? '',
       arch: process.arch,
       ...driverVersions(resources),
-      ...sandboxVersions(isolation),
+      ...advertisedSandbox(isolation),
       indexes: true,
       forgets: true,
       features: [
         Feature.dev,
-        // mpirun needs the same paths on every member, which the process sandbox does not give.
+        // mpirun needs the same paths on every member. The process sandbox, which uses `copies` instead of mounts, does
+        // not give that.
         ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
         ...(canPack ? [Feature.packing] : []),
         Feature.otherRay,
@@ -137,8 +138,8 @@ export function cacheSpaceMib(
 }
 
 /**
- * Returns the addresses and hostnames to announce for the mesh's tunnels. Loopback is used if the node listens only
- * there.
+ * Returns the addresses and hostnames to announce for the tunnels between a job's members (the mesh). Loopback is used
+ * if the node listens only there.
  */
 export function meshSettings(config: Config): { announce: string[]; loopback: boolean } {
   const listen = config.listen.map(addressOf)

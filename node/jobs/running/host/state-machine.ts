@@ -27,7 +27,8 @@ export function createStateMachine(
     edition: 2,
     ...overrides,
     maxRestarts: restarts,
-    // Older nodes do not sign the UnitTimes that double-lease proofs need, but they cannot join the open network.
+    // In the open network, a provider earns reputation only for lease intervals that it signed (UnitTime messages),
+    // which double-lease proofs need. Older nodes do not sign them, but they cannot join the open network.
     onlyProved: network === OPEN_NETWORK,
     terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...overrides.terms }
   })
@@ -35,7 +36,10 @@ export function createStateMachine(
 
 type ConfiguredTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>
 
-/** The configured terms, clamped to the protocol's bounds. Providers would refuse a Commit that exceeds them. */
+/**
+ * The configured lease terms, clamped to the protocol's bounds. Providers would refuse a Commit message that exceeds
+ * them.
+ */
 export function termsOf(config: ConfiguredTerms): ConfiguredTerms {
   const clamp = (name: keyof ConfiguredTerms): number => Math.min(config[name], TERMS_BOUNDS[name][1])
   return {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
-import { levelsOf, sweepLeftovers } from './host.ts'
+import { createSandboxLevels, sweepLeftovers } from './host.ts'
 import { hasNodeStarted } from '../../../core/store/ownership.ts'
 import { readText } from '../../../machine/privileged/host/read.ts'
 import { Levels } from './levels.ts'
@@ -13,11 +13,11 @@ import { Levels } from './levels.ts'
  */
 export async function sweepHost(dataDir: string): Promise<string[]> {
   const stateDir = join(dataDir, 'host')
-  // A confined node may have replaced or removed its key.
+  // Prefer the owner name stored in the state directory, because a confined node may have replaced or removed its key.
   const owner = readText(join(stateDir, 'owner'))
   if (owner !== '') return await sweepLeftovers(new Levels({ owner, stateDir }), dataDir)
   const key = join(dataDir, 'identity.key')
   if (!existsSync(key) || !hasNodeStarted(dataDir)) return []
   const { peer } = loadOrCreateIdentity(key)
-  return await sweepLeftovers(levelsOf(dataDir, peer), dataDir)
+  return await sweepLeftovers(createSandboxLevels(dataDir, peer), dataDir)
 }

@@ -41,7 +41,7 @@ export interface WorkContext
 export function hostWork(context: WorkContext): WorkRuntime {
   const { host } = context
   const { privileged, environment } = host
-  if (privileged === undefined || environment === undefined || host.missing.length > 0) return idleWork(context)
+  if (privileged === undefined || environment === undefined || host.missing.length > 0) return noOpWork(context)
   let loading: Promise<WorkRuntime> | undefined
   let loaded: WorkRuntime | undefined
   const load = async (): Promise<WorkRuntime> => {
@@ -110,7 +110,7 @@ export function hostWork(context: WorkContext): WorkRuntime {
  * The runtime of a host that offers nothing. The journal may still have leases from an earlier run. Their processes
  * were removed at startup, so each stop is confirmed at once.
  */
-function idleWork({ report }: WorkContext): WorkRuntime {
+function noOpWork({ report }: WorkContext): WorkRuntime {
   return {
     handle(effect) {
       const { lease, epoch } = effect

@@ -1,6 +1,7 @@
 /**
- * Enforces datasets' provider restrictions outside job submission: before a workload starts, and on jobs that are
- * already running.
+ * Enforces the rules of datasets outside job submission: before a workload starts, and on jobs that are already
+ * running. A dataset's rule (`only`) restricts which providers may receive it. The set of peers that a rule allows is
+ * its audience.
  */
 import type { AudienceRule } from '../../../../protocol/job-spec.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
@@ -45,6 +46,10 @@ export class DatasetGuard implements DatasetRules {
     this.#options = options
   }
 
+  /**
+   * Returns the node's default `only` rule, which a new workload must store. Empty if the workload has its own rule,
+   * which is validated instead.
+   */
   settingFor({ only }: PlannedJob): string {
     const { people } = this.#options.parts
     if (only === undefined) return people.only
@@ -52,6 +57,7 @@ export class DatasetGuard implements DatasetRules {
     return ''
   }
 
+  /** Returns the restrictions that will apply to a workload's jobs. */
   async check({ only, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
     const { parts, node, lineage, rulesOf } = this.#options
     const namedDatasets = parts.library.names()
@@ -74,6 +80,10 @@ export class DatasetGuard implements DatasetRules {
     }
   }
 
+  /**
+   * Call this before sending files into a running job. Throws if the job may use a provider that the files' datasets
+   * exclude. Otherwise adds those datasets to the job.
+   */
   async admit(job: JobId | undefined, paths: readonly string[]): Promise<void> {
     const datasets = await this.#options.lineage.datasetsOf({ origin: { paths: [...paths] } })
     if (job === undefined) {
@@ -90,9 +100,13 @@ export class DatasetGuard implements DatasetRules {
         PeopleErrorCode.badRule,
         `the dataset ${violated.name} (only ${violated.only}) restricts ${violated.via}, but ${job} allows other providers, so it was not sent: start the job or service with --only ${violated.only}`
       )
-    await this.#add(job, datasets, paths)
+    await this.#addDatasetsToJob(job, datasets, paths)
   }
 
+  /**
+   * Applies a newly added dataset's rule to unfinished jobs. Returns the jobs that allow providers that the rule
+   * excludes.
+   */
   async apply(name: string): Promise<WiderJob[]> {
     const { parts, node, lineage } = this.#options
     const set = parts.library.names().find((one) => one.name === name)
@@ -100,12 +114,12 @@ export class DatasetGuard implements DatasetRules {
     await lineage.trackEarlier(set)
     const violatingJobs: WiderJob[] = []
     // A job that is waiting for other jobs gets the rules when its offer is sent.
-    const offered = node.jobs().filter(({ phase, waitsFor }) => phase !== JobPhase.ended && waitsFor === undefined)
-    for (const { job, name: jobName } of offered) {
+    const offeredJobs = node.jobs().filter(({ phase, waitsFor }) => phase !== JobPhase.ended && waitsFor === undefined)
+    for (const { job, name: jobName } of offeredJobs) {
       const record = parts.files.get(job)
       const use = record && (await lineage.datasetsOfJob(record)).find((one) => one.name === name)
       if (use === undefined) continue
-      await this.#add(job, [use])
+      await this.#addDatasetsToJob(job, [use])
       const { phase = JobPhase.ended, startedAt } = node.jobs().find((view) => view.job === job) ?? {}
       if (phase === JobPhase.ended || phase === JobPhase.finishing || this.#satisfiesRule(job, use)) continue
       // Only the user may stop a running program. Workers and replicas are restarted elsewhere without losing work.
@@ -137,7 +151,7 @@ export class DatasetGuard implements DatasetRules {
     return peers.every((peer) => isInAudience(contacts, [withPoolProviders(contacts, rule, plan)], peer))
   }
 
-  async #add(job: JobId, added: readonly DatasetUse[], sentPaths: readonly string[] = []): Promise<void> {
+  async #addDatasetsToJob(job: JobId, added: readonly DatasetUse[], sentPaths: readonly string[] = []): Promise<void> {
     const { parts, lineage } = this.#options
     const previous = parts.files.get(job)
     if (previous === undefined) return

@@ -36,7 +36,8 @@ export async function withSnapshot<T>(
       ...(await pinJob(node, submission, ({ isPending }) => isPending === true)),
       source: { archive: file },
       origin: await originOf(submission, []),
-      // The archive already contains the packages that were fetched, so drop their lines.
+      // Lines in the package list name the packages that the requester fetched for upload. The archive already contains
+      // those, so drop the lines.
       packages: packages && { ...packages, text: takeSendLines(packages.text).text }
     }
     return await use(snapshot, { files: count, ...notes })

@@ -19,7 +19,7 @@ import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts
 import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
 import { wantsOtherRay, withRayVersion } from '../../../lease/environment/packages/ray/declared-ray.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
-import { markedRayless } from '../../../lease/environment/packages/ray/ray-use.ts'
+import { withRaylessMarker } from '../../../lease/environment/packages/ray/ray-use.ts'
 import { parseRequirements, pinnedRay } from '../../../lease/environment/packages/requirements.ts'
 import { RAY_VERSION } from '../../../lease/environment/versions.ts'
 import { parseVolumes } from '../../../lease/volumes/spec.ts'
@@ -65,7 +65,8 @@ export interface Candidate {
 
 /**
  * The job's candidate environments, in order of preference. The last is its minimum requirement.
- * @param secret keys the package sketch, so that other peers can neither read nor forge it
+ * @param secret the HMAC key for the package list's fingerprint (`sketch`), so that other peers can neither read nor
+ * forge it
  * @throws LayerError requirements, with the file or the line
  */
 export async function packCandidates(
@@ -87,7 +88,7 @@ export async function packCandidates(
   const { text = '', python, otherPythons = [], raylessImports } = packages ?? {}
   const combinedText = text === '' ? explicitText : withOptionalRequirements(explicitText, takeSendLines(text).text)
   const markedText =
-    raylessImports === undefined || needs.ray !== '' ? combinedText : markedRayless(combinedText, raylessImports)
+    raylessImports === undefined || needs.ray !== '' ? combinedText : withRaylessMarker(combinedText, raylessImports)
   const packed = await packRequirements(
     withRayVersion(markedText, needs.ray),
     needs.ray,

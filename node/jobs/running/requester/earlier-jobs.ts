@@ -27,7 +27,7 @@ export interface EarlierJobsOptions {
   history: Pick<History, 'newestFirst'>
   library: Pick<DataLibrary, 'path'>
   listJobs: (query: JobQuery) => Promise<JobPage>
-  /** @throws NodeError unknown */
+  /** @throws NodeError jobUnknown */
   find: (job: JobId) => Promise<{ view: JobView; record: JobRecord | undefined }>
   /** Resolves once a job has ended. */
   ended: (job: JobId, signal?: AbortSignal) => Promise<JobView>
@@ -143,7 +143,7 @@ export class EarlierJobs {
       )
   }
 
-  /** Locates a job's result, which may be on its provider, on this disk, or both. */
+  /** Locates a job's result, which may be stored on its provider (`kept`), on this disk (`path`), or both. */
   async #resultOf(job: JobId): Promise<Omit<RequestedData, 'name'>> {
     const { view, record } = await this.#options.find(job)
     checkSucceeded(view)
@@ -216,8 +216,8 @@ function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
  */
 function staleResultWarning({ name, output }: JobView, { source, data = [] }: JobSubmission): string[] {
   if (!('dir' in source) || source.dir === '' || !overlap(output, source.dir)) return []
-  const isMarked = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
-  if (isMarked || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
+  const isCreatedBySwarm = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
+  if (isCreatedBySwarm || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
   return [
     `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=job:${name}`
   ]

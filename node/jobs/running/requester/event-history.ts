@@ -121,7 +121,8 @@ function committedMembers({ members }: JobView): JobMember[] {
 }
 
 /**
- * Reconstructs from the event log the network paths between the members of each attempt.
+ * Reconstructs from the event log the network paths between the members of each attempt. `untold` lists the members
+ * that did not report their paths.
  * @param latest the current paths of the running attempt
  */
 export function jobNetwork(events: readonly LogEvent[], latest: JobNetwork['paths'] = []): JobNetwork {

@@ -33,7 +33,10 @@ export function forecastOf(
   return omitUndefined({ run, startMs })
 }
 
-/** The family comes from an earlier run, because it depends on packages that have not been detected yet. */
+/**
+ * A family is an ID that groups runs of the same program. It is taken from an earlier run, because it depends on
+ * packages that have not been detected yet.
+ */
 function estimateRunTime(
   { gpu, gpus, nodes }: IntendedRun,
   family: string | undefined,

@@ -70,8 +70,9 @@ function compatDrivers(image: Image, requireCuda: string, builtCuda: string): st
 }
 
 /**
- * The compute capabilities that the image was compiled for. Images that are based on PyTorch's may have replaced its
- * build of torch.
+ * The range of compute capabilities that the image was compiled for: at least `codeFrom`, and below `codeBelow`. The
+ * torch version counts only for the official PyTorch images, since derived images may have replaced their build of
+ * torch.
  */
 function computeCapabilitiesOf({ name }: Image, builtCuda: string): Pick<GpuRequest, 'codeFrom' | 'codeBelow'> {
   const torch = /^docker\.io\/pytorch\/pytorch:(\d+\.\d+\.\d+)-/.exec(name)?.[1]

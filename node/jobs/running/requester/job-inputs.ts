@@ -25,7 +25,10 @@ function hmac(secret: Uint8Array, text: string): string {
   return createHmac('sha256', secret).update(`swarm/again/v1|${text}`).digest('base64url')
 }
 
-/** Empty for a job that cannot be repeated. */
+/**
+ * Returns the inputs to store in the job's record. Empty for a job that cannot be repeated, such as one without a
+ * `recipe` (its saved command-line flags).
+ */
 export function inputsOf(
   job: JobId,
   { recipe, env, packages, after = [], data = [] }: JobSubmission,

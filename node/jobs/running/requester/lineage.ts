@@ -1,4 +1,7 @@
-/** Finds the named datasets that a job uploads or derives from. Every submission is checked here. */
+/**
+ * Finds the named datasets that a job uploads or derives from. A dataset can have a rule (`only`) that restricts its
+ * providers, and jobs that use it or its derived results inherit that rule. Every submission is checked here.
+ */
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isAbsolute, join } from 'node:path'
@@ -53,7 +56,7 @@ export class Lineage {
    * @param archive the packed working directory
    */
   async datasetsOf(sentInputs: SentInputs, archive?: ArchiveFile): Promise<DatasetUse[]> {
-    const found = await this.#find(sentInputs, archive, new Set())
+    const found = await this.#findDatasetSources(sentInputs, archive, new Set())
     const namedDatasets = this.#parts.library.names()
     return [...found.keys()].toSorted().map((name) => {
       const set = namedDatasets.find((one) => one.name === name)
@@ -82,12 +85,15 @@ export class Lineage {
 
   /** Marks the jobs that used a dataset before it was named, and their results. */
   async trackEarlier(set: NamedData): Promise<void> {
-    const all = await dataFlows({ ...this.#parts, resultPlaces: this.#resultPaths })
-    const holders = await this.recognizer.pathsContaining(set, new Set(all.flatMap(({ inputs }) => inputs)))
-    const flows = await derivedFrom(set, all, holders)
-    for (const { job } of flows)
+    const allFlows = await dataFlows({ ...this.#parts, resultPlaces: this.#resultPaths })
+    const containingPaths = await this.recognizer.pathsContaining(
+      set,
+      new Set(allFlows.flatMap(({ inputs }) => inputs))
+    )
+    const derivedFlows = await derivedFrom(set, allFlows, containingPaths)
+    for (const { job } of derivedFlows)
       await this.#parts.trail.update(job, (entry) => entry && withDatasets(entry, [{ name: set.name }]))
-    for (const path of new Set(flows.flatMap(({ results }) => results)))
+    for (const path of new Set(derivedFlows.flatMap(({ results }) => results)))
       await this.#resultPaths.add(path, { names: [set.name] })
   }
 
@@ -97,7 +103,7 @@ export class Lineage {
    */
   async trackImage(image: SentInputs['image']): Promise<void> {
     if (image === undefined || !isAbsolute(image.root)) return
-    const datasetNames = [...(await this.#find({ image }, undefined, new Set())).keys()]
+    const datasetNames = [...(await this.#findDatasetSources({ image }, undefined, new Set())).keys()]
     if (datasetNames.length > 0) await this.#resultPaths.add(digestIn(image.name), { names: datasetNames })
   }
 
@@ -107,7 +113,11 @@ export class Lineage {
     for (const path of paths) await this.#resultPaths.add(await realPathOf(path), { names, writer: job })
   }
 
-  async #find(sentInputs: SentInputs, archive: ArchiveFile | undefined, seen: Set<JobId>): Promise<DatasetSources> {
+  async #findDatasetSources(
+    sentInputs: SentInputs,
+    archive: ArchiveFile | undefined,
+    seen: Set<JobId>
+  ): Promise<DatasetSources> {
     const { origin = {}, datasets = [], image } = sentInputs
     const sources: DatasetSources = new Map(datasets.map(({ name, via }) => [name, via]))
     const upstreamJobs = new Set(origin.jobs)
@@ -135,12 +145,15 @@ export class Lineage {
       for (const [name, file] of found) sources.set(name, file)
     }
     for (const job of upstreamJobs)
-      for (const name of await this.#namesOf(job, seen))
+      for (const name of await this.#datasetNamesOf(job, seen))
         if (!sources.has(name)) sources.set(name, `the result of ${job}`)
     return sources
   }
 
-  /** Returns the jobs whose downloaded results are among `places`. A folder belongs to the last job that wrote it. */
+  /**
+   * Returns the jobs whose downloaded results are among `places`, the resolved paths of the inputs. A folder belongs to
+   * the last job that wrote it.
+   */
   async #writersOf(places: ReadonlyMap<string, string>, records: readonly JobRecord[]): Promise<JobId[]> {
     const writers = new Map<string, JobId>()
     for (const record of records)
@@ -148,13 +161,13 @@ export class Lineage {
     return [...writers].flatMap(([path, job]) => (places.has(path) ? job : []))
   }
 
-  async #namesOf(job: JobId, seen: Set<JobId>): Promise<string[]> {
+  async #datasetNamesOf(job: JobId, seen: Set<JobId>): Promise<string[]> {
     const record = seen.has(job) ? undefined : await this.#recordOf(job)
     seen.add(job)
     if (record === undefined) return []
     const isCurrent = record.origin?.checkedWith === this.#parts.library.version
     if (isCurrent) return (record.datasets ?? []).map(({ name }) => name)
-    return [...(await this.#find(record, this.#archiveOf(record), seen)).keys()]
+    return [...(await this.#findDatasetSources(record, this.#archiveOf(record), seen)).keys()]
   }
 
   async #recordOf(job: JobId): Promise<JobRecord | undefined> {

@@ -12,12 +12,13 @@ export async function reportPastFailures(parts: NodeParts, node: Pick<SwarmNode,
   const { jobs: failed } = await node.listJobs({ states: ['failed'], sinceAt, limit: 100 })
   // The query misses jobs that were submitted before `sinceAt`. Of those, the ones that ended in the last few minutes
   // are still in the state.
-  const recent = Object.values(interpreter.state.requester.jobs).flatMap((found) => [
-    { outcome: lastFailure(found), at: found.lostAt },
-    { outcome: found.outcome, at: found.endedAt }
+  const recent = Object.values(interpreter.state.requester.jobs).flatMap((jobState) => [
+    { outcome: lastFailure(jobState), at: jobState.lostAt },
+    { outcome: jobState.outcome, at: jobState.endedAt }
   ])
   const ends = [...failed.map(({ outcome, endedAt }) => ({ outcome, at: endedAt })), ...recent]
-  // A double lease and a false GPU claim also count as failures.
+  // Leasing a unit twice at once (`proofs`), a false GPU claim and wrong results (`measured.bad`) also count as
+  // failures.
   const { proofs, measured } = parts
   const misbehaving = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
   const failures: Record<PeerId, number> = Object.fromEntries(misbehaving)

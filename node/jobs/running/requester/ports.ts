@@ -75,7 +75,8 @@ export class JobPorts {
 }
 
 /**
- * The member with this rank, or the lead. The view lists members in the order of the Commit, which defines the ranks.
+ * Returns the member with this rank, or by default the lead (the role `driver`). The view lists members in the order of
+ * the job's Commit message, which defines the ranks.
  */
 export function memberAt({ job, phase, members }: JobView, rank: number | undefined): JobMember {
   if (phase !== JobPhase.running) {

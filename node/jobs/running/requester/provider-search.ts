@@ -1,11 +1,15 @@
-/** Searches for providers, and annotates each with this node's own records of it. */
+/**
+ * Searches for providers, and annotates each with this node's own records of it: `roomMs` is the GPU time that this
+ * node can use there with priority over strangers, `known` has statistics from past jobs, `broken` is a proof that it
+ * leased a unit twice at once, and `measured` is its benchmark result.
+ */
 import type { PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
 import { allowanceAt } from '../../../../protocol/reputation/ledger.ts'
 import { omitUndefined } from '../../../core/given.ts'
-import { type KnownProvider, knownProviders, RECEIPTS_READ } from '../../history/known-providers.ts'
+import { type KnownProvider, knownProviders, MAX_RECENT_RECEIPTS } from '../../history/known-providers.ts'
 import type { PastRuns } from '../../history/past-runs.ts'
 import type { ProviderQueryResult, SwarmNode } from '../../node.ts'
-import { shownProof } from '../../double-leases/proofs.ts'
+import { toProofView } from '../../double-leases/proofs.ts'
 import type { NodeParts } from '../parts.ts'
 import { poolMaxOf, withPools } from '../../pool-listing.ts'
 
@@ -24,15 +28,17 @@ export async function findProviders(
   const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
   const { candidates, misfits: _, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
   if (options.measure === true) {
-    const others = candidates.filter(({ peer, advert }) => peer !== p2p.self && poolMaxOf(advert.body) === undefined)
+    const benchmarkTargets = candidates.filter(
+      ({ peer, advert }) => peer !== p2p.self && poolMaxOf(advert.body) === undefined
+    )
     await measured.measureNew(
-      others.map(({ peer, advert }) => ({ peer, advert: advert.body })),
+      benchmarkTargets.map(({ peer, advert }) => ({ peer, advert: advert.body })),
       options.signal ?? parts.stopping.signal
     )
   }
   const stats = options.known === true ? await providerStats(parts, pastRuns) : undefined
-  const remaining = candidates.filter(({ peer }) => !parts.tokens.isGone(peer))
-  const providers = remaining.map(({ peer, advert }) => {
+  const presentCandidates = candidates.filter(({ peer }) => !parts.tokens.isGone(peer))
+  const providers = presentCandidates.map(({ peer, advert }) => {
     const speed = measured.of(peer, advert.body.units)
     const proof = proofs.of(peer)
     return {
@@ -44,12 +50,12 @@ export async function findProviders(
       ...omitUndefined({
         roomMs: Math.max(0, Math.round(allowanceAt(interpreter.state.standing, peer, clock.wallMs()))) || undefined,
         known: stats?.get(peer),
-        broken: proof && shownProof(proof),
+        broken: proof && toProofView(proof),
         measured: speed && { at: speed.at, verdict: speed.verdict, teraflops: speed.teraflops }
       })
     }
   })
-  const goneCount = candidates.length - remaining.length
+  const goneCount = candidates.length - presentCandidates.length
   return {
     providers: withPools(providers, parts.tokens.view),
     ...counts,
@@ -64,5 +70,8 @@ async function providerStats(
   pastRuns: PastRuns
 ): Promise<ReadonlyMap<PeerId, KnownProvider>> {
   await receipts.collect(interpreter.state)
-  return await knownProviders(receipts.list({ limit: RECEIPTS_READ }), await pastRuns.all(interpreter.state.requester))
+  return await knownProviders(
+    receipts.list({ limit: MAX_RECENT_RECEIPTS }),
+    await pastRuns.all(interpreter.state.requester)
+  )
 }

@@ -37,7 +37,8 @@ export async function memberToReplace(
     throw refused(
       `job ${job} cannot restart, so it keeps its providers; \`swarm run --min-nodes 1\` lets a job resume from its checkpoints, unless --restarts or the restarts setting is 0`
     )
-  // DHT servers see the query, and must not learn what a restricted job needs.
+  // DHT servers see the query. If the job is restricted to certain providers (`only`), they must not learn its
+  // requirements.
   const { providers } = await search(spec.only === undefined ? spec.needs : NO_REQUIREMENTS, SEARCH_LIMIT)
   // Exclude pools: a pool may be full, and it starts no provider for a job that can continue without one.
   const usable = providers.filter(

@@ -125,6 +125,7 @@ export class RequesterSide {
     this.reportNetworkSize()
   }
 
+  /** Returns the rules that restrict which providers a job may use. */
   readonly #rulesOf = (job: Pick<Job.JobSubmission, 'only' | 'datasets' | 'origin'>): AudienceRule[] => {
     const { people, self, config } = this.parts
     const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
@@ -177,7 +178,7 @@ export class RequesterSide {
     interpreter.report({ type: 'networkSize', nodes: p2p.networkNodes() })
   }
 
-  /** See `SwarmNode.foundWrong`. */
+  /** Marks a provider as having returned wrong results. See `SwarmNode.foundWrong`. */
   foundWrong(provider: PeerId): void {
     this.parts.measured.foundWrong(provider)
   }

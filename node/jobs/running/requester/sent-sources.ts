@@ -1,4 +1,7 @@
-/** Adds the packages that the requester has fetched to a job's archive. */
+/**
+ * Adds to a job's archive the packages that the requester has fetched for its providers: those from git, URLs, local
+ * paths and private indexes.
+ */
 import { createReadStream, createWriteStream } from 'node:fs'
 import { stat, utimes } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -11,7 +14,8 @@ import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts
 import { SENT_FOLDER, takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 
 /**
- * @param packages the job's package list, as requirements text
+ * @param packages the job's package list, as requirements text. Its "send" lines name the folders of the fetched
+ * packages.
  * @throws LayerError requirements
  */
 export async function withSentSources<T extends { file: string; blob: Blob }>(

@@ -29,7 +29,7 @@ import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } f
 import type { NodeParts } from '../parts.ts'
 import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
-import { Inside } from '../../../lease/sandbox/spec.ts'
+import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
@@ -58,6 +58,7 @@ export interface SubmitOptions
   id?: Pick<PackedJob, 'job' | 'trace'>
   lineage: Lineage
   ownImages: Pick<OwnImages, 'resolve' | 'resolvePackages'>
+  /** The node's private key, used as the HMAC key for digests of the job's inputs. */
   secret?: Uint8Array
   /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
@@ -94,7 +95,8 @@ async function packAndStore(
   signal: AbortSignal | undefined
 ): Promise<PackedJob> {
   const { self, secret, blobs, files, clock, ownSets, ownImages, rulesOf, library, lineage, uploader } = options
-  // Skip the check for a dry run on a confined node, where granting access to the directory would create it.
+  // A confined node must be granted access to the result directory, and that would create it. So a dry run skips the
+  // check there.
   if (!(original.dryRun && isConfined())) await checkResultFolder(original.output)
   rejectImageWithApt(original)
   const requested = original.image === undefined ? await withRequirementsText(original) : original
@@ -117,6 +119,7 @@ async function packAndStore(
     const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
     const { file, blob, count, parts, groupList: list, ...notes } = await packing
     const systemImage = systemImageOf(image, packages)
+    // Records which named datasets the submission is checked against, and when each was added.
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
     const origin = { ...(await originOf(submission, data)), checkedWith: library.version, checkedFor }
     const usedDatasets = await lineage.datasetsOf(
@@ -198,7 +201,7 @@ function systemImageOf(image: PackedParts['image'], packages: PackedParts['packa
   return image === undefined ? packages && jobPackages(packages) : jobImage(image)
 }
 
-/** Whether the result stays on its provider, for how long, and whether it is also downloaded. */
+/** Whether the result stays on its provider, for how long, and whether it is also downloaded (`comesToo`). */
 function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'keep'> {
   if (result === 'here') return {}
   return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
@@ -218,7 +221,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
     setup,
     setupInputs = []
   } = submission
-  const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${Inside.work}/${folder}`)].filter(Boolean)
+  const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${SandboxPaths.work}/${folder}`)].filter(Boolean)
   return {
     ...omitUndefined({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
     ...env,
@@ -261,7 +264,10 @@ async function withRayOnDemand(submission: JobSubmission): Promise<JobSubmission
   return { ...submission, needs: { ...needs, rayOnDemand: true } }
 }
 
-/** In seconds. By default torchrun kills its workers 30 s after SIGTERM, whatever the grace period. */
+/**
+ * The time that torchrun gives its workers to exit, in seconds. By default it kills them 30 s after SIGTERM, whatever
+ * the grace period.
+ */
 function torchrunTimeout({ times }: JobSubmission): string | undefined {
   const graceMs = times?.graceMs ?? GRACE_MS
   return graceMs > GRACE_MS ? String(Math.ceil(graceMs / 1000)) : undefined
@@ -311,16 +317,17 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
 }
 
 /**
- * Whether the job keeps running when contact is lost, because nothing would replace it. Restartable jobs, replicas and
- * trials move to another provider instead, and a dev session is useless without its user.
+ * Whether the job keeps running when its providers lose contact with the requester, because nothing would replace it.
+ * Restartable jobs, replicas and trials move to another provider instead, and a dev session is useless without its
+ * user.
  */
 function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
   return !needs.minNodes && origin?.isReplica !== true && origin?.study === undefined && !isDevSession(command)
 }
 
 /**
- * Adds the audience rules to a spec. A multi-node job then also requires `relayCommit`, which hides its content from
- * relays, because its tunnels may pass through a relay that the rules exclude.
+ * Adds the rules that restrict the job's providers to a spec. A multi-node job then also requires `relayCommit`, which
+ * hides its content from relays, because its tunnels may pass through a relay that the rules exclude.
  */
 function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
   if (only.length === 0) return spec

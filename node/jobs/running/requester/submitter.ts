@@ -20,6 +20,7 @@ import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts
 export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'rulesOf'> {
   parts: NodeParts
   node: Pick<SwarmNode, 'stop' | 'wait'> & PinningNode
+  /** Resolves the jobs that a submission depends on. */
   earlier: EarlierJobs
   /** Gives the state machine the data that it needs to rank this job's bids. */
   beforeOffer: (spec: JobSpec) => Promise<void>
@@ -41,7 +42,7 @@ export class Submitter {
     const { earlier, node, rulesOf } = this.#options
     const { interpreter, files, convertedSets, clock, self, stopping } = this.#parts
     stopping.signal.throwIfAborted()
-    // Reject an invalid rule before any slow work.
+    // Reject an invalid provider restriction (`--only`) before any slow work.
     rulesOf(requested)
     const strict = requested.strict ?? (this.#parts.config.strict || undefined)
     const { submission, waitsFor, warnings } = await earlier.resolve(
@@ -100,12 +101,14 @@ export class Submitter {
     const missingDataWarnings = await omittedResultWarnings(submission.data)
     const packed = await packJob(submission, { ...this.#submitOptions(), id }, signal)
     const spec = { ...packed.spec, ...(await ownVolumes.additionsTo(packed.spec)) }
-    // Skipped for restricted jobs: the lookup would reveal their requirements to DHT servers.
+    // Benchmark matching providers. Skipped if the job is restricted to certain providers, since the lookup would
+    // reveal its requirements to DHT servers.
     if (spec.only === undefined) await measured.beforeJob(submission.needs, signal)
     await beforeOffer(spec)
     stopping.signal.throwIfAborted()
     signal?.throwIfAborted()
-    // The dataset rules changed during packing and have not been applied to this job, so start over.
+    // Named datasets can restrict a job's providers. Those rules changed during packing and have not been applied to
+    // this job, so start over.
     if (files.get(id.job)?.origin?.checkedWith !== library.version) return await this.#pack(requested, id, signal)
     return {
       ...packed,
@@ -119,7 +122,8 @@ export class Submitter {
     const { node, earlier } = this.#options
     const { files, people, stopping } = this.#parts
     const options = { ...this.#submitOptions(), id }
-    // Pin the node's current `only` setting, so that widening it later does not affect this job.
+    // Pin the node's default provider restriction (its `only` setting), so that widening it later does not affect this
+    // job.
     const origin = requested.only === undefined ? { setting: people.only, ...requested.origin } : requested.origin
     return await withSnapshot({ ...requested, origin }, node, options, async (snapshot, source) => {
       const packed = await packJob(await earlier.withResults(snapshot), options, signal)

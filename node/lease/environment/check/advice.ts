@@ -4,7 +4,7 @@
  */
 import { collectPackages } from './collect.ts'
 import { rulesOut } from '../packages/version-ranges.ts'
-import { nameIn } from '../project/declared.ts'
+import { requirementName } from '../project/declared.ts'
 import { projectPython } from '../project/python-version.ts'
 import { distributionsProviding } from '../project/local/dependencies.ts'
 import { readDistributions } from '../project/local/distributions.ts'
@@ -38,5 +38,7 @@ export async function projectExcludes(
 ): Promise<boolean> {
   const { files = [] } = await collectPackages({ dir, isDetected: true, named: [] })
   const lines = files.flatMap(({ requirements, constraints = [] }) => [...requirements, ...constraints])
-  return versions.some(({ name, version }) => lines.some((line) => nameIn(line) === name && rulesOut(line, version)))
+  return versions.some(({ name, version }) =>
+    lines.some((line) => requirementName(line) === name && rulesOut(line, version))
+  )
 }

@@ -9,11 +9,17 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { type Additions, replacedBy } from '../project/added-packages.ts'
-import { type Declared, nameIn, NO_SETS, OWN_PACKAGE, type ProjectFile } from '../project/declared.ts'
-import type { Need } from '../project/lock-graph.ts'
+import {
+  type DeclaredPackage,
+  requirementName,
+  MAIN_DEPENDENCIES_ONLY,
+  SWARM_CLIENT_PACKAGE,
+  type ProjectFile
+} from '../project/declared.ts'
+import type { LockDependency } from '../project/lock-graph.ts'
 import { readPipLines } from '../project/pip-lines.ts'
-import { whyUnread } from '../project/project-files.ts'
-import { needsWith, projectNeeds } from '../project/pyproject.ts'
+import { describeReadError } from '../project/project-files.ts'
+import { dependenciesWithSets, projectNeeds } from '../project/pyproject.ts'
 import { hasSetupDependencies } from '../project/requirement.ts'
 import { workspaceAbove } from '../project/sources.ts'
 import { type Declarations, type DeclaredFile, declaredFile, unchecked } from './declarations.ts'
@@ -50,19 +56,20 @@ const Pyproject = z.object({ tool: z.object({ uv: UvSettings.prefault({}) }).pre
 
 export async function collectPackages(origins: PackageOrigins): Promise<Declarations> {
   const { dir, read, isDetected, named, added = [], script } = origins
+  // Differences from the declared environment that are known without inspecting it, such as an unreadable file.
   const known: string[] = []
   const listings: PackageListing[] = []
   const addListing = async (from: string, text: () => Promise<string> | string): Promise<void> => {
     try {
       listings.push({ from, ...(await packagesIn(await text(), dir)) })
     } catch (error) {
-      known.push(unchecked(from, whyUnread(error)))
+      known.push(unchecked(from, describeReadError(error)))
     }
   }
   const hasProjectFile = (name: string): boolean => isDetected && existsSync(join(dir, name))
-  const canUseAsRead =
+  const canReuseParsedFile =
     read !== undefined && !(isDetected && /^(requirements\.txt|pyproject\.toml|setup\.\w+)$/.test(read.from))
-  if (canUseAsRead) listings.push(listingWithoutMerged(read.from, read.file))
+  if (canReuseParsedFile) listings.push(listingWithoutMerged(read.from, read.file))
   for (const path of [...named, ...(hasProjectFile(REQUIREMENTS) ? [join(dir, REQUIREMENTS)] : [])])
     await addListing(basename(path), async () => await readRequirementsFile(path))
   const allPackages = [...(read?.file.packages ?? []), ...listings.flatMap(({ packages }) => packages)]
@@ -73,12 +80,12 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
   if (hasProjectFile(PYPROJECT))
     await addListing(PYPROJECT, () => (pyprojectInfo = pyprojectLines(dir, chosen)).lines.join('\n'))
   // uv and Poetry settings can give a package a source (git, URL or path) that its requirement line does not show.
-  if (read !== undefined && !canUseAsRead) listings.push(directPackagesIn(read.from, read.file, listings))
+  if (read !== undefined && !canReuseParsedFile) listings.push(directPackagesIn(read.from, read.file, listings))
   if (script !== undefined) await addListing(script.name, () => script.dependencies.join('\n'))
   const userAdded = await packagesIn(added.join('\n'), dir)
   const uninstalled = allPackages.filter((each) => isProject(each, dir) || (each.folder !== undefined && !each.origin))
   const overridden = new Set([
-    OWN_PACKAGE,
+    SWARM_CLIENT_PACKAGE,
     ...replacedBy(userAdded.packages, allPackages),
     ...uninstalled.map(({ name }) => name)
   ])
@@ -87,16 +94,19 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
     {
       from: PYPROJECT,
       requirements: [],
-      alternatives: pyprojectInfo?.alternatives.filter(([line = '']) => !overridden.has(nameIn(line)))
+      alternatives: pyprojectInfo?.alternatives.filter(([line = '']) => !overridden.has(requirementName(line)))
     },
-    toDeclaredFile({ from: '--with', ...userAdded }, (each) => each.name !== OWN_PACKAGE && !isProject(each, dir))
+    toDeclaredFile(
+      { from: '--with', ...userAdded },
+      (each) => each.name !== SWARM_CLIENT_PACKAGE && !isProject(each, dir)
+    )
   ]
-  const isBuilt =
+  const buildRevealsDependencies =
     [...selfReferences, ...userAdded.packages].some(({ origin }) => origin?.path === '.') && hasDynamicDependencies(dir)
   return {
     files: files.filter(({ from: _, ...lists }) => Object.values(lists).some((lines) => lines?.length)),
     computed:
-      isBuilt || (isDetected && hasDynamicDependencies(dir))
+      buildRevealsDependencies || (isDetected && hasDynamicDependencies(dir))
         ? { from: buildFile(dir), extras: extrasIn(chosen) }
         : undefined,
     overridden: [...overridden, ...(pyprojectInfo?.overridden ?? [])],
@@ -106,7 +116,7 @@ export async function collectPackages(origins: PackageOrigins): Promise<Declarat
 
 /** Parses requirements text. Python version markers are kept, and are evaluated in the job. */
 async function packagesIn(text: string, dir: string): Promise<ProjectFile> {
-  return await readPipLines(text, dir, NO_SETS, { isForPip: true })
+  return await readPipLines(text, dir, MAIN_DEPENDENCIES_ONLY, { isForPip: true })
 }
 
 /** Returns a file's own packages, without those that were merged into a lock from other files. */
@@ -130,14 +140,17 @@ function directPackagesIn(
   return { from, packages: packages.filter(({ name, line }) => line === '' && !isListed(name)), options: [] }
 }
 
+/** Converts a listing for providers. A package with an empty `line` comes from git, a URL or a path. */
 function toDeclaredFile(
   { from, packages, options }: PackageListing,
-  isKept: (each: Pick<Declared, 'name'> & Partial<Declared>) => boolean
+  isKept: (each: Pick<DeclaredPackage, 'name'> & Partial<DeclaredPackage>) => boolean
 ): DeclaredFile {
-  const constraints = options.filter((line) => line.startsWith('-c ') && isKept({ name: nameIn(line.slice(3)) }))
+  const constraints = options.filter(
+    (line) => line.startsWith('-c ') && isKept({ name: requirementName(line.slice(3)) })
+  )
   const wanted = packages.filter((each) => each.isMention !== true && isKept(each))
   const directPackages = wanted.filter(({ line }) => line === '')
-  const lineOf = ({ name, origin }: Declared): string =>
+  const lineOf = ({ name, origin }: DeclaredPackage): string =>
     requirementLine({ name, extras: origin?.extras, marker: origin?.marker })
   return {
     ...declaredFile(from, [...wanted.map(({ line }) => line), ...constraints]),
@@ -157,28 +170,39 @@ function pyprojectLines(dir: string, chosen: readonly string[]): PyprojectLines 
   // In a workspace, uv reads these settings from its root.
   const { uv } = Pyproject.parse(parseToml(readTextFile(join(workspaceAbove(dir)[0] ?? dir, PYPROJECT)))).tool
   const overrides = uv['override-dependencies']
-  const overridden = [...overrides, ...uv['exclude-dependencies']].map(nameIn)
-  const needs = needsWith(projectNeeds(join(dir, PYPROJECT)), chosen)
+  const overridden = [...overrides, ...uv['exclude-dependencies']].map(requirementName)
+  const needs = dependenciesWithSets(projectNeeds(join(dir, PYPROJECT)), chosen)
   const lines = needs.flatMap((need) =>
-    overridden.includes(need.name) ? overrides.filter((line) => nameIn(line) === need.name) : requirementLine(need)
+    overridden.includes(need.name)
+      ? overrides.filter((line) => requirementName(line) === need.name)
+      : requirementLine(need)
   )
-  const limits = [...overrides, ...uv['constraint-dependencies'].filter((line) => !overridden.includes(nameIn(line)))]
+  const constraintLines = [
+    ...overrides,
+    ...uv['constraint-dependencies'].filter((line) => !overridden.includes(requirementName(line)))
+  ]
   const alternatives = needs.flatMap(({ name, marker, alternatives: ranges }) =>
     ranges === undefined ? [] : [ranges.map((accepts) => requirementLine({ name, marker, accepts }))]
   )
   return {
-    lines: [...lines, ...limits.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
+    lines: [...lines, ...constraintLines.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
     alternatives,
     overridden
   }
 }
 
-function requirementLine({ name, extras = [], accepts = '', marker, line = '' }: Need & { line?: string }): string {
+function requirementLine({
+  name,
+  extras = [],
+  accepts = '',
+  marker,
+  line = ''
+}: LockDependency & { line?: string }): string {
   if (line.includes('@')) return line
   return `${name}${extras.length > 0 ? `[${extras.join()}]` : ''}${accepts.trim()}${marker ? ` ; ${marker}` : ''}`
 }
 
-function isProject({ folder }: Partial<Declared>, dir: string): boolean {
+function isProject({ folder }: Partial<DeclaredPackage>, dir: string): boolean {
   return folder !== undefined && resolve(dir, folder) === resolve(dir)
 }
 

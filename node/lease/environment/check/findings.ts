@@ -42,13 +42,13 @@ function pythonDifference({ python = [], computed, overridden }: Declarations, f
 }
 
 /**
- * Builds the failure detail of a strict job. It includes the differences, since members other than the lead have no
- * other way to report them.
+ * Builds the failure detail of a strict job, which fails if its environment differs from the declared one. It includes
+ * the differences, since members other than the lead have no other way to report them.
  */
 export function strictDetail(differences: readonly string[]): string {
   const all = differences.map((each) => each.replaceAll('; ', ', '))
   const firstOverLimit = all.findIndex((_, at) => all.slice(0, at + 1).join('; ').length > MAX_LISTED_CHARS)
-  return STRICT_FAILURE + atMost(all, firstOverLimit < 0 ? all.length : firstOverLimit).join('; ')
+  return STRICT_FAILURE + truncateDifferences(all, firstOverLimit < 0 ? all.length : firstOverLimit).join('; ')
 }
 
 /** The inverse of `strictDetail`. Empty for the detail of any other outcome. */
@@ -56,7 +56,7 @@ export function differencesIn(detail: string): string[] {
   return detail.startsWith(STRICT_FAILURE) ? detail.slice(STRICT_FAILURE.length).split('; ') : []
 }
 
-export function atMost(differences: readonly string[], limit: number): string[] {
+export function truncateDifferences(differences: readonly string[], limit: number): string[] {
   const omittedCount = differences.length - limit
   return omittedCount > 0 ? [...differences.slice(0, limit), `and ${omittedCount} more`] : [...differences]
 }

@@ -1,6 +1,6 @@
 /**
- * A read-only proxy for conda-forge in the job API. The job requests files by path, and never sees or chooses the
- * upstream URL.
+ * A read-only proxy for conda-forge in the job API, the HTTP API that a provider serves to its sandboxes. The job
+ * requests files by path, and never sees or chooses the upstream URL.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { JobApiRefusal, type JobApiRoute, pathOf, sendPart } from '../../../files/job-api/route.ts'
@@ -13,7 +13,7 @@ const CHANNEL_FILE_PATH =
 
 export class CondaChannel implements JobApiRoute {
   readonly prefix = '/conda-forge'
-  /** rattler sends up to 100 requests at a time. */
+  /** rattler, the conda installer, sends up to 100 requests at a time. */
   readonly maxRequests = 128
   downloadedBytes = 0
   /** Why a request failed, if the fault is this provider's and not the job's. */

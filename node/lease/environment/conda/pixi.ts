@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { pytorchOptions } from '../project/declared.ts'
 import { programNeeds } from '../project/program/imports.ts'
-import { filesOf } from '../project/packages.ts'
+import { listUploadedFiles } from '../project/packages.ts'
 import { type CondaOptions, checkChannels, pipLines } from './project.ts'
 import type { CondaSpec } from './spec.ts'
 
@@ -45,19 +45,19 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   const manifest = ['pixi.toml', 'pyproject.toml'].map((name) => join(root, name)).find(existsSync)
   if (manifest === undefined) throw new Error('it has no pixi.toml or pyproject.toml beside it')
   if (dir === '' || relative(dir, path).startsWith('..')) throw new Error('it is outside the working directory')
-  const files = await filesOf(dir, without)
+  const files = await listUploadedFiles(dir, without)
   const isUploaded = (target: string): boolean =>
     files.some((file) => `${resolve(dir, file)}/`.startsWith(`${target}/`))
   for (const file of [path, manifest].map((each) => relative(dir, each)))
     if (!files.includes(file)) throw new Error(`${file} is not uploaded; add !${file} to .swarmignore`)
 
   const packages = linuxPackages(path)
-  const conda = packages.flatMap((each) => each.conda ?? each.conda_source ?? [])
-  const sourcePackage = conda.find((url) => !CONDA_FILE.test(url))
+  const condaUrls = packages.flatMap((each) => each.conda ?? each.conda_source ?? [])
+  const sourcePackage = condaUrls.find((url) => !CONDA_FILE.test(url))
   if (sourcePackage !== undefined)
     throw new Error(`only pixi can build the conda package ${sourcePackage.replace(/\/\/.*@/, '//')}`)
-  checkChannels(conda.map((url) => url.replace(CONDA_FILE, '$1')))
-  const indexes = packages.flatMap(({ pypi, name, sha256 }) => {
+  checkChannels(condaUrls.map((url) => url.replace(CONDA_FILE, '$1')))
+  const indexOptions = packages.flatMap(({ pypi, name, sha256 }) => {
     if (pypi === undefined) return []
     if (!pypi.includes('://')) {
       const target = resolve(root, pypi)
@@ -70,16 +70,16 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
     return index
   })
 
-  const [python] = conda.flatMap((url) => /^python-(\d+\.\d+)\./.exec(basename(url))?.[1] ?? [])
+  const [python] = condaUrls.flatMap((url) => /^python-(\d+\.\d+)\./.exec(basename(url))?.[1] ?? [])
   if (options.python !== '' && python !== undefined && options.python !== python)
     throw new Error(`it has Python ${python}, and --python asks for ${options.python}`)
-  const added = await pipLines([], root, options)
-  if (added.length > 0 && python === undefined) throw new Error('it has no Python for the packages of --with')
+  const addedPipLines = await pipLines([], root, options)
+  if (addedPipLines.length > 0 && python === undefined) throw new Error('it has no Python for the packages of --with')
   return {
     lock: { path: relative(dir, path), python },
     // An older node ignores `lock`. This unsatisfiable spec makes it fail instead of creating an empty environment.
     specs: ['pixi.lock <0,>0'],
-    pip: [...new Set([...added, ...indexes])],
+    pip: [...new Set([...addedPipLines, ...indexOptions])],
     variables: {},
     replaced: [],
     usesRay: (await programNeeds(dir, command, async () => files)).firmImports.has('ray'),

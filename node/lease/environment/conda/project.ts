@@ -8,11 +8,11 @@ import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { type Additions, withAdditions } from '../project/added-packages.ts'
-import { condaPython, PUBLIC_CHANNEL, resolveSelectors, withIncluded } from '../project/conda.ts'
-import { type Declared, NO_SETS } from '../project/declared.ts'
+import { condaPython, PUBLIC_CHANNEL, resolveSelectors, expandInclude } from '../project/conda.ts'
+import { type DeclaredPackage, MAIN_DEPENDENCIES_ONLY } from '../project/declared.ts'
 import { pythonWithin } from '../project/platforms.ts'
 import { programNeeds } from '../project/program/imports.ts'
-import { filesOf } from '../project/packages.ts'
+import { listUploadedFiles } from '../project/packages.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
@@ -74,7 +74,8 @@ export async function readCondaProject(
   if (specs.length === 0) throw new Error('it lists no dependencies')
   const { dir, command, without, isRequired } = options
   const usesRay =
-    dir !== '' && (await programNeeds(dir, command, async () => await filesOf(dir, without))).firmImports.has('ray')
+    dir !== '' &&
+    (await programNeeds(dir, command, async () => await listUploadedFiles(dir, without))).firmImports.has('ray')
   const spec = { name: data.name, specs, pip, variables, replaced: replaced.map(channelName), usesRay, isRequired }
   if (isTooLarge(spec)) throw new Error(`it has more than ${MAX_SPEC_BYTES} bytes, with the files that it includes`)
   return { spec, python: pythonWithin(condaPython(path)) }
@@ -94,13 +95,17 @@ function channelName(channel: string): string {
   return channel.replace(/\/\/.*@/, '//').replace(/\/t\/[^/]+|\?.*/g, '')
 }
 
+/**
+ * Converts the file's `pip` section, plus the packages of `--with`, into requirements lines. Throws if pip cannot
+ * install one of them inside a conda environment.
+ */
 export async function pipLines(
   pipSection: readonly string[],
   folder: string,
   options: CondaOptions
 ): Promise<string[]> {
-  const text = (await Promise.all(pipSection.map(async (line) => await withIncluded(line, folder)))).join('\n')
-  const parsed = await readPipLines(text, folder, NO_SETS, { isForPip: true })
+  const text = (await Promise.all(pipSection.map(async (line) => await expandInclude(line, folder)))).join('\n')
+  const parsed = await readPipLines(text, folder, MAIN_DEPENDENCIES_ONLY, { isForPip: true })
   // The file's paths are relative to its own directory, while those of `--with` are relative to the working directory.
   for (const each of parsed.packages) if (each.folder !== undefined) each.folder = resolve(folder, each.folder)
   const file = await withAdditions(parsed, options.dir, { added: options.added, isForPip: true })
@@ -109,7 +114,14 @@ export async function pipLines(
   return wanted.size === 0 ? [] : [...wanted, ...file.options, ...(text.match(BINARY_OPTION) ?? [])]
 }
 
-function pipLine({ name, line, folder, origin = {}, problem, indexes = {}, isMention }: Declared, dir: string): string {
+/**
+ * Returns a package's requirement line. `problem` is set for a package that does not come from an index; it is accepted
+ * only if it is a path inside the working directory.
+ */
+function pipLine(
+  { name, line, folder, origin = {}, problem, indexes = {}, isMention }: DeclaredPackage,
+  dir: string
+): string {
   const refusal = (why: string): Error => new Error(`pip cannot get ${name} inside a conda environment (${why})`)
   // This applies to local packages too, whose dependencies may be on that index.
   if (Object.keys(indexes).length > 0) throw refusal('it uses another index')

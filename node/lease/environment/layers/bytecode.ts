@@ -2,6 +2,8 @@
  * Compiles packages to bytecode after a job's program has started. This takes longer than installing them, and halves
  * the time of `import torch`. An overlay's files must not change while it is mounted, so the result is a second
  * environment, which replaces the uncompiled one for later jobs. Jobs have no influence on the compilation.
+ * An environment is identified by `lock`, the digest of its exact package list. Its stamp is the metadata file that
+ * marks it as complete.
  */
 import { randomUUID } from 'node:crypto'
 import { chmod, rename, rm } from 'node:fs/promises'
@@ -69,7 +71,7 @@ export interface BytecodeOptions extends PipHost {
 export class Bytecode {
   readonly #options: BytecodeOptions
   readonly #queue: BuildQueue
-  /** The last run for each lock. */
+  /** The latest compilation of each lock's environment. */
   readonly #runs = new Map<Digest, Promise<void>>()
   /**
    * The locks whose compilation failed. They are not retried until the node restarts, or every job would pay for the
@@ -140,7 +142,8 @@ export class Bytecode {
       await withFolder(folder, async () => await this.#compile(stamp, folder, emit, signal))
     }
     try {
-      // Use a random key: a queue file with the lock's digest in its name would delay erasing the environment.
+      // Use a random key: the key appears in a queue file's name, and a file named after the lock's digest would delay
+      // erasing the environment.
       await this.#queue.run(randomUUID(), work, signal, () => {})
     } catch (error) {
       if (!(error instanceof LostPackagesError) && (await index.stamp(key)) !== undefined) this.#failed.add(lock)
@@ -194,19 +197,19 @@ exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
   }
 
   /** Creates the compiled environment by linking its packages. Returns its size. */
-  async #link(store: PackageStore, { usedAt: _, ...stamp }: LayerStamp, draft: string): Promise<number> {
+  async #link(store: PackageStore, { usedAt: _, ...stamp }: LayerStamp, stagingDir: string): Promise<number> {
     const { index } = this.#options
     const key = index.keyOf(stamp.lock)
     const packages = await packagesOf(store, stamp)
-    const unsharedBytes = await store.link(packages, draft)
+    const unsharedBytes = await store.link(packages, stagingDir)
     if (unsharedBytes === undefined) throw new LostPackagesError('cached packages have lost files')
-    await syncTree(draft)
+    await syncTree(stagingDir)
     const sizeBytes = packages.reduce((sum, each) => sum + each.sizeBytes, unsharedBytes)
     const sizes = Object.fromEntries(packages.map((each) => [each.key, each.sizeBytes]))
     await index.exclusively(async () => {
       if ((await index.stamp(stamp.key)) === undefined) throw new Error(REMOVED_MESSAGE)
       await index.remove(key)
-      await rename(draft, index.path(key))
+      await rename(stagingDir, index.path(key))
       await index.writeStamp({ ...stamp, key, sizeBytes, packages: sizes })
     })
     return sizeBytes

@@ -1,4 +1,7 @@
-/** Deletes the environments of a lock for all Python versions. `layer-index.ts` describes the files. */
+/**
+ * Deletes the environments of a lock (an exact package list, identified by its digest) for all Python versions.
+ * `layer-index.ts` describes the files.
+ */
 import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
@@ -10,7 +13,7 @@ import { until } from '../../../machine/privileged/host/wait.ts'
 import { type KnownLock, LayerIndex } from './layer-index.ts'
 import { DIGEST_PATTERN } from '../../../../protocol/messages/shape.ts'
 
-const LOCK_WAIT_MS = 60_000
+const WAIT_TIMEOUT_MS = 60_000
 const POLL_MS = 100
 
 async function namesIn(dir: string): Promise<string[]> {
@@ -72,7 +75,7 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
     )
     return true
   }
-  const isErased = await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+  const isErased = await withFileLock(join(dir, '.lock'), erase, () => {}, AbortSignal.timeout(WAIT_TIMEOUT_MS))
   return isErased && (await waitForCompiler(dir, lock))
 }
 
@@ -82,7 +85,7 @@ export async function eraseEnvironment(dir: string, lock: Digest): Promise<boole
  */
 async function waitForCompiler(dir: string, lock: Digest): Promise<boolean> {
   const isCompilerFile = (name: string): boolean => name.startsWith('.compiling-') && name.includes(lock)
-  return await until(async () => !(await namesIn(dir)).some(isCompilerFile), LOCK_WAIT_MS, POLL_MS)
+  return await until(async () => !(await namesIn(dir)).some(isCompilerFile), WAIT_TIMEOUT_MS, POLL_MS)
 }
 
 async function eraseWheels(index: LayerIndex, lock: Digest): Promise<void> {

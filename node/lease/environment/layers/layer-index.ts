@@ -25,7 +25,10 @@ import { readJson } from '../../../core/text/json.ts'
 const USE_MARK = /~\d+~/
 const PACKAGE_KEY = /^[0-9a-f]{64}-/
 
-/** The metadata of a complete environment. */
+/**
+ * The metadata of a complete environment. `lock` is the digest of its lock: the exact package list, with hashes, that a
+ * requirements file resolves to.
+ */
 export interface LayerStamp {
   /** The name of its folder. */
   key: string
@@ -36,7 +39,7 @@ export interface LayerStamp {
   packages?: Record<string, number>
   /** The build time if none of its packages is cached. */
   buildMs: number
-  /** The `packageSketch` of the job for which it was built. */
+  /** The fingerprint of the package list (`packageSketch`) of the job for which it was built. */
   sketch?: string
   /** Whether it overrides the versions of packages in the managed environment. */
   replacesRayPackages?: boolean
@@ -158,19 +161,20 @@ export class LayerIndex {
    */
   async orphans(): Promise<string[]> {
     // Read the use markers first, because a build removes its marker only after it has written its stamp file.
-    const kept = new Set<string>()
+    const referencedKeys = new Set<string>()
     for (const name of await readdir(join(this.dir, 'uses'))) {
       if (!USE_MARK.test(name) || !isAlive(Number(name.split('~')[1]))) continue
       const text = await readFile(join(this.dir, 'uses', name), 'utf8').catch(unlessMissing)
-      for (const key of [name.replace(/~.*/, ''), ...(text?.split('\n') ?? [])]) kept.add(key)
+      for (const key of [name.replace(/~.*/, ''), ...(text?.split('\n') ?? [])]) referencedKeys.add(key)
     }
-    for (const { packages = {} } of await this.stamps()) for (const key of Object.keys(packages)) kept.add(key)
+    for (const { packages = {} } of await this.stamps())
+      for (const key of Object.keys(packages)) referencedKeys.add(key)
     const packages = (await readdir(this.packagePath('')).catch(unlessMissing)) ?? []
     const names = new Set(await readdir(this.dir))
     const unstamped = [...names].filter((name) => /^[0-9a-f]{64}-.+-venv$/.test(name) && !names.has(`${name}.json`))
     return [
-      ...packages.flatMap((key) => (kept.has(key) || !PACKAGE_KEY.test(key) ? [] : this.packagePath(key))),
-      ...unstamped.flatMap((key) => (kept.has(key) ? [] : this.path(key)))
+      ...packages.flatMap((key) => (referencedKeys.has(key) || !PACKAGE_KEY.test(key) ? [] : this.packagePath(key))),
+      ...unstamped.flatMap((key) => (referencedKeys.has(key) ? [] : this.path(key)))
     ]
   }
 
@@ -189,9 +193,9 @@ export class LayerIndex {
    * `unmark`.
    */
   async markUse(key: string, lease: string, packages: readonly string[] = []): Promise<string> {
-    const mark = join(this.dir, 'uses', `${key}~${process.pid}~${lease}`)
-    await writeFile(mark, packages.join('\n'))
-    return mark
+    const markerFile = join(this.dir, 'uses', `${key}~${process.pid}~${lease}`)
+    await writeFile(markerFile, packages.join('\n'))
+    return markerFile
   }
 
   async unmark(mark: string): Promise<void> {

@@ -1,4 +1,7 @@
-/** Decides which environments to remove, and estimates how long the next build takes. */
+/**
+ * Decides which cached environments (layers) to evict, and estimates how long the next build takes. A stamp is an
+ * environment's metadata.
+ */
 import type { LayerStamp } from './layer-index.ts'
 import { ASSUMED_BUILD_MS, MIN_BUILD_MS } from '../../../../protocol/provider/demands.ts'
 
@@ -20,13 +23,13 @@ export function usedBytes(stamps: readonly LayerStamp[]): number {
 }
 
 /**
- * The environments to evict until the rest fit into `maxBytes`, least recently used first. Those in `kept` are never
+ * The environments to evict until the rest fit into `maxBytes`, least recently used first. Those in `protectedKeys` are never
  * evicted, but count toward the limit.
  */
 export function layersToEvict(
   stamps: readonly LayerStamp[],
   maxBytes: number,
-  kept: ReadonlySet<string>
+  protectedKeys: ReadonlySet<string>
 ): LayerStamp[] {
   let total = usedBytes(stamps)
   const refCounts = new Map<string, number>()
@@ -35,7 +38,7 @@ export function layersToEvict(
   const removed: LayerStamp[] = []
   for (const stamp of [...stamps].sort((a, b) => a.usedAt - b.usedAt)) {
     if (total <= maxBytes) break
-    if (kept.has(stamp.key)) continue
+    if (protectedKeys.has(stamp.key)) continue
     removed.push(stamp)
     total -= stamp.sizeBytes
     for (const [key, sharedBytes] of Object.entries(stamp.packages ?? {})) {

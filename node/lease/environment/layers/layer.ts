@@ -1,5 +1,6 @@
 /**
- * Builds a lock's environment: installs the packages that this host lacks, and links the files of all packages into it.
+ * Builds the environment (layer) for a lock, an exact package list: installs the packages that this host lacks, and
+ * links the files of all packages into it.
  */
 import { execFile } from 'node:child_process'
 import { chmod, rm } from 'node:fs/promises'
@@ -51,6 +52,7 @@ export interface LayerRequest {
 export interface LayerBuild extends WheelRequest {
   /** The lines of the requirements file, for error messages. Empty if only the lock is known. */
   requirements: readonly Requirement[]
+  /** The packages of the managed environment, on top of which the layer is installed. */
   base: Base
   packages: PackageStore
   /** Returns the environment's final path, which must not exist yet and must be on the same file system as `folder`. */
@@ -68,7 +70,7 @@ export interface BuiltLayer {
   savedMs: number
 }
 
-type Draft = BuiltLayer & { prefix: string }
+type StagedLayer = BuiltLayer & { prefix: string }
 
 /** Builds an environment and moves it to `target`. @throws LayerError */
 export async function buildLayer(host: PipHost, build: LayerBuild): Promise<BuiltLayer> {
@@ -78,26 +80,30 @@ export async function buildLayer(host: PipHost, build: LayerBuild): Promise<Buil
   return await withFolder(folder, async () => {
     const tooLargeOrDone = new AbortController()
     const watching = watchSize(host, folder, maxBytes, tooLargeOrDone)
-    let draft: Draft
+    let stagedLayer: StagedLayer
     try {
-      draft = await install(host, { ...build, lock, signal: AbortSignal.any([build.signal, tooLargeOrDone.signal]) })
+      stagedLayer = await install(host, {
+        ...build,
+        lock,
+        signal: AbortSignal.any([build.signal, tooLargeOrDone.signal])
+      })
     } finally {
       tooLargeOrDone.abort()
       await watching
     }
-    if (draft.sizeBytes > maxBytes) throw tooLarge(draft.sizeBytes, maxBytes)
-    const target = build.target(draft.packages)
-    await chmod(draft.prefix, 0o755)
+    if (stagedLayer.sizeBytes > maxBytes) throw tooLarge(stagedLayer.sizeBytes, maxBytes)
+    const target = build.target(stagedLayer.packages)
+    await chmod(stagedLayer.prefix, 0o755)
     await rm(target, { recursive: true, force: true })
-    await moveIntoPlace(draft.prefix, target)
-    return draft
+    await moveIntoPlace(stagedLayer.prefix, target)
+    return stagedLayer
   })
 }
 
 /** Installs with uv, and falls back to pip, which either succeeds or explains the problem. */
-async function install(host: PipHost, build: LayerBuild): Promise<Draft> {
+async function install(host: PipHost, build: LayerBuild): Promise<StagedLayer> {
   const { requirements, isForeign, onProgress } = build
-  const installWithUv = async (flags: string): Promise<UvOutcome<Draft>> => {
+  const installWithUv = async (flags: string): Promise<UvOutcome<StagedLayer>> => {
     const folder = join(build.folder, 'shared')
     // The second try installs the packages that the first one found damaged.
     for (let tries = 1; ; tries++) {
@@ -126,7 +132,7 @@ async function installFromStore(
   host: PipHost,
   build: LayerBuild,
   flags: string
-): Promise<UvOutcome<Draft> | undefined> {
+): Promise<UvOutcome<StagedLayer> | undefined> {
   const { packages: store, folder, onProgress } = build
   // Sort by name: a variant such as onnxruntime-gpu must overwrite the plain package, but comes before it in a lock
   // file.
@@ -177,27 +183,28 @@ async function withIndexTimeout<T>(
 }
 
 /** Aborts a build that grows too large or stalls. Returns when the build is done. */
-async function watchSize(host: PipHost, folder: string, maxBytes: number, build: AbortController): Promise<void> {
+async function watchSize(host: PipHost, folder: string, maxBytes: number, buildAbort: AbortController): Promise<void> {
   let last = { sizeBytes: 0, at: performance.now() }
-  while (!build.signal.aborted) {
-    await delay(MEASURE_INTERVAL_MS, undefined, { signal: build.signal, ref: false }).catch(() => {})
-    if (build.signal.aborted) return
+  while (!buildAbort.signal.aborted) {
+    await delay(MEASURE_INTERVAL_MS, undefined, { signal: buildAbort.signal, ref: false }).catch(() => {})
+    if (buildAbort.signal.aborted) return
     const sizeBytes = await buildBytes(host, folder).catch((error: unknown) => {
-      build.abort(error)
+      buildAbort.abort(error)
       return undefined
     })
     if (sizeBytes === undefined) return
     if (sizeBytes !== last.sizeBytes) last = { sizeBytes, at: performance.now() }
     if (performance.now() - last.at > STALL_TIMEOUT_MS)
-      build.abort(new LayerError(LayerErrorCode.failed, 'the installation has made no progress for five minutes'))
+      buildAbort.abort(new LayerError(LayerErrorCode.failed, 'the installation has made no progress for five minutes'))
     // While pip unpacks and moves files, they can exist twice.
-    if (sizeBytes > 2 * maxBytes) build.abort(tooLarge(sizeBytes / 2, maxBytes))
+    if (sizeBytes > 2 * maxBytes) buildAbort.abort(tooLarge(sizeBytes / 2, maxBytes))
   }
 }
 
 async function buildBytes({ privileged }: PipHost, folder: string): Promise<number> {
   let bytes = await diskUsageBytes(folder)
-  // A folder that the sandbox has moved can move back while it is measured, so ignore errors.
+  // Some sandboxes temporarily move the build's folders elsewhere. Such a folder can move back while it is measured, so
+  // ignore errors.
   if (hasAbility(privileged, 'copies'))
     for (const moved of privileged.movedFolders(folder)) bytes += await diskUsageBytes(moved, 0).catch(() => 0)
   return bytes

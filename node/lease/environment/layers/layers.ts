@@ -1,8 +1,8 @@
 /**
- * Caches job environments on this host. Each is named after its lock, and built once for all of the user's nodes. Their
- * total size is limited: the least recently used are evicted first, but never one that a lease uses. Builds run one at
- * a time. When its lease ends, a build continues briefly so that the next attempt can join it, and is aborted if none
- * does.
+ * Caches job environments (layers) on this host. Each is named after its lock, the exact package list, and built once
+ * for all of the user's nodes. Their total size is limited: the least recently used are evicted first, but never one
+ * that a lease uses. Builds run one at a time. When its lease ends, a build continues briefly so that the next attempt
+ * can join it, and is aborted if none does.
  */
 import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
@@ -86,6 +86,7 @@ export class Layers {
   readonly #bytecode: Bytecode
   /** Caches `replacedPaths` by lock, since computing it reads the file lists of all managed packages. */
   readonly #replacedPaths = new RecentMap<Digest, string[]>(MAX_LISTED)
+  /** The packages of the managed environment, on which every layer builds. */
   #base: Promise<Base> | undefined
   #useCount = 0
 
@@ -144,8 +145,8 @@ export class Layers {
   }
 
   /**
-   * Returns the environments whose packages a new build could reuse, for bids. The time saved is capped at one typical
-   * build, so that time in the queue still counts.
+   * Returns the environments whose packages a new build could reuse, for bids. `sketch` is a fingerprint of an
+   * environment's package list. The time saved is capped at one typical build, so that time in the queue still counts.
    */
   async reusable(): Promise<ReusableEnvironment[]> {
     const stamps = (await this.#index.stamps()).filter(({ key }) => !isSetupKey(key))

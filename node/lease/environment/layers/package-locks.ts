@@ -10,7 +10,7 @@ import { type Base, checkRay } from '../packages/base.ts'
 import { BuildQueue } from './build-queue.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { declaredRay } from '../packages/ray/declared-ray.ts'
-import { isExactLock, isLineOf, withoutWheels } from '../packages/exact-lock.ts'
+import { isExactLock, isLineOf, packagesWithoutWheels } from '../packages/exact-lock.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import type { KnownLock, LayerIndex } from './layer-index.ts'
 import { digestOfText, packagesId, readPackagesId } from '../layer-names.ts'
@@ -36,6 +36,7 @@ export interface PackageLocksOptions extends PipHost {
   wallMs: () => number
   index: LayerIndex
   timer: StepTimer
+  /** Returns the packages of the managed environment. */
   base: () => Promise<Base>
   /** Called when the set of requirements files with a built environment grows. */
   onChange: () => void
@@ -54,7 +55,10 @@ export interface RequirementsFile {
   indexes?: IndexNeeds
   /** The architectures of the job's members, as in `process.arch`. Default: this host's. */
   architectures?: readonly string[]
-  /** Set if the file is an exact lock. The job then builds the packages that have no wheel. */
+  /**
+   * Set if the file already lists all of its packages with exact versions. The job then builds the packages that have
+   * no wheel.
+   */
   isExact?: true
 }
 
@@ -103,6 +107,7 @@ export class PackageLocks {
   ): Promise<Resolution> {
     // uv builds only for this host's architecture, so jobs with mixed architectures use wheels where possible.
     const isMixed = otherArchitecturesOf(file.architectures ?? []).length > 0
+    // Packages that come from the job itself rather than from an index.
     const supplied = optionalRequirementsIn(file.text)?.supplied
     if (supplied === undefined || (isMixed && !supplied.some(({ isNeeded }) => isNeeded))) {
       try {
@@ -241,8 +246,8 @@ export class PackageLocks {
     const { digest, text } = file
     const { ray } = readPackagesId(digest)
     if (!isExactLock(text, ray) || (await this.recent(digest)) !== undefined) return undefined
-    const project = packagesId(projectDigest(text), ray)
-    const cached = await index.knownLock(project)
+    const projectCacheKey = packagesId(projectDigest(text), ray)
+    const cached = await index.knownLock(projectCacheKey)
     const lock = cached !== undefined && this.#isFresh(cached.at) ? await index.lockText(cached.lock) : undefined
     if (lock !== undefined) {
       const builds = cached?.builds ?? []
@@ -256,7 +261,11 @@ export class PackageLocks {
     // Share the result with the project only if nothing was changed, since which packages may be omitted depends on the
     // script.
     if (found.changes.length === 0)
-      await index.remember(project, { lock: digestOfText(wheels), resolved: true, builds, at: wallMs() }, wheels)
+      await index.remember(
+        projectCacheKey,
+        { lock: digestOfText(wheels), resolved: true, builds, at: wallMs() },
+        wheels
+      )
     return { ...found, ...(builds.length > 0 && { isUntried: true }) }
   }
 
@@ -284,7 +293,7 @@ export class PackageLocks {
     const host = withIndexes(this.#options, indexes, this.#options.indexes ?? [])
     const { requirements: file } = readPackagesId(digest)
     emit('environment:resolving', { requirements: file, lines: requirements.length })
-    const installed = await base()
+    const basePackages = await base()
     const folder = join(index.dir, `.building-${process.pid}-${digest}`)
     const signal = AbortSignal.any([stopping, abortSignal, AbortSignal.timeout(RESOLVE_TIMEOUT_MS)])
     const onProgress = (line: string): void => emit('environment:progress', { line })
@@ -300,14 +309,15 @@ export class PackageLocks {
       onChanged,
       ...rayOptions({ digest, text: requirementsText })
     }
-    let sources: LockEntry[] = []
+    let sourcePackages: LockEntry[] = []
     const work = async (): Promise<LockEntry[]> =>
       await withFolder(folder, async () => {
         const { env } = await host.settings()
         const resolveLock = async (indexSignal: AbortSignal): Promise<LockEntry[]> => {
-          if (isExact === true) sources = await withoutWheels(host, requirementsText, { folder, signal: indexSignal })
-          const wheels = requirements.filter((line) => !sources.some((each) => isLineOf(each, line)))
-          return await resolve(host, wheels, installed, { ...resolveOptions, signal: indexSignal })
+          if (isExact === true)
+            sourcePackages = await packagesWithoutWheels(host, requirementsText, { folder, signal: indexSignal })
+          const wheels = requirements.filter((line) => !sourcePackages.some((each) => isLineOf(each, line)))
+          return await resolve(host, wheels, basePackages, { ...resolveOptions, signal: indexSignal })
         }
         return await withIndexWatchdog(env, signal, resolveLock)
       })
@@ -315,10 +325,10 @@ export class PackageLocks {
     const lock = await this.#queue.run(digest, work, signal, () => emit('environment:waiting', { reason }))
     const text = formatLock(lock)
     // A lock that omits source packages is incomplete, so it is not marked as resolved.
-    await this.remember(digest, text, sources.length === 0, otherArchitectures, changes)
+    await this.remember(digest, text, sourcePackages.length === 0, otherArchitectures, changes)
     emit('environment:resolved', { packages: lock.length, lock: digestOfText(text), ms: wallMs() - startedAt })
     if (text === '') onChange()
-    return { lock: joinLock(text, formatLock(sources).match(/.+/g) ?? []), changes }
+    return { lock: joinLock(text, formatLock(sourcePackages).match(/.+/g) ?? []), changes }
   }
 
   #mirrors(indexes: IndexNeeds): Map<string, string> {

@@ -15,7 +15,7 @@ import { watch } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { ownerName, whyNot } from '../../../machine/privileged/_lab.ts'
+import { ownerName, unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { createPrivileged } from '../../../machine/privileged/privileged.ts'
 import { readOnlyPaths } from '../../sandbox/spec.ts'
 import { MIB, never } from '../_layers.ts'
@@ -30,7 +30,7 @@ import { digestOfText, Layers } from './layers.ts'
 
 const environment = await findEnvironment()
 const lacks = environment === undefined ? 'the managed Python environment: npm run setup' : whyNoUv(environment)
-const reason = lacks ?? (await whyNot())
+const reason = lacks ?? (await unavailableReason())
 const it = reason === '' ? test.serial : test.skip
 const NEEDS = `[needs root, cgroups, bubblewrap, uv${reason === '' ? '' : `: ${reason}`}]`
 

@@ -71,9 +71,9 @@ export class PackageStore {
 
   /**
    * Moves packages into the store. No process may still be able to write to them.
-   * @param drafts a new staging directory on the same file system
+   * @param stagingDir a new staging directory on the same file system
    */
-  async add(installed: readonly InstalledPackage[], buildMs: number, drafts: string): Promise<StoredPackage[]> {
+  async add(installed: readonly InstalledPackage[], buildMs: number, stagingDir: string): Promise<StoredPackage[]> {
     const sealed = await this.#runFilesScript<Array<[number, number]>>('seal', ...installed.map(({ prefix }) => prefix))
     const totalBytes = sealed.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 1)
     const added: StoredPackage[] = []
@@ -82,16 +82,16 @@ export class PackageStore {
       const key = this.keyOf(entry)
       const shareMs = Math.round((buildMs * sizeBytes) / totalBytes)
       const metadata = { key, files, sizeBytes, buildMs: shareMs, lacksBytecode: true }
-      await mkdir(join(drafts, key), { recursive: true })
-      await rename(prefix, join(drafts, key, 'prefix'))
-      await writeFile(join(drafts, key, 'about.json'), JSON.stringify(metadata))
+      await mkdir(join(stagingDir, key), { recursive: true })
+      await rename(prefix, join(stagingDir, key, 'prefix'))
+      await writeFile(join(stagingDir, key, 'about.json'), JSON.stringify(metadata))
       added.push(metadata)
     }
-    await syncTree(drafts)
+    await syncTree(stagingDir)
     await mkdir(this.#index.packagePath(''), { recursive: true, mode: 0o700 })
     for (const { key } of added) {
       await this.#index.removePackage(key)
-      await rename(join(drafts, key), this.#index.packagePath(key))
+      await rename(join(stagingDir, key), this.#index.packagePath(key))
     }
     return added
   }
@@ -155,7 +155,11 @@ export class PackageStore {
     return join(this.#index.packagePath(key), 'prefix')
   }
 
-  /** Runs a subcommand of `package_files.py`, and returns its JSON output. */
+  /**
+   * Runs a subcommand of `package_files.py`, and returns its JSON output. `seal` takes ownership of directories away
+   * from the installer's user, and returns the file count and size of each. `link` and `merge` hard-link files into
+   * another directory.
+   */
   async #runFilesScript<T>(...args: string[]): Promise<T> {
     const running = promisify(execFile)(this.#python, ['-I', '-S', FILES_SCRIPT, ...args], { signal: this.#signal })
     const closed = new Promise((resolve) => running.child.on('close', resolve))

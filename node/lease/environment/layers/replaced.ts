@@ -1,4 +1,7 @@
-/** Finds the files of the managed environment that installing a layer's packages would have removed. */
+/**
+ * Finds the files of the managed environment (the shared venv) that installing a job's packages would have removed. The
+ * job's packages are a layer that is mounted over that venv.
+ */
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { unlessMissing } from '../../../core/disk/missing.ts'
@@ -21,8 +24,10 @@ export async function replacedPaths(
     names.has(nameOf(each)) ? 'replaced' : 'kept'
   )
   if (replaced.length === 0) return []
-  const filesOf = async (infos: string[]): Promise<string[]> => {
-    const records = await Promise.all(infos.map((info) => readFile(join(managed.path, site, info, 'RECORD'), 'utf8')))
+  const filesOf = async (distInfoDirs: string[]): Promise<string[]> => {
+    const records = await Promise.all(
+      distInfoDirs.map((info) => readFile(join(managed.path, site, info, 'RECORD'), 'utf8'))
+    )
     return [...records.join('\n').matchAll(/^"?(.+?)"?,[^,\n]*,\d*$/gm)].map(([, file = '']) => join(site, file))
   }
   // Packages share directories such as `google/`.

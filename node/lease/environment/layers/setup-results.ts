@@ -15,7 +15,7 @@ import { LayerIndex } from './layer-index.ts'
 import { layersToEvict, usedBytes } from './layer-policy.ts'
 import { WheelStore } from './wheel-store.ts'
 
-/** Results expire like locks do, so that an unpinned `pip install` picks up new versions. */
+/** Results expire after a day, like resolved package lists, so that an unpinned `pip install` picks up new versions. */
 const CACHE_TTL_MS = 24 * 3_600_000
 const LOCK_WAIT_MS = 60_000
 const INFIX = '-setup-'
@@ -103,19 +103,19 @@ export class SetupResults {
     const { dir } = this.#index
     if (sizeBytes > (await usableBytes(dir))) return false
     if (!(await exclusively(dir, async () => await this.#evictFor(sizeBytes)))) return false
-    const draft = join(dir, `.building-${process.pid}-${randomUUID()}`)
+    const stagingDir = join(dir, `.building-${process.pid}-${randomUUID()}`)
     try {
-      await mkdir(draft, { mode: 0o700 })
-      await writeFile(join(draft, SNAPSHOT_FILE), content, { mode: 0o600, flush: true })
+      await mkdir(stagingDir, { mode: 0o700 })
+      await writeFile(join(stagingDir, SNAPSHOT_FILE), content, { mode: 0o600, flush: true })
       return await exclusively(dir, async () => {
         await this.#index.remove(key)
         if (!(await this.#evictFor(sizeBytes))) return false
-        await moveIntoPlace(draft, this.#index.path(key))
+        await moveIntoPlace(stagingDir, this.#index.path(key))
         await this.#index.writeStamp({ key, lock: '', sizeBytes, buildMs: 0 })
         return true
       })
     } finally {
-      await rm(draft, { recursive: true, force: true })
+      await rm(stagingDir, { recursive: true, force: true })
     }
   }
 

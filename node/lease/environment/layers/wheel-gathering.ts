@@ -77,9 +77,9 @@ export class WheelDownloader {
       members === undefined ? undefined : this.#pollMembers(members, indexDownload, finished.signal).catch(() => false)
     await indexDownload.done
     if ((await missingOf(store, this.#missing)).length === 0) finished.abort()
-    const isLeftToMembers = await pollingMembers
+    const didIndexSkipWheels = await pollingMembers
     const remaining = await missingOf(store, this.#missing)
-    if (isLeftToMembers === true && remaining.length > 0 && !signal.aborted)
+    if (didIndexSkipWheels === true && remaining.length > 0 && !signal.aborted)
       await (await this.#fromIndex(remaining)).done
     finished.abort()
     await reporting
@@ -120,7 +120,7 @@ export class WheelDownloader {
     if (remaining.length > 0 && !indexDownload.isOver) {
       if (download.isOver) return false
       const [indexBytes, indexBytesNow, memberBytes] = await Promise.all([
-        this.#bytesOf(memberWheels, indexDownload),
+        this.#indexBytesOf(memberWheels, indexDownload),
         bytesIn(indexDownload.folder),
         bytesIn(download.folder)
       ])
@@ -195,7 +195,7 @@ export class WheelDownloader {
   }
 
   /** How many bytes of these wheels have arrived from the index. */
-  async #bytesOf(wheels: readonly IndexedWheel[], { folder }: Download): Promise<number> {
+  async #indexBytesOf(wheels: readonly IndexedWheel[], { folder }: Download): Promise<number> {
     const files = wheels.map((wheel) => join(folder, `${this.#missing.indexOf(wheel)}.whl`))
     return sum(await Promise.all(files.map(diskBytesOf)))
   }

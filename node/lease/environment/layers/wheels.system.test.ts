@@ -2,7 +2,7 @@ import { copyFile, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { ownerName, whyNot } from '../../../machine/privileged/_lab.ts'
+import { ownerName, unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { createPrivileged } from '../../../machine/privileged/privileged.ts'
 import { readOnlyPaths } from '../../sandbox/spec.ts'
 import { makeWheels, serveIndex } from '../_index.ts'
@@ -15,7 +15,7 @@ import type { WheelMembers } from './wheel-gathering.ts'
 const MIB = 2 ** 20
 const environment = await findEnvironment()
 const lacks = environment === undefined ? 'the managed Python environment: npm run setup' : whyNoUv(environment)
-const reason = lacks ?? (await whyNot())
+const reason = lacks ?? (await unavailableReason())
 const it = reason === '' ? test.serial : test.skip
 const NEEDS = `[needs root, cgroups, bubblewrap, uv${reason === '' ? '' : `: ${reason}`}]`
 

@@ -1,8 +1,8 @@
 /**
- * Prefetches a lock's large wheels before uv installs them, from the fastest source: this host's store, the job's other
- * members, or the package index. The owner's index provides each file's SHA-256, and the bytes are verified against it.
- * So any source is safe, and other jobs' environments can reuse the wheels. uv downloads whatever could not be
- * prefetched.
+ * Prefetches the large wheels of a lock (an exact package list) before uv installs them, from the fastest source: this
+ * host's store, the job's other members, or the package index. The host owner's index provides each file's SHA-256, and
+ * the bytes are verified against it. So any source is safe, and other jobs' environments can reuse the wheels. uv
+ * downloads whatever could not be prefetched.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

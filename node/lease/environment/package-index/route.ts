@@ -1,6 +1,7 @@
 /**
- * A read-only package index for pip and uv inside a job. It merges the owner's indexes and serves only the files that
- * they list. The job requests projects and files by name, and never sees or chooses an upstream URL.
+ * A read-only package index for pip and uv inside a job, served by the job API (the provider's HTTP API for its
+ * sandboxes). It merges the indexes that the provider's owner has configured, and serves only the files that they list.
+ * The job requests projects and files by name, and never sees or chooses an upstream URL.
  */
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'

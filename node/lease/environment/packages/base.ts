@@ -1,4 +1,7 @@
-/** Reads the managed environment's packages. A job that uses Ray must be compatible with them. */
+/**
+ * Reads the base: the packages of the managed environment, the venv with Ray that all jobs share. A job that uses Ray
+ * must be compatible with them.
+ */
 import { queryPython, type PythonEnvironment } from '../python.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { lockedPackage } from './locked.ts'
@@ -97,18 +100,18 @@ export async function checkRay(
   environment: Pick<PythonEnvironment, 'python'>
 ): Promise<void> {
   const differing = lock.filter((entry) => base.has(entry.name) && !isInBase(entry, base))
-  const replacing = await entriesForPython(differing, environment)
-  const ray = replacing.find(({ name }) => name === 'ray')
+  const replacingEntries = await entriesForPython(differing, environment)
+  const ray = replacingEntries.find(({ name }) => name === 'ray')
   if (ray !== undefined && ray.version === base.get('ray'))
     throw new LayerError(
       LayerErrorCode.clash,
       `requirements: ray==${ray.version} is a different build from the provider's Ray: remove it, or use --ray none`
     )
   if (ray !== undefined) throw conflictError(ray, `ray==${base.get('ray')}, which Ray's own environment has`, base)
-  if (replacing.length === 0) return
-  const pins = replacing.map(({ name, version }) => `${name}==${version}`)
+  if (replacingEntries.length === 0) return
+  const pins = replacingEntries.map(({ name, version }) => `${name}==${version}`)
   const conflicts = await queryPython<Record<string, string>>(environment.python, FIND_RAY_CONFLICTS, ...pins)
-  const first = replacing.find(({ name }) => Object.hasOwn(conflicts, name))
+  const first = replacingEntries.find(({ name }) => Object.hasOwn(conflicts, name))
   if (first !== undefined)
     throw conflictError(first, `Ray ${base.get('ray')}, which needs ${first.name}${conflicts[first.name]}`, base)
 }

@@ -83,9 +83,9 @@ export function cudaNeed(
 
 /** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
 function cudaOf({ name, version, text = '' }: CudaPackage, indexCuda: string | undefined): string {
-  const [, local] = version.split('+')
+  const [, localVersion] = version.split('+')
   // torch==2.13.0+cu130, and 2.13.0+cpu for a build without CUDA
-  if (local !== undefined) return cudaOfBuild(local)
+  if (localVersion !== undefined) return cudaOfBuild(localVersion)
   // nvidia-cublas-cu12, cupy-cuda12x, jax[cuda12]
   const nameMatch = /^nvidia-.+-cu(\d\d)$|^cupy-cuda(\d\d)x$/.exec(name) ?? /^[^;]*\[[^\]]*\bcuda(\d\d)\b/.exec(text)
   if (nameMatch !== null) return nameMatch[1] ?? nameMatch[2] ?? ''
@@ -123,8 +123,8 @@ export function checkGpus(
   const hasRuntime = packages.some(({ name }) => /^(nvidia-cuda-runtime|cuda-toolkit)/.test(name))
   const need = cudaNeed(packages, hasRuntime ? undefined : '')
   if (need === undefined || gpus === undefined) return
-  const fail = (part: Partial<GpuRequest>, actual: string): never => {
-    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, part)}; this provider has ${actual}`)
+  const fail = (unmetRequest: Partial<GpuRequest>, actual: string): never => {
+    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, unmetRequest)}; this provider has ${actual}`)
   }
   if (gpus.minDriver !== '0' && driver !== '' && !meetsMinVersion(driver, need.driver))
     fail({ driverIfKnown: true }, driver)

@@ -11,7 +11,10 @@ import { uvFlags, whyNoUv } from './uv.ts'
 import { listWithoutWheels, NO_WHEEL_LIST_FILE } from './uv-resolve.ts'
 import { optionalRequirementsIn } from './optional-requirements.ts'
 
-/** False if the versions also depend on Ray, on added or supplied packages, or on imports that the lock lacks. */
+/**
+ * Whether a requirements file is an exact lock. False if the versions also depend on Ray, on packages that the user
+ * adds or uploads, or on imports that the lock lacks.
+ */
 export function isExactLock(text: string, ray: ClusterRay): boolean {
   const optional = optionalRequirementsIn(text)
   if (optional?.isExact !== true || optional.added !== undefined || optional.supplied !== undefined) return false
@@ -23,7 +26,7 @@ export function isExactLock(text: string, ray: ClusterRay): boolean {
  * Returns the packages that must be built from source. The lock lists those without a wheel, but this host's index may
  * have a wheel that its owner built, and a marker may exclude a package on this host.
  */
-export async function withoutWheels(
+export async function packagesWithoutWheels(
   host: PipHost,
   text: string,
   { folder: parent, signal }: Pick<PipRun, 'folder' | 'signal'>
@@ -42,9 +45,9 @@ export async function withoutWheels(
   const constraintFlags = (settings.constraints ?? []).map((file) => ` -c ${quoted(file)}`).join('')
   const script = listWithoutWheels(`${uvFlags(env)}${constraintFlags}`)
   await runPip({ ...host, settings: async () => ({ ...settings, env }) }, { folder, signal, files, script })
-  const unbuilt = (await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')).split('\n')
+  const linesWithoutWheel = (await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')).split('\n')
   return lines
-    .filter((line) => unbuilt.includes(line.text))
+    .filter((line) => linesWithoutWheel.includes(line.text))
     .map(({ name, version }) => {
       const hashes = sdists.flatMap((each) => (each.name === name ? each.sha256 : []))
       return { name, version, marker: '', hashes }

@@ -2,7 +2,7 @@
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { WITHOUT_RAY_ADVICE } from './base.ts'
 import { nameIn, parseCause, type PipProblem } from './pip-problem.ts'
-import { normalName, placeOf, type Requirement } from './requirements.ts'
+import { normalName, formatRequirementLocation, type Requirement } from './requirements.ts'
 
 const HOST_CONSTRAINT_PREFIX = 'this provider’s pip settings allow only'
 /** How many versions of a package a message lists. */
@@ -50,13 +50,15 @@ export function explainPip(
 function missingPackageError(
   { requirement, versions }: PipProblem,
   requirements: readonly Requirement[],
-  all: readonly string[],
+  allVersions: readonly string[],
   isForeign: boolean
 ): LayerError {
   const location = describeRequirement(requirement, requirements)
   const pinned = /==\s*([^\s,;]+)$/.exec(parseCause(requirement).requirement)?.[1]
   const isSource =
-    pinned === undefined ? versions.length === 0 && all.length > 0 : all.includes(pinned) && !versions.includes(pinned)
+    pinned === undefined
+      ? versions.length === 0 && allVersions.length > 0
+      : allVersions.includes(pinned) && !versions.includes(pinned)
   if (isSource)
     return new LayerError(
       LayerErrorCode.sourceOnly,
@@ -88,7 +90,7 @@ function describeConflict({ causes, requirement }: PipProblem, requirements: rea
 function describeRequirement(text: string, requirements: readonly Requirement[]): string {
   const { requirement, neededBy } = parseCause(text)
   const jobRequirement = findRequirement(requirement, requirements)
-  if (jobRequirement !== undefined) return `${placeOf(jobRequirement)}: '${requirement}'`
+  if (jobRequirement !== undefined) return `${formatRequirementLocation(jobRequirement)}: '${requirement}'`
   const parent = neededBy === '' ? undefined : findRequirement(neededBy, requirements)
   const line =
     parent === undefined ? '' : ` (${parent.file === undefined ? '' : `${parent.file}, `}line ${parent.line})`
@@ -115,7 +117,7 @@ function describeConstraint(constraint: string, requirements: readonly Requireme
   if (jobConstraint === undefined) return `Ray's own environment has ${constraint}`
   const rayVersions = versions.filter((version) => !canonical(jobConstraint.text).versions.includes(version))
   const rayNote = rayVersions.length === 0 ? '' : `; Ray's own environment has ${name}${rayVersions.join(',')}`
-  return `${placeOf(jobConstraint)} allows only '${jobConstraint.text}'${rayNote}`
+  return `${formatRequirementLocation(jobConstraint)} allows only '${jobConstraint.text}'${rayNote}`
 }
 
 function isSameRequirement(a: string, b: string): boolean {

@@ -4,7 +4,7 @@ import { cudaOfBuild } from './cuda.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { PipHost } from './pip.ts'
 import type { PipSettings } from './pip-settings.ts'
-import { type LogicalLine, logicalLines, placeOf } from './requirements.ts'
+import { type LogicalLine, logicalLines, formatRequirementLocation } from './requirements.ts'
 
 /** `--index-url URL`, `-i URL` or `--extra-index-url URL`, also with `=`. */
 const INDEX_LINE = /^(?:(--extra-index-url)|--index-url|-i)(?:\s*=\s*|\s+)(\S.*)$/
@@ -30,7 +30,7 @@ function readIndexes(lines: readonly LogicalLine[]): IndexNeeds {
     if (!isIndex(url)) {
       // The URL may contain a password, so the message does not quote it.
       const reason = 'an index must be a plain URL like https://download.pytorch.org/whl/cu130, without a password'
-      throw new LayerError(LayerErrorCode.requirements, `${placeOf(line)}: ${reason}`)
+      throw new LayerError(LayerErrorCode.requirements, `${formatRequirementLocation(line)}: ${reason}`)
     }
     if (isExtra === undefined) needs.index = url
     else if (!needs.extraIndexes.includes(url)) needs.extraIndexes.push(url)

@@ -19,8 +19,8 @@ export interface PinnedRequirement extends Requirement {
 }
 
 /**
- * Returns undefined if the provider lacks the source. `index` is set if the package must be pinned to one of several
- * indexes.
+ * Looks up a project's package source on this provider. Returns undefined if the provider lacks it. `index` is set if
+ * the package must be pinned to one of several indexes.
  */
 export type FindSource = (source: Source) => { index?: string } | undefined
 
@@ -36,18 +36,18 @@ export function sourceFinder(
   const hasIndexes = uvFlags(pip) === ''
   const main = hasIndexes ? [pip['PIP_INDEX_URL'] ?? PUBLIC_INDEX] : []
   const indexes = hasIndexes ? [...main, ...listed('PIP_EXTRA_INDEX_URL')] : []
-  const all = [...indexes, ...listed('PIP_FIND_LINKS')]
+  const allLocations = [...indexes, ...listed('PIP_FIND_LINKS')]
   const mirrored = new Map([...mirrors].map(([requestedUrl, mirrorUrl]) => [indexId(requestedUrl), indexId(mirrorUrl)]))
   const findById = (urls: readonly string[], id: string): string | undefined =>
     urls.find((url) => indexId(url) === (mirrored.get(id) ?? id))
   return ({ pinned, main: mainIds = [], extra = [] }) => {
     if (pinned === undefined) {
-      const hasAll = mainIds.every((id) => findById(main, id)) && extra.every((id) => findById(all, id))
+      const hasAll = mainIds.every((id) => findById(main, id)) && extra.every((id) => findById(allLocations, id))
       return hasAll && mainIds.length + extra.length > 0 ? {} : undefined
     }
     const index = findById(indexes, pinned)
     if (index === undefined) return undefined
-    return all.length > 1 ? { index } : {}
+    return allLocations.length > 1 ? { index } : {}
   }
 }
 
@@ -58,10 +58,10 @@ export function withoutExplicit(
   mirrors: ReadonlyMap<string, string> = new Map()
 ): Record<string, string> {
   const { PIP_EXTRA_INDEX_URL: listed, ...rest } = pip
-  const added = [...mirrors].flatMap(([requestedUrl, mirrorUrl]) =>
+  const explicitUrls = [...mirrors].flatMap(([requestedUrl, mirrorUrl]) =>
     explicit.includes(indexId(requestedUrl)) ? mirrorUrl : []
   )
-  const others = listed?.split(' ').filter((url) => !added.includes(url)) ?? []
+  const others = listed?.split(' ').filter((url) => !explicitUrls.includes(url)) ?? []
   return others.length === 0 ? rest : { ...rest, PIP_EXTRA_INDEX_URL: others.join(' ') }
 }
 

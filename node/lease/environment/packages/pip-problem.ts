@@ -6,11 +6,11 @@ export interface PipProblem {
   kind: 'missing' | 'clash' | 'hash' | 'unreachable' | 'full' | 'other'
   /** The requirement as pip names it, or ''. */
   requirement: string
-  /** For `detectMissing`: the available versions. If only wheels were allowed, only versions that have a wheel. */
+  /** For a missing package: the available versions. If only wheels were allowed, only versions that have a wheel. */
   versions: string[]
-  /** For `detectConflict`: the lines that explain the conflict, such as `torch 2.13.0 depends on setuptools>=77`. */
+  /** For a conflict: the lines that explain it, such as `torch 2.13.0 depends on setuptools>=77`. */
   causes: string[]
-  /** For `unreachableProblem`: the network error, such as `Connection refused`, or ''. */
+  /** For an unreachable index: the network error, such as `Connection refused`, or ''. */
   cause: string
   /** pip's last lines, for problems that are not recognised. */
   lastLines: string[]
@@ -21,7 +21,7 @@ const LAST_LINES = 8
 const MAX_CHARS = 500
 const VERSIONS_PREFIX = ' (from versions: '
 /** An unrecognized failure, with all fields empty. */
-export const NO_PROBLEM: PipProblem = {
+export const UNKNOWN_PIP_PROBLEM: PipProblem = {
   kind: 'other',
   requirement: '',
   versions: [],
@@ -40,7 +40,7 @@ export function pipProblem(output: string): PipProblem {
     .map((line) => line.slice(0, MAX_CHARS).replaceAll(/[a-z+]+:\/\/[^\s'",)]+/g, '(an address)'))
   const found = detectConflict(lines) ?? detectHashMismatch(lines) ?? detectDiskFull(lines) ?? detectMissing(lines)
   const isCausedByIndex = (found?.kind === 'clash' || found?.kind === 'missing') && hasExhaustedRetries(lines)
-  const problem = { ...NO_PROBLEM, ...found, ...(isCausedByIndex ? unreachableProblem(lines) : {}), lastLines }
+  const problem = { ...UNKNOWN_PIP_PROBLEM, ...found, ...(isCausedByIndex ? unreachableProblem(lines) : {}), lastLines }
   return {
     ...problem,
     requirement: problem.requirement.slice(0, MAX_CHARS),

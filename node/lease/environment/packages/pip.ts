@@ -71,6 +71,8 @@ export async function runPip(host: PipHost, run: PipRun): Promise<PipResult> {
   signal.throwIfAborted()
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text, { mode: 0o644 })
   const name = randomBytes(5).toString('hex')
+  // The path of `folder` as seen in the sandbox. A sandbox without a mount namespace (`copies`) has its own path
+  // prefix.
   const sandboxDir = `${hasAbility(privileged, 'copies') ? privileged.sandboxRoot(name) : ''}/build`
   const links = settings.env['PIP_FIND_LINKS']?.replaceAll('$BUILD', sandboxDir)
   const env = { ...settings.env, ...(links === undefined ? {} : { PIP_FIND_LINKS: links }) }

@@ -136,13 +136,13 @@ function parseHash(location: LineLocation, option: string): string {
 type LineLocation = Pick<Requirement, 'line' | 'file'>
 
 /** Formats a requirement's location for messages. Line 0 means that Swarm added it. */
-export function placeOf({ file = 'requirements', line }: LineLocation): string {
+export function formatRequirementLocation({ file = 'requirements', line }: LineLocation): string {
   return line === 0 ? file : `${file}, line ${line}`
 }
 
 function invalidLineError(location: LineLocation, text: string, reason: string): LayerError {
   const excerpt = text.length > 120 ? `${text.slice(0, 120)}…` : text
-  return new LayerError(LayerErrorCode.requirements, `${placeOf(location)}: '${excerpt}': ${reason}`)
+  return new LayerError(LayerErrorCode.requirements, `${formatRequirementLocation(location)}: '${excerpt}': ${reason}`)
 }
 
 /**

@@ -48,7 +48,9 @@ export interface ResolverHost {
   findSource: FindSource
   /** The package versions of the managed environment. */
   installed: ReadonlyMap<string, string>
-  /** Whether `ask` adds the supplied packages. */
+  /**
+   * Whether source packages can be built. If so, the resolver also adds the packages that were uploaded with the job.
+   */
   builds?: boolean
   builder?: Pick<SourceBuilder, 'splitProject' | 'forOverlay'> | undefined
 }
@@ -59,11 +61,11 @@ export interface ResolverHost {
  */
 export async function resolveOptional(
   host: ResolverHost,
-  all: readonly Requirement[],
+  requirementLines: readonly Requirement[],
   optional: OptionalRequirements
 ): Promise<OptionalResolution> {
   const findSource: FindSource = (source) => (host.builds && source.isFetched ? {} : host.findSource(source))
-  const search = new ResolutionSearch(linesOf(all, optional, findSource), optional, host.installed)
+  const search = new ResolutionSearch(linesOf(requirementLines, optional, findSource), optional, host.installed)
   for (const line of search.lines.filter(({ hashes }) => hashes.includes(NO_FILE))) search.drop(line, NO_SOURCE_REASON)
   const { added = [] } = optional
   if (added.length > 0) {
@@ -90,13 +92,21 @@ export async function resolveOptional(
   }
 }
 
-function linesOf(all: readonly Requirement[], optional: OptionalRequirements, findSource: FindSource): Line[] {
+/**
+ * Classifies each requirement by how freely it may change. `named`: specified by the user, and never changed. `exact`:
+ * only this file or build is accepted. `open`: any version from its source is accepted.
+ */
+function linesOf(
+  requirementLines: readonly Requirement[],
+  optional: OptionalRequirements,
+  findSource: FindSource
+): Line[] {
   let end = optional.first
   const sources = (optional.sources ?? []).map((source) => ({ end: (end += source.lines), found: findSource(source) }))
-  return all.flatMap((each): Line | Line[] => {
+  return requirementLines.flatMap((each): Line | Line[] => {
     if (each.file !== undefined || each.line >= optional.start) return { ...each, kind: 'open' }
     if (each.line < optional.first) return { ...each, kind: 'named' }
-    // This constraint exists only for providers of version 0.3.0.
+    // A constraint in this section exists only for providers of version 0.3.0, so drop it.
     if (each.isConstraint === true) return []
     const found = sources.find((source) => each.line < source.end)?.found
     if (found === undefined) return { ...each, kind: 'exact', isBound: true }
@@ -158,16 +168,16 @@ class ResolutionSearch {
    * Relaxes or drops the requirement that uv's error blames. Returns false if the error blames none of the project's.
    */
   relaxBlamed(output: string): boolean {
-    const reasons = output.replaceAll(/\s+/g, ' ')
-    const dependencies = [...reasons.matchAll(/(?:depends? on|and) ([\w.-]+)/g)].map(([, name = '']) => name)
+    const errorText = output.replaceAll(/\s+/g, ' ')
+    const dependencies = [...errorText.matchAll(/(?:depends? on|and) ([\w.-]+)/g)].map(([, name = '']) => name)
     const forbiddenDependency = dependencies.find((name) => this.#forbidden.has(name))
     const mayLoosen = ({ kind, name, text }: Line): boolean =>
       kind === 'open' &&
       !this.#optional.isLocked &&
       forbiddenDependency === undefined &&
       text !== withoutRange(text) &&
-      !hasNoUsableVersion(reasons, name)
-    const blamed = blamedLines(reasons, this.lines)
+      !hasNoUsableVersion(errorText, name)
+    const blamed = blamedLines(errorText, this.lines)
     const line = blamed.find(mayLoosen) ?? blamed.find(({ name }) => !this.#isNeeded(name)) ?? blamed[0]
     if (line === undefined) return false
     const conflict = rayConflict(output, this.#installed)
@@ -211,8 +221,8 @@ class ResolutionSearch {
 }
 
 /** The project's requirements that uv's error mentions. Pinned ones are the likelier cause, and come first. */
-function blamedLines(reasons: string, lines: readonly Line[]): Line[] {
-  const mentioned = [...reasons.matchAll(BLAMED_REQUIREMENTS)].flatMap(([, list = '']) => list.split(' and '))
+function blamedLines(errorText: string, lines: readonly Line[]): Line[] {
+  const mentioned = [...errorText.matchAll(BLAMED_REQUIREMENTS)].flatMap(([, list = '']) => list.split(' and '))
   const names = new Set(mentioned.map((each) => normalName(nameIn(each.replace(/^(you require|either) /, '').trim()))))
   return lines
     .filter(({ name, kind }) => names.has(name) && kind !== 'named')
@@ -220,13 +230,13 @@ function blamedLines(reasons: string, lines: readonly Line[]): Line[] {
 }
 
 /** Whether the index has no usable version of a package, so that relaxing its range would not help. */
-function hasNoUsableVersion(reasons: string, name: string): boolean {
-  return reasons.includes(` ${name} was not found in`) || reasons.includes(`all versions of ${name} have no`)
+function hasNoUsableVersion(errorText: string, name: string): boolean {
+  return errorText.includes(` ${name} was not found in`) || errorText.includes(`all versions of ${name} have no`)
 }
 
 /** Removes the version range from a requirement: `torch[x]==2.1; marker` becomes `torch[x] ; marker`. */
 function withoutRange(text: string): string {
   const [bare = '', marker] = text.split(';', 2)
-  const any = bare.replace(/^([\w.-]+\s*(?:\[[^\]]*\])?).*$/, '$1').trim()
-  return marker === undefined ? any : `${any} ;${marker}`
+  const nameAndExtras = bare.replace(/^([\w.-]+\s*(?:\[[^\]]*\])?).*$/, '$1').trim()
+  return marker === undefined ? nameAndExtras : `${nameAndExtras} ;${marker}`
 }

@@ -16,7 +16,14 @@ import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
 import { parseReport } from './pip-report.ts'
 import { parsePylock } from './pylock.ts'
-import { type LockEntry, normalName, placeOf, parseRequirements, pinnedLock, type Requirement } from './requirements.ts'
+import {
+  type LockEntry,
+  normalName,
+  formatRequirementLocation,
+  parseRequirements,
+  pinnedLock,
+  type Requirement
+} from './requirements.ts'
 import { throwIfIndexUnreachable, reasonOf, type UvOutcome, uvFlags, whyNoUv, withUv } from './uv.ts'
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
@@ -92,10 +99,10 @@ export async function resolve(
  * needs. The base's versions are preferred, since its Ray starts faster.
  */
 function forCluster(optional: OptionalRequirements, base: Base): OptionalRequirements {
-  const local = Object.entries(optional.preferred ?? {}).filter(
+  const userVersions = Object.entries(optional.preferred ?? {}).filter(
     ([name, each]) => name !== 'ray' || isSupportedRay(each)
   )
-  return { ...optional, isExact: false, preferred: Object.fromEntries([...base, ...local]) }
+  return { ...optional, isExact: false, preferred: Object.fromEntries([...base, ...userVersions]) }
 }
 
 class Resolver {
@@ -132,10 +139,10 @@ class Resolver {
     const hostLock = resolved?.lock ?? (await this.#resolveMandatory(requirements))
     const problem = hashProblem(requirements, hostLock)
     if (problem !== undefined) throw problem
-    const unbuilt = [...this.#wheellessReleases].map(
+    const noWheelChanges = [...this.#wheellessReleases].map(
       ([name, version]) => `${name} ${version} is not used, as a release ${NO_WHEEL}`
     )
-    this.#options.onChanged?.([...(resolved?.changes ?? []), ...unbuilt])
+    this.#options.onChanged?.([...(resolved?.changes ?? []), ...noWheelChanges])
     if (requirements.every(({ isConstraint }) => isConstraint === true)) return hostLock
     const mergedLock = this.#options.architectures?.length
       ? await this.#resolveForAllArchitectures(requirements, hostLock)
@@ -228,11 +235,11 @@ class Resolver {
    * its source or hashes.
    */
   #withoutBasePackages(lock: readonly LockEntry[], requirements: readonly PinnedRequirement[]): LockEntry[] {
-    const bound = new Set(
+    const sourceBoundNames = new Set(
       requirements.flatMap(({ name, hashes, isBound }) => (isBound || hashes.length > 0 ? name : []))
     )
     return lock.filter((entry) =>
-      bound.has(entry.name)
+      sourceBoundNames.has(entry.name)
         ? !isInBase(withAllowedHashes(entry, requirements), this.#base)
         : this.#base.get(entry.name) !== entry.version
     )
@@ -271,32 +278,35 @@ class Resolver {
   async #compileOnce(requirements: readonly PinnedRequirement[], query: Query): Promise<UvOutcome<LockEntry[]>> {
     const { builder, optional } = this.#options
     if (builder === undefined) return await this.#compileWheels(requirements, query)
-    const chosen = await this.#choosePinned(requirements, query)
-    if ('output' in chosen) return chosen
+    const indexPinnedOutcome = await this.#resolveIndexPinned(requirements, query)
+    if ('output' in indexPinnedOutcome) return indexPinnedOutcome
     const { constraints = [] } = await this.#host.settings()
     const ownerConstraints = await Promise.all(
       constraints.map(async (file) => constraintsIn(searchableText(await readFile(file))))
     )
-    const pins = `${ownerConstraints.join('')}${query.pins}${pinsOf(chosen.result)}`
+    const pins = `${ownerConstraints.join('')}${query.pins}${pinsOf(indexPinnedOutcome.result)}`
     const files = this.#filesFor(requirements, pins, query.withoutRay)
     const isOwnLock = optional === undefined && pinnedLock(requirements) !== undefined
     const outcome = await builder.compile(files, query.withoutRay, isOwnLock || query.isExact ? ' --no-deps' : '')
     if ('output' in outcome) return outcome
-    return { result: outcome.result.map((entry) => chosen.result.find(({ name }) => name === entry.name) ?? entry) }
+    return {
+      result: outcome.result.map((entry) => indexPinnedOutcome.result.find(({ name }) => name === entry.name) ?? entry)
+    }
   }
 
   /** The sandbox sees one merged index, so packages that are pinned to a specific index are resolved outside it. */
-  async #choosePinned(requirements: readonly PinnedRequirement[], query: Query): Promise<UvOutcome<LockEntry[]>> {
+  async #resolveIndexPinned(requirements: readonly PinnedRequirement[], query: Query): Promise<UvOutcome<LockEntry[]>> {
     const names = new Set(requirements.flatMap(({ name, index }) => (index === undefined ? [] : name)))
     if (names.size === 0) return { result: [] }
     const lines = requirements.filter(({ name }) => names.has(name))
     // Resolve them together, since they must be compatible, as torchvision must match torch. But if a dependency has no
     // wheel, it would force older versions, so then ignore dependencies.
-    const together = await this.#compileWheels(lines, query)
+    const jointOutcome = await this.#compileWheels(lines, query)
     const toBuild = [...this.#wheellessReleases.keys()].filter((name) => !names.has(name))
     for (const name of toBuild) this.#wheellessReleases.delete(name)
-    if ('output' in together || toBuild.length > 0) return await this.#compileWheels(lines, { ...query, isExact: true })
-    return { result: together.result.filter(({ name }) => names.has(name)) }
+    if ('output' in jointOutcome || toBuild.length > 0)
+      return await this.#compileWheels(lines, { ...query, isExact: true })
+    return { result: jointOutcome.result.filter(({ name }) => names.has(name)) }
   }
 
   async #compileWheels(
@@ -306,13 +316,13 @@ class Resolver {
     const { folder: parent, signal, optional, mirrors } = this.#options
     const { env, ...settings } = await this.#host.settings()
     const { constraints = [] } = settings
-    const local = await listLocalWheels(withoutExplicit(env, optional?.explicit, mirrors))
-    const localSettings = { ...settings, env: local.env }
+    const localWheels = await listLocalWheels(withoutExplicit(env, optional?.explicit, mirrors))
+    const localSettings = { ...settings, env: localWheels.env }
     // Use a new folder, since a run cannot write to an earlier run's files.
     const folder = await mkdtemp(join(parent, 'uv-'))
     const pinning = pinningProject(requirements)
     const files = {
-      ...local.files,
+      ...localWheels.files,
       ...this.#filesFor(requirements, pins, withoutRay),
       ...(pinning === undefined ? {} : { 'pyproject.toml': pinning })
     }
@@ -330,10 +340,11 @@ class Resolver {
       { ...this.#host, settings: async () => localSettings },
       { folder, signal, files, script }
     )
-    const unbuilt = await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')
-    for (const { name, version } of parseRequirements(unbuilt).toReversed()) this.#wheellessReleases.set(name, version)
+    const noWheelList = await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')
+    for (const { name, version } of parseRequirements(noWheelList).toReversed())
+      this.#wheellessReleases.set(name, version)
     if (code !== 0) return { output }
-    return { result: await local.withHashes(parsePylock(await readFile(join(folder, REPORT_FILE), 'utf8'))) }
+    return { result: await localWheels.withHashes(parsePylock(await readFile(join(folder, REPORT_FILE), 'utf8'))) }
   }
 
   /**
@@ -351,12 +362,12 @@ class Resolver {
       const problem = 'result' in outcome ? hashProblem(requirements, outcome.result) : undefined
       return problem === undefined ? outcome : { output: `error: ${problem.message}` }
     }
-    const self = architectureOf(process.arch)
-    if (self === undefined) return hostLock
-    const locks = new Map([[self.name, hostLock]])
+    const hostArchitecture = architectureOf(process.arch)
+    if (hostArchitecture === undefined) return hostLock
+    const locks = new Map([[hostArchitecture.name, hostLock]])
     for (const architecture of architectures.flatMap((arch) => architectureOf(arch) ?? [])) {
       onProgress(`resolving the requirements for ${architecture.name}`)
-      const withSameVersions = await resolveFor(architecture, pinsOf(locks.get(self.name) ?? hostLock))
+      const withSameVersions = await resolveFor(architecture, pinsOf(locks.get(hostArchitecture.name) ?? hostLock))
       const found = 'result' in withSameVersions ? withSameVersions : await resolveFor(architecture, '')
       if (!('result' in found)) {
         throwIfIndexUnreachable(found.output)
@@ -366,8 +377,8 @@ class Resolver {
       }
       locks.set(architecture.name, found.result)
       if (found === withSameVersions) continue
-      const hostOutcome = await resolveFor(self, pinsOf(found.result))
-      if ('result' in hostOutcome) locks.set(self.name, hostOutcome.result)
+      const hostOutcome = await resolveFor(hostArchitecture, pinsOf(found.result))
+      if ('result' in hostOutcome) locks.set(hostArchitecture.name, hostOutcome.result)
     }
     return mergeLocks(locks)
   }
@@ -407,7 +418,7 @@ function hashProblem(requirements: readonly Requirement[], lock: readonly LockEn
     if (found.hashes.some((hash) => listed.has(hash))) continue
     return new LayerError(
       LayerErrorCode.hash,
-      `${placeOf(requirement)}: '${text}': the file in the index has a different hash (sha256:${found.hashes[0]})`
+      `${formatRequirementLocation(requirement)}: '${text}': the file in the index has a different hash (sha256:${found.hashes[0]})`
     )
   }
   return undefined

@@ -3,31 +3,41 @@ import { type Base, constraintsOf } from './base.ts'
 import type { PinnedRequirement } from './own-source.ts'
 import { preferencesOf } from './pylock.ts'
 import { type LockEntry, logicalLines, parseRequirements, type Requirement } from './requirements.ts'
-import { excluding, type OptionalRequirements } from './optional-requirements.ts'
+import { exclusionOverride, type OptionalRequirements } from './optional-requirements.ts'
 
-/** @param pins additional constraint lines */
+/**
+ * Builds uv's input files, keyed by name. `own-constraints.txt` has only the job's constraints and `pins`, while
+ * `constraints.txt` also pins the versions of `base`, the managed environment's packages.
+ * @param pins additional constraint lines
+ */
 export function uvFiles(
-  all: readonly PinnedRequirement[],
+  allRequirements: readonly PinnedRequirement[],
   base: Base,
   optional: OptionalRequirements | undefined,
   pins: string
 ): Record<string, string> & { 'overrides.txt': string } {
-  const requirements = all.filter(({ isPreference }) => isPreference !== true)
-  const locked = all.flatMap(({ name, version, isPreference }) => (isPreference ? [[name, version] as const] : []))
-  const local = Object.entries(optional?.preferred ?? {}).filter(([name]) => !locked.some(([other]) => other === name))
-  const preferred = [...locked, ...local]
+  const requirements = allRequirements.filter(({ isPreference }) => isPreference !== true)
+  const lockedVersions = allRequirements.flatMap(({ name, version, isPreference }) =>
+    isPreference ? [[name, version] as const] : []
+  )
+  const localVersions = Object.entries(optional?.preferred ?? {}).filter(
+    ([name]) => !lockedVersions.some(([other]) => other === name)
+  )
+  const preferred = [...lockedVersions, ...localVersions]
   // An override also discards a line's pinned index, leaving only hashes to tie it to its source. So pinned lines
   // without hashes are not overridden.
   const pinnedWithoutHashes = requirements.flatMap(({ name, index, hashes }) =>
     index !== undefined && hashes.length === 0 ? name : []
   )
-  const forced = requirements.filter(({ isOverride }) => isOverride)
+  const overrideRequirements = requirements.filter(({ isOverride }) => isOverride)
   const projectOverrides = (optional?.overrides ?? [])
     .flatMap((line) => parseRequirements(line))
-    .filter(({ name }) => !forced.some((each) => each.name === name))
+    .filter(({ name }) => !overrideRequirements.some((each) => each.name === name))
   const overrides = [
-    ...(optional?.uploaded ?? []).map(excluding),
-    ...[...projectOverrides, ...forced].flatMap(({ name, text }) => (pinnedWithoutHashes.includes(name) ? [] : text))
+    ...(optional?.uploaded ?? []).map(exclusionOverride),
+    ...[...projectOverrides, ...overrideRequirements].flatMap(({ name, text }) =>
+      pinnedWithoutHashes.includes(name) ? [] : text
+    )
   ]
   return {
     ...filesFor(requirements, `${constraintsOf(base)}${pins}`),

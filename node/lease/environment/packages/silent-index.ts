@@ -6,7 +6,7 @@ import http from 'node:http'
 import https from 'node:https'
 import { within } from '../../../core/waiting.ts'
 import { explainPip } from './explain.ts'
-import { NO_PROBLEM } from './pip-problem.ts'
+import { UNKNOWN_PIP_PROBLEM } from './pip-problem.ts'
 import { PUBLIC_INDEX, uvEnvironment, uvFlags } from './uv.ts'
 
 /** The index is probed only if the work takes longer than this. */
@@ -28,7 +28,9 @@ export async function withIndexWatchdog<T>(
   const timedOut = new AbortController()
   const probe = async (): Promise<void> => {
     if (!(await isIndexUnresponsive(pip, silentMs, finished.signal))) return
-    timedOut.abort(explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause: `no answer in ${silentMs / 1000} s` }, []))
+    timedOut.abort(
+      explainPip({ ...UNKNOWN_PIP_PROBLEM, kind: 'unreachable', cause: `no answer in ${silentMs / 1000} s` }, [])
+    )
   }
   const timer = setTimeout(() => void probe(), askAfterMs)
   try {

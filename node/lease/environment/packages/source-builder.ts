@@ -1,16 +1,19 @@
-/** Resolves and builds source packages with uv. That runs their code, so all of it happens in the job's own sandbox. */
+/**
+ * Resolves and builds source packages with uv. That runs their code, so all of it happens in the job's own sandbox.
+ * Supplied packages are those uploaded with the job, including the project itself.
+ */
 import { posix } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as z from 'zod'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { quoted } from './pip.ts'
-import { ANY_VERSION, type Dependency, metadataIn, metadataScript } from './optional/project-metadata.ts'
+import { DUMMY_VERSION_ENV, type Dependency, metadataIn, metadataScript } from './optional/project-metadata.ts'
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
 import { SENT_FOLDER, type Supplied } from './supplied.ts'
 import { throwIfIndexUnreachable, UV, type UvOutcome } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
-import { excluding, type Terms } from './optional-requirements.ts'
+import { exclusionOverride, type Terms } from './optional-requirements.ts'
 
 export interface Resolution {
   /** The lock text, in the format that `splitLock` parses. */
@@ -74,7 +77,7 @@ const BUILD_LINE_PREFIX = '# swarm: build '
  * Caches the project's metadata in a separate uv run, because the dummy version variables would otherwise apply to
  * every package.
  */
-const CACHE_METADATA = `${ANY_VERSION} ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
+const CACHE_METADATA = `${DUMMY_VERSION_ENV} ${UV} pip compile --quiet --python "$0" --no-deps --no-sources project.txt > /dev/null || exit 1\n`
 /** Replaces uv's output, which may blame a URL that only the project refers to. */
 const PROJECT_CONFLICT_ERROR = 'error: the packages cannot be resolved together with the project'
 const BUILD_FAILURE = /Failed to (?:download and )?build `([\w.-]+)==/
@@ -106,7 +109,9 @@ export class SourceBuilder {
   #packages: Package[] = []
   /** The requirement lines whose wheels are in the `built` cache directory. */
   #builtLines = ''
+  /** Whether uploaded packages override the URLs by which other packages depend on them. */
   #overridesUrls = false
+  /** Whether the project's build failed to detect its own version, and so needs a dummy one. */
   #lacksVersion = false
   #hasTriedSplit = false
   /** Requirements that override what packages declare for their dependencies. */
@@ -122,7 +127,7 @@ export class SourceBuilder {
     this.#sdists = sdists
     this.hasUsedJobFiles ||= supplied.length > 0
     for (const each of supplied) {
-      if (each.kind === 'choice') await this.#choose(each)
+      if (each.kind === 'choice') await this.#choosePlatformFile(each)
       else this.#supplied.push(each)
     }
   }
@@ -159,8 +164,8 @@ export class SourceBuilder {
   }
 
   /**
-   * Runs `resolve` with only the supplied packages that the user added as requirements. The others become constraints,
-   * so that their names still resolve to them.
+   * Runs `resolve` for the packages that the user adds on top of a lock (an overlay). Only the supplied packages that
+   * the user added stay requirements. The others become constraints, so that their names still resolve to them.
    */
   async forOverlay<T>(resolve: () => Promise<T>): Promise<T> {
     this.#isOverlay = true
@@ -197,7 +202,7 @@ export class SourceBuilder {
     if (project.isNeeded === true && fitting !== undefined)
       throw failure(`the project requires Python ${unmetPython?.range}: use --python ${fitting}`, '')
     this.#supplied = others
-    this.#overrides.push(excluding(name))
+    this.#overrides.push(exclusionOverride(name))
     return found
   }
 
@@ -205,6 +210,7 @@ export class SourceBuilder {
     return this.#supplied.find(({ kind }) => kind === 'project')
   }
 
+  /** Whether `splitProject` may still replace the project with its dependencies. */
   get #maySplit(): boolean {
     const { isDetected, isNeeded } = this.#project ?? { isNeeded: true }
     return !this.#hasTriedSplit && (isDetected === true || isNeeded !== true)
@@ -309,7 +315,7 @@ export class SourceBuilder {
     if (name === undefined || this.#wheelsOnly.has(name)) return false
     if (/^\s*cause: Failed to fetch/m.test(output)) throwIfIndexUnreachable(output)
     this.#wheelsOnly.add(name)
-    this.#report(`${name} failed to build`, output)
+    this.#recordFailure(`${name} failed to build`, output)
     return true
   }
 
@@ -318,10 +324,10 @@ export class SourceBuilder {
     if (isNeeded === true) throw failure(`${name ?? 'a package'} cannot be installed`, output)
     this.#supplied = this.#supplied.filter((each) => each !== supplied)
     if (name !== undefined) this.#skipped.push(name)
-    this.#report(supplied.kind === 'project' ? 'no dependencies of the project' : `no ${name}`, output)
+    this.#recordFailure(supplied.kind === 'project' ? 'no dependencies of the project' : `no ${name}`, output)
   }
 
-  #report(change: string, output: string): void {
+  #recordFailure(change: string, output: string): void {
     this.changes.push(change)
     this.failures.push(`${change}:\n${lastLines(output)}`)
   }
@@ -330,7 +336,7 @@ export class SourceBuilder {
    * Lets uv pick the file for this platform. That file is then required by path, so that a package with the same name
    * in the index cannot win.
    */
-  async #choose(choice: Supplied): Promise<void> {
+  async #choosePlatformFile(choice: Supplied): Promise<void> {
     const script = `rm -f pylock.toml
 ${UV} pip compile --quiet --python "$0" --no-deps --no-index --find-links ${quoted(this.#urlOf(choice))} -o pylock.toml choice.txt &&
 exec "$0" -I -c '${PYLOCK_TO_JSON}'`

@@ -38,7 +38,8 @@ export type Supplied = z.infer<typeof Supplied>
 const SEND_PREFIX = '# swarm: send '
 
 /**
- * `folder` is added to the job's archive. `copyOf` is the path that it was copied from, to which dataset rules apply.
+ * `folder` is added to the job's archive. `copyOf` is the path that it was copied from. If that path belongs to a
+ * dataset with provider restrictions, they apply to the job.
  */
 const Sent = z.object({ folder: z.string(), copyOf: z.string().optional() })
 export type Sent = z.infer<typeof Sent>
@@ -48,6 +49,7 @@ export function sendLine(sent: Sent): string {
   return `${SEND_PREFIX}${JSON.stringify(sent)}`
 }
 
+/** Extracts the lines of `sendLine`. Returns the text without them, and the folders to upload. */
 export function takeSendLines(text = ''): { text: string; sent: Sent[] } {
   const rows = text.split('\n')
   const sent = rows.flatMap(

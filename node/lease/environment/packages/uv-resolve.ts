@@ -23,7 +23,7 @@ const PREFER_BASE = 'cp "$BUILD/base.toml" pylock.toml'
  * Only one error is printed, since the caller relaxes the requirements that it names: the second one, unless the index
  * cannot supply Ray at all.
  */
-const FIT_BASE = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
+const RESOLVE_AGAINST_BASE = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" > first.log 2>&1 || {
   if grep -qE 'error sending request|Failed to (download and )?build|build backend' first.log; then cat first.log; exit 1; fi
   ${PREFER_BASE}
   resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" > second.log 2>&1 || {
@@ -36,15 +36,15 @@ const FIT_BASE = `resolve "$BUILD/requirements.txt" -c "$BUILD/constraints.txt" 
 }`
 
 /** Prefers the versions in the user's local environment to the base's, as long as they are compatible with Ray. */
-const WITH_RAY = `{ [ -s "$BUILD/preferred.toml" ] && cp "$BUILD/preferred.toml" pylock.toml &&
+const RESOLVE_WITH_RAY = `{ [ -s "$BUILD/preferred.toml" ] && cp "$BUILD/preferred.toml" pylock.toml &&
   resolve "$BUILD/requirements.txt" "$BUILD/ray.txt" -c "$BUILD/own-constraints.txt" > preferred.log 2>&1
 } || {
 rm -f pylock.toml
-${FIT_BASE}
+${RESOLVE_AGAINST_BASE}
 }`
 
 /** Without Ray, a job gets the versions that a new venv would get, regardless of the base. */
-const WITHOUT_RAY = `[ ! -f "$BUILD/preferred.toml" ] || cp "$BUILD/preferred.toml" pylock.toml
+const RESOLVE_WITHOUT_RAY = `[ ! -f "$BUILD/preferred.toml" ] || cp "$BUILD/preferred.toml" pylock.toml
 resolve "$BUILD/requirements.txt" -c "$BUILD/own-constraints.txt" || exit 1`
 
 const COMPILE = `${UV} pip compile --quiet --no-header --python "$0"`
@@ -89,7 +89,7 @@ resolve() {
   fi
   return $code
 }
-${withoutRay ? WITHOUT_RAY : WITH_RAY}
+${withoutRay ? RESOLVE_WITHOUT_RAY : RESOLVE_WITH_RAY}
 exec "$0" -I -c '${PYLOCK_TO_JSON}' > $BUILD/${REPORT_FILE}`
 }
 
@@ -100,7 +100,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}' > $BUILD/${REPORT_FILE}`
 export function resolveSources(flags: string, withoutRay: boolean): string {
   return `rm -f pylock.toml
 resolve() { ${COMPILE} --no-sources -o pylock.toml "$@"${flags}; }
-${withoutRay ? WITHOUT_RAY : WITH_RAY}
+${withoutRay ? RESOLVE_WITHOUT_RAY : RESOLVE_WITH_RAY}
 exec "$0" -I -c '${PYLOCK_TO_JSON}'`
 }
 

@@ -8,7 +8,7 @@ import type { PythonEnvironment } from '../python.ts'
 import { LayerError, PACKAGE_PROBLEMS } from '../errors.ts'
 import { explainPip } from './explain.ts'
 import type { PipSettings } from './pip-settings.ts'
-import { NO_PROBLEM } from './pip-problem.ts'
+import { UNKNOWN_PIP_PROBLEM } from './pip-problem.ts'
 
 /** The shell command that runs uv, in a script whose `$0` is the environment's Python. */
 export const UV = '"$(dirname "$0")/uv"'
@@ -78,8 +78,8 @@ export type UvOutcome<T> = { result: T } | { output: string }
 /**
  * Runs `work` with uv. If uv is missing or fails, reports why and falls back to `withPip`.
  * @param work receives the flags that uv must be started with
- * @throws LayerError unreachable, if an index does not respond and pip would only wait for it again, or fails without
- * it
+ * @throws LayerError unreachable if the only index does not respond, since pip would just wait for it again, or if one
+ * of several does not respond and pip then fails too
  */
 export async function withUv<T>(
   host: { environment: PythonEnvironment; settings: () => Promise<PipSettings> },
@@ -110,7 +110,7 @@ export function throwIfIndexUnreachable(output: string): void {
     /Connection refused|Network is unreachable|No route to host|Name or service not known|Temporary failure in name resolution|timed out|connection closed|[45]\d\d [A-Z][\w ]+(?=\) for url)/.exec(
       output
     ) ?? []
-  if (cause !== undefined) throw explainPip({ ...NO_PROBLEM, kind: 'unreachable', cause }, [])
+  if (cause !== undefined) throw explainPip({ ...UNKNOWN_PIP_PROBLEM, kind: 'unreachable', cause }, [])
 }
 
 /** Extracts uv's reason: its last `error: …` or `cause: …` paragraph. URLs are redacted. */

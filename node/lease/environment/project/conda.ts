@@ -9,12 +9,12 @@ import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
-import type { Declared, ProjectFile } from './declared.ts'
-import type { Wanted } from './extras.ts'
+import type { DeclaredPackage, ProjectFile } from './declared.ts'
+import type { DependencySelection } from './extras.ts'
 import { pythonWithin } from './platforms.ts'
 import { readPipLines } from './pip-lines.ts'
-import { provides } from './program/python-modules.ts'
-import { declaredBy } from './requirement.ts'
+import { packageProvides } from './program/python-modules.ts'
+import { parseDependencyLine } from './requirement.ts'
 
 /** Resolves micromamba's selectors, such as `- sel(win): pywin32`, for Linux. */
 export function resolveSelectors(dependencies: unknown): unknown {
@@ -66,28 +66,28 @@ const INSTALLERS = /^(pip|setuptools|wheel)$/
 export const PUBLIC_CHANNEL =
   /^(https:\/\/[^@]*\/(?=conda-forge|pkgs\/|pytorch|bioconda))?(conda-forge|(no)?defaults|anaconda|main|pkgs|r|pytorch(3d|-nightly)?|nvidia|bioconda|huggingface|pyg|rapidsai|intel|fastai|fastchan|xformers|dglteam|plotly|fvcore|iopath)(\/.*)?$/
 
-export async function readEnvironmentYml(path: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readEnvironmentYml(path: string, wanted: DependencySelection): Promise<ProjectFile> {
   const { channels, dependencies } = Environment.parse(parse(readTextFile(path)) ?? {})
   const dir = dirname(path)
-  const packages: Declared[] = []
+  const packages: DeclaredPackage[] = []
   const pip: string[] = []
   const programs: string[] = []
   let python: string | undefined
   for (const each of dependencies ?? []) {
     if (typeof each !== 'string') {
-      for (const line of each.pip ?? []) pip.push(await withIncluded(line, dir))
+      for (const line of each.pip ?? []) pip.push(await expandInclude(line, dir))
       continue
     }
     const found = parseCondaSpec(each)
     if (found === undefined) continue
     const name = ownValue(PYPI_NAMES, found.name) ?? normalName(found.name)
     const sourceChannels = /^(.*)::/.exec(each)?.slice(1) ?? channels ?? []
-    if (INSTALLERS.test(name) && !wanted.uses.some((use) => provides(name, use))) continue
+    if (INSTALLERS.test(name) && !wanted.uses.some((use) => packageProvides(name, use))) continue
     if (found.name === 'python') python = pythonWithin(found.version)
     else if (NON_PYTHON_PACKAGES.test(found.name))
       programs.push(...(COMMAND_LINE_TOOLS.test(found.name) ? [found.name] : []))
     else if (sourceChannels.every((channel) => PUBLIC_CHANNEL.test(channel)))
-      packages.push(...declaredBy(`${name}${found.version}`, dir))
+      packages.push(...parseDependencyLine(`${name}${found.version}`, dir))
     else packages.push({ name, line: '', problem: 'it may come from a custom conda channel' })
   }
   const file = await readPipLines(pip.join('\n'), dir, wanted)
@@ -102,7 +102,7 @@ export function condaPython(path: string): string | undefined {
 }
 
 /** Returns the text of the requirements or constraints file that a line includes, or else the line itself. */
-export async function withIncluded(line: string, dir: string): Promise<string> {
+export async function expandInclude(line: string, dir: string): Promise<string> {
   const [, option, file] = /^(-r|--requirement|-c|--constraint)[\s=]*(?:file:)?(\S+)/.exec(line) ?? []
   if (file === undefined) return line
   const text = await readRequirementsFile(resolve(dir, file))

@@ -5,13 +5,17 @@
 import { allowedIndex, PYTORCH } from '../../../../protocol/fit/indexes.ts'
 import { normalName } from '../packages/requirements.ts'
 import type { Supplied } from '../packages/supplied.ts'
-import type { Wanted } from './extras.ts'
+import type { DependencySelection } from './extras.ts'
 
-/** The indexes from which a package may come. See `Source` for their meaning. */
+/** The package indexes from which a package may come, as URLs. */
 export interface Indexes {
+  /** The only index from which the package may come. */
   pinned?: string
+  /** Indexes that take priority over all others. */
   main?: string[]
+  /** Indexes and `--find-links` locations that are searched in addition to the default index. */
   extra?: string[]
+  /** Whether the requester has already searched these indexes, and sends what it found with the job. */
   isFetched?: boolean
 }
 
@@ -41,7 +45,7 @@ export interface Origin {
 }
 
 /** One package. A lock can have several with the same name, for different platforms. */
-export interface Declared {
+export interface DeclaredPackage {
   /** Normalised. */
   name: string
   /** Its line in a requirements file, with hashes. Empty if providers cannot install it. */
@@ -75,7 +79,7 @@ export interface Declared {
 
 /** The result of parsing one project file. */
 export interface ProjectFile {
-  packages: Declared[]
+  packages: DeclaredPackage[]
   /** If true, no version may be replaced. */
   isLocked?: boolean
   /** Whether `packages` includes all transitive dependencies. */
@@ -103,28 +107,29 @@ export interface ProjectFile {
   programs?: string[]
   /** The selected extras and groups, such as `extra plots`. */
   chosen?: string[]
+  /** The Python version that the file asks for. */
   python?: string | undefined
 }
 
-export type Reader = (path: string, wanted: Wanted) => Promise<ProjectFile>
+export type Reader = (path: string, wanted: DependencySelection) => Promise<ProjectFile>
 
 /** Selects only the main dependencies, without extras or groups. */
-export const NO_SETS: Wanted = { extras: [], groups: [], uses: [] }
+export const MAIN_DEPENDENCIES_ONLY: DependencySelection = { extras: [], groups: [], uses: [] }
 
 /** Swarm's Python package, which every job already has. On an index, anybody could own this name. */
-export const OWN_PACKAGE = 'swarm-client'
+export const SWARM_CLIENT_PACKAGE = 'swarm-client'
 export const TORCH: RegExp = /^torch(vision|audio)?$/
 
 export const FROM_GIT = 'it comes from a git repository'
 export const FROM_URL = 'it comes from a URL'
 
 /** Declares a package that comes from a local folder or file. */
-export function localPackage(name: string, path: string): Declared {
+export function localPackage(name: string, path: string): DeclaredPackage {
   return { name, line: '', problem: `it comes from ${path}`, folder: path, origin: { path } }
 }
 
 /** Declares the project itself, which is uploaded. */
-export function projectItself(name: string): Declared {
+export function projectItself(name: string): DeclaredPackage {
   return { ...localPackage(name, '.'), origin: undefined }
 }
 
@@ -155,7 +160,7 @@ export function isVendor(url: string): boolean {
 }
 
 /** Copies the extras and the marker of a requirement line to a package's origin. */
-export function withExtrasAndMarkerOf(declared: Declared, line: string): Declared {
+export function withExtrasAndMarkerOf(declared: DeclaredPackage, line: string): DeclaredPackage {
   return { ...declared, origin: declared.origin && { ...declared.origin, ...extrasAndMarker(line) } }
 }
 
@@ -165,7 +170,7 @@ export function constraintsAmong(options: readonly string[]): string[] {
 }
 
 /** The normalised name with which a requirement line starts. */
-export function nameIn(line: string): string {
+export function requirementName(line: string): string {
   return normalName(/^[\w.-]*/.exec(line)?.[0] ?? '')
 }
 

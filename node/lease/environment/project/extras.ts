@@ -1,7 +1,7 @@
 /** Chooses which of a project's extras and dependency groups to install. */
 import { requirementsError } from '../errors.ts'
 import { normalName } from '../packages/requirements.ts'
-import { provides } from './program/python-modules.ts'
+import { packageProvides } from './program/python-modules.ts'
 
 /** Most development extras list setuptools or pip, so importing these modules selects no extra. */
 const INSTALLER_MODULES = /^(distutils|pip|pkg_resources|setuptools)$/
@@ -10,7 +10,7 @@ const INSTALLER_MODULES = /^(distutils|pip|pkg_resources|setuptools)$/
 const HARDWARE_VARIANT = /(^|[-_])(cpu|gpu|tpu|xpu|cu\d+|cuda\d*|rocm\d*)($|[-_])/
 
 /** The extras, groups and modules that the user and the program request. */
-export interface Wanted {
+export interface DependencySelection {
   extras: readonly string[]
   groups: readonly string[]
   /** The modules and commands that the program's own code uses, and that providers lack. */
@@ -43,12 +43,17 @@ export interface PackageSet {
  * @param main the packages that are always installed
  * @throws LayerError requirements, if the project lacks a requested one, or the choice is ambiguous
  */
-export function chooseSets<S extends PackageSet>(sets: readonly S[], main: ReadonlySet<string>, wanted: Wanted): S[] {
+export function chooseSets<S extends PackageSet>(
+  sets: readonly S[],
+  main: ReadonlySet<string>,
+  wanted: DependencySelection
+): S[] {
   const requested = [
     ...wanted.extras.map((name) => requireSet(sets, 'extra', name)),
     ...wanted.groups.map((name) => requireSet(sets, 'group', name))
   ]
-  const anyProvides = (names: Iterable<string>, use: string): boolean => [...names].some((name) => provides(name, use))
+  const anyProvides = (names: Iterable<string>, use: string): boolean =>
+    [...names].some((name) => packageProvides(name, use))
   const isProvidedBy = (candidates: readonly S[], use: string): boolean =>
     candidates.some(({ all }) => anyProvides(all, use))
   const missing = wanted.uses.filter(
@@ -56,7 +61,7 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
   )
   const extraPackageCount = ({ all }: S): number => [...all].filter((name) => !main.has(name)).length
   const bySize = sets.toSorted((a, b) => extraPackageCount(a) - extraPackageCount(b))
-  const smallest = new Map(
+  const smallestSetByImport = new Map(
     missing.flatMap((use) => {
       const set =
         bySize.find(({ direct }) => anyProvides(direct, use)) ?? bySize.find(({ all }) => anyProvides(all, use))
@@ -70,10 +75,10 @@ export function chooseSets<S extends PackageSet>(sets: readonly S[], main: Reado
     })
   )
   // A larger set that one import needs may cover other imports too, so drop the redundant sets.
-  let inferred = bySize.filter((set) => [...smallest.values()].includes(set))
+  let inferred = bySize.filter((set) => [...smallestSetByImport.values()].includes(set))
   for (const set of inferred) {
     const others = inferred.filter((each) => each !== set)
-    if ([...smallest.keys()].every((use) => isProvidedBy(others, use))) inferred = others
+    if ([...smallestSetByImport.keys()].every((use) => isProvidedBy(others, use))) inferred = others
   }
   const chosen = [...new Set([...requested, ...inferred])]
   const clashing = chosen.filter((set) => chosen.some((other) => isConflict(set, other)))
@@ -87,8 +92,8 @@ function isConflict(set: PackageSet, other: PackageSet): boolean {
 }
 
 function areAlternatives(set: PackageSet, other: PackageSet): boolean {
-  const [one, another] = [set, other].map(({ name }) => HARDWARE_VARIANT.exec(name)?.[2])
-  return isConflict(set, other) || (one !== undefined && another !== undefined && one !== another)
+  const [variant, otherVariant] = [set, other].map(({ name }) => HARDWARE_VARIANT.exec(name)?.[2])
+  return isConflict(set, other) || (variant !== undefined && otherVariant !== undefined && variant !== otherVariant)
 }
 
 function flagsOf(sets: readonly PackageSet[]): string[] {

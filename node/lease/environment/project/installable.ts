@@ -8,7 +8,7 @@ import { searchableText } from '../../../core/disk/text-file.ts'
 import { git } from '../../../files/archive/git-repository.ts'
 import { PYLOCK } from '../packages/requirements-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { NO_SETS } from './declared.ts'
+import { MAIN_DEPENDENCIES_ONLY } from './declared.ts'
 
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
@@ -47,7 +47,7 @@ export async function installableProject(
   requirements: readonly string[] = []
 ): Promise<{ project?: InstallableProject; why?: string }> {
   const [toml = '', script = '', config = ''] = await Promise.all(
-    ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => textOf(join(dir, name)))
+    ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => readTextOrEmpty(join(dir, name)))
   )
   const pyproject = parsePyproject(toml)
   // Unrelated scripts can also be named `setup.py`, and those must not be run.
@@ -58,7 +58,7 @@ export async function installableProject(
     pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
   const listed = (await Promise.all(requirements.map(releasesIn))).flat()
   if (['ray', ...listed.map(normalName)].includes(normalName(name ?? ''))) return {}
-  const why = await whyNotBuilt(dir, pyproject['build-system']?.requires ?? [])
+  const why = await buildRefusalReason(dir, pyproject['build-system']?.requires ?? [])
   if (why !== undefined) return { why }
   const buildConfigText = toml + script + config
   if (!VERSION_FROM_GIT.test(buildConfigText)) return { project: {} }
@@ -69,13 +69,13 @@ export async function installableProject(
 
 /** The names of the packages that a requirements or lock file installs from an index. */
 async function releasesIn(path: string): Promise<string[]> {
-  const text = await textOf(path)
+  const text = await readTextOrEmpty(path)
   if (!PYLOCK.test(basename(path))) return text.match(/^\w[\w.-]*/gm) ?? []
-  const { packages } = (await import('./pylock-file.ts')).packagesOfPylock(text, NO_SETS)
+  const { packages } = (await import('./pylock-file.ts')).packagesOfPylock(text, MAIN_DEPENDENCIES_ONLY)
   return packages.flatMap(({ name, line }) => (line === '' ? [] : name))
 }
 
-async function textOf(path: string): Promise<string> {
+async function readTextOrEmpty(path: string): Promise<string> {
   return await readFile(path).then(searchableText, () => '')
 }
 
@@ -110,8 +110,11 @@ function isPackage(
  * Explains why providers must not build the project, if so. A build gets its requirements from the provider's index,
  * where a private name may belong to a stranger's package.
  */
-async function whyNotBuilt(dir: string, requires: readonly string[]): Promise<string | undefined> {
-  const [{ Sources }, { declaredBy }] = await Promise.all([import('./sources.ts'), import('./requirement.ts')])
+async function buildRefusalReason(dir: string, requires: readonly string[]): Promise<string | undefined> {
+  const [{ Sources }, { parseDependencyLine: declaredBy }] = await Promise.all([
+    import('./sources.ts'),
+    import('./requirement.ts')
+  ])
   try {
     const sources = new Sources(dir)
     const buildRequirements = requires

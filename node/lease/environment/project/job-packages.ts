@@ -1,7 +1,10 @@
 /**
  * Turns a project's declared packages into the requirements file that providers get. If the program needs a package
- * that they cannot install, throws an error that names it. The base is the set of packages that every provider has
- * preinstalled.
+ * that they cannot install, throws an error that names it.
+ *
+ * The "base" is the set of packages that every provider has preinstalled, and `lockedPackage` looks a name up in it. A
+ * "supplied" package is sent with the job for the provider to install. An "uploaded" package is imported straight from
+ * the working directory. `Terms` is metadata for the provider, in a comment line of the requirements file.
  */
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
@@ -14,10 +17,10 @@ import { indexId, NO_FILE, type Source, type Terms, termsLine } from '../package
 import { lockedPackage } from '../packages/locked.ts'
 import {
   constraintsAmong,
-  type Declared,
+  type DeclaredPackage,
   type Indexes,
-  nameIn,
-  OWN_PACKAGE,
+  requirementName,
+  SWARM_CLIENT_PACKAGE,
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
@@ -26,7 +29,7 @@ import {
   BASE_MODULES,
   KNOWN_MODULES,
   packageOf,
-  provides,
+  packageProvides,
   REMOVED_MODULES,
   UNLOCKED_MODULES
 } from './program/python-modules.ts'
@@ -54,16 +57,17 @@ export interface JobPackages {
  */
 export function isServedByBase(file: ProjectFile, needs: ProgramNeeds): boolean {
   const { packages } = file
-  const providing = (uses: Iterable<string>): Declared[] =>
-    packages.filter(({ name }) => name !== OWN_PACKAGE && [...uses].some((use) => provides(name, use)))
-  if (providing(needs.commands).length > 0 || limitedImports(file, needs).size > 0) return false
-  const imported = providing(needs.imports)
-  const reached = withDependencies(namesOf(imported), packages)
-  const compared = withDependencies(namesOf(imported.filter(({ name }) => name !== 'ray')), packages)
+  const packagesProviding = (uses: Iterable<string>): DeclaredPackage[] =>
+    packages.filter(({ name }) => name !== SWARM_CLIENT_PACKAGE && [...uses].some((use) => packageProvides(name, use)))
+  if (packagesProviding(needs.commands).length > 0 || importsConflictingWithBase(file, needs).size > 0) return false
+  const imported = packagesProviding(needs.imports)
+  const reachableNames = withDependencies(namesOf(imported), packages)
+  const reachableWithoutRay = withDependencies(namesOf(imported.filter(({ name }) => name !== 'ray')), packages)
   const importsBase = [...needs.imports].some((module) => module !== 'swarm' && BASE_MODULES.has(module))
   return packages.every((each) => {
-    if (each.problem === undefined && !isCustomRay(each, packages)) return !compared.has(each.name) || isInBase(each)
-    if (reached.has(each.name)) return false
+    if (each.problem === undefined && !isCustomRay(each, packages))
+      return !reachableWithoutRay.has(each.name) || isInBase(each)
+    if (reachableNames.has(each.name)) return false
     // Without a lock, only a provider can determine whether an import depends on a package that the project has forked.
     if (importsBase && each.needs === undefined && isFork(each)) return false
     return each.isGuess !== true || each.folder === '.' || !importsUndeclared(packages, needs)
@@ -71,9 +75,10 @@ export function isServedByBase(file: ProjectFile, needs: ProgramNeeds): boolean 
 }
 
 /** Whether the program imports a base package that the project does not declare. */
-function importsUndeclared(packages: readonly Declared[], { imports }: ProgramNeeds): boolean {
+function importsUndeclared(packages: readonly DeclaredPackage[], { imports }: ProgramNeeds): boolean {
   return [...imports].some(
-    (module) => module !== 'swarm' && BASE_MODULES.has(module) && !packages.some(({ name }) => provides(name, module))
+    (module) =>
+      module !== 'swarm' && BASE_MODULES.has(module) && !packages.some(({ name }) => packageProvides(name, module))
   )
 }
 
@@ -94,26 +99,33 @@ export function mayHaveOtherVersions(file: ProjectFile, needs: ProgramNeeds): bo
 
 /** @throws LayerError requirements */
 export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds): JobPackages {
-  const limited = limitedImports(file, needs)
-  const unlisted = [...limited].filter((name) => !file.packages.some((each) => each.name === name))
-  const declared = [...file.packages, ...unlisted.map((name): Declared => ({ name, line: name }))].flatMap((each) =>
-    each.name === OWN_PACKAGE ? [] : isCustomRay(each, file.packages) ? { ...each, problem: CUSTOM_RAY_PROBLEM } : each
+  const conflictingNames = importsConflictingWithBase(file, needs)
+  const unlisted = [...conflictingNames].filter((name) => !file.packages.some((each) => each.name === name))
+  const declared = [...file.packages, ...unlisted.map((name): DeclaredPackage => ({ name, line: name }))].flatMap(
+    (each) =>
+      each.name === SWARM_CLIENT_PACKAGE
+        ? []
+        : isCustomRay(each, file.packages)
+          ? { ...each, problem: CUSTOM_RAY_PROBLEM }
+          : each
   )
   const supplied = namesOf(declared.filter((each) => each.supplied !== undefined))
-  // A guessed name may be that of another package.
+  // If a supplied package's name is only guessed from its repository or folder, that name may belong to another
+  // package, so ignore it here.
   const reliablyNamed = declared.filter((each) => each.supplied === undefined || each.isGuess !== true)
-  const uploaded = namesOf(reliablyNamed.filter((each) => isUploaded(each, dir, needs)))
+  const uploaded = namesOf(reliablyNamed.filter((each) => isImportableFromWorkingDir(each, dir, needs)))
   const uninstallable = reliablyNamed.filter(({ name, problem }) => problem !== undefined && !uploaded.has(name))
   const forbiddenNames = new Set([...namesOf(uninstallable), ...uploaded])
   const uses = [...needs.imports, ...needs.commands]
-  const isUsed = (each: Declared, usedNames: string[]): boolean =>
-    usedNames.some((use) => provides(each.name, use) || modulesOf(each, dir).includes(use))
+  const isUsed = (each: DeclaredPackage, usedNames: string[]): boolean =>
+    usedNames.some((use) => packageProvides(each.name, use) || modulesOf(each, dir).includes(use))
   // A package that restores a removed standard library module may not install on a Python that still has the module. It
   // is then skipped.
   const requiredUses = uses.filter((use) => !REMOVED_MODULES.has(use))
   // The project does not install a package for which it only configures a source, so an optional import of it fails
   // locally too.
-  const isOptional = (each: Declared): boolean => each.isMention === true && !each.supplied && !lockedPackage(each.name)
+  const isOptional = (each: DeclaredPackage): boolean =>
+    each.isMention === true && !each.supplied && !lockedPackage(each.name)
   const eagerUses = [...needs.eagerImports, ...needs.commands]
   const used = declared.filter(
     (each) =>
@@ -122,13 +134,13 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
       isUsed(each, isOptional(each) ? eagerUses : requiredUses)
   )
   const needed = withDependencies(namesOf(used), declared)
-  const isLacking = (each: Declared): boolean =>
+  const isLacking = (each: DeclaredPackage): boolean =>
     each.supplied === undefined && (!each.isMention || !supplied.has(each.name))
   rejectUninstallable(uninstallable.filter((each) => needed.has(each.name) && isLacking(each)))
   // If there are other requirement lines, the project's own dependencies are best effort.
   const dependsOnProjectBuild =
     declared.every(({ line }) => line === '') && [...needs.firmImports].some((module) => !KNOWN_MODULES.has(module))
-  const isNeeded = ({ name, isRequested, isGuess, supplied: suppliedAs }: Declared): boolean =>
+  const isNeeded = ({ name, isRequested, isGuess, supplied: suppliedAs }: DeclaredPackage): boolean =>
     isRequested === true ||
     (suppliedAs?.kind === 'project'
       ? dependsOnProjectBuild
@@ -137,8 +149,8 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
     ({ name, line, problem }) =>
       line !== '' && problem === undefined && (!forbiddenNames.has(name) || supplied.has(name))
   )
-  // These lines must also work with the provider's own Ray, so Ray's version is moved to comments. A lock already lists
-  // Ray's dependencies.
+  // These lines must also work with the provider's own Ray, so Ray's version is moved to comments (see `rayComments`).
+  // A locked Ray line, which has hashes, is dropped, since the lock already lists Ray's dependencies.
   const included = installable.flatMap((each) => {
     if (each.name !== 'ray') return each
     const line = each.line.replace(/\s*[(=<>~!;].*$/, '')
@@ -151,15 +163,18 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
     namesOf(used),
     declared.filter(({ name }) => name !== 'ray')
   )
-  const isKept = (name: string): boolean => (lockedPackage(name) === undefined ? needed : neededWithoutRay).has(name)
+  const mustKeepVersion = (name: string): boolean =>
+    (lockedPackage(name) === undefined ? needed : neededWithoutRay).has(name)
   const dependencyNames = namesOf(declared.filter(({ isMention }) => isMention !== true))
   const missing = [...namesOf(uninstallable)].filter((name) => dependencyNames.has(name))
   const absent = missing.filter((name) => VALID_NAME.test(name))
   const sourceGroups = [...Map.groupBy(included, ({ indexes }) => JSON.stringify(indexes))].filter(
     ([key]) => key !== undefined
   )
-  const pinned = new Set(included.flatMap(({ indexes }) => indexes?.pinned ?? []))
-  const explicit = [...pinned].filter((url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true)
+  const pinnedIndexUrls = new Set(included.flatMap(({ indexes }) => indexes?.pinned ?? []))
+  const explicitIndexUrls = [...pinnedIndexUrls].filter(
+    (url) => pytorchOptions(url).length > 0 && file.searched?.includes(url) !== true
+  )
   const { overrides = [] } = file
   const sdists = included.flatMap(({ name, sdistHash: sha256 }) => (sha256 ? { name, sha256 } : []))
   // Only a provider learns the dependencies that the project's build reports.
@@ -169,7 +184,10 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
   const added = declared.filter((each) => file.isComplete && each.isRequested && each.needs === undefined)
   const terms: Terms = {
     needed: [
-      ...new Set([...[...namesOf(included)].filter(isKept), ...imported.filter((name) => VALID_NAME.test(name))])
+      ...new Set([
+        ...[...namesOf(included)].filter(mustKeepVersion),
+        ...imported.filter((name) => VALID_NAME.test(name))
+      ])
     ],
     ...(added.length === 0 ? {} : { added: [...namesOf(added)].filter((name) => VALID_NAME.test(name)) }),
     ...(absent.length === 0 ? {} : { absent }),
@@ -178,7 +196,7 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
       : { uploaded: [...uploaded].filter((name) => VALID_NAME.test(name) && name !== 'ray') }),
     ...(ray === undefined ? {} : { ray: rangeIn(ray.line).slice(0, 100) }),
     ...(overrides.length === 0 ? {} : { overrides }),
-    ...(explicit.length === 0 ? {} : { explicit: explicit.map(indexId) }),
+    ...(explicitIndexUrls.length === 0 ? {} : { explicit: explicitIndexUrls.map(indexId) }),
     ...(file.preferred === undefined ? {} : { preferred: file.preferred }),
     ...(file.isLocked === true ? { isLocked: true } : {}),
     ...(file.isExact === true ? { isExact: true } : {}),
@@ -186,11 +204,11 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
       ? suppliedTerms(declared, isNeeded)
       : {}),
     ...(sdists.length === 0 ? {} : { sdists }),
-    sources: sourceGroups.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(boundLines).length))
+    sources: sourceGroups.map(([, group]) => sourceOf(group[0]?.indexes ?? {}, group.flatMap(sourceBoundLines).length))
   }
   const lines = [
     termsLine(terms),
-    ...sourceGroups.flatMap(([, group]) => group.flatMap(boundLines)),
+    ...sourceGroups.flatMap(([, group]) => group.flatMap(sourceBoundLines)),
     ...new Set([
       ...file.options.filter((line) => !RAY_CONSTRAINT.test(line)),
       ...included.flatMap(({ line, indexes }) => (indexes === undefined ? line : [])),
@@ -213,13 +231,23 @@ export function jobPackages(file: ProjectFile, dir: string, needs: ProgramNeeds)
 }
 
 /** Ray's requirement and constraint lines. The constraints also apply if Ray is imported but not listed. */
-function rayLinesIn(packages: readonly Declared[], options: readonly string[], { imports }: ProgramNeeds): string[] {
+function rayLinesIn(
+  packages: readonly DeclaredPackage[],
+  options: readonly string[],
+  { imports }: ProgramNeeds
+): string[] {
   const listed = packages.flatMap(({ name, line }) => (name === 'ray' ? line : []))
   const required = listed.length === 0 && imports.has('ray') ? ['ray'] : listed
   return required.length === 0 ? [] : [...required, ...options.filter((line) => RAY_CONSTRAINT.test(line))]
 }
 
-function rayComments(file: ProjectFile, installable: readonly Declared[], dir: string, needs: ProgramNeeds): string[] {
+/** The comment lines that tell a provider which Ray version the project asks for. */
+function rayComments(
+  file: ProjectFile,
+  installable: readonly DeclaredPackage[],
+  dir: string,
+  needs: ProgramNeeds
+): string[] {
   const lines = rayLinesIn(installable, file.options, needs)
   const isBuilt = file.packages.some(({ supplied }) => supplied?.kind === 'project')
   const paths = isBuilt ? globSync(BUILD_FILES, { cwd: dir }).map((path) => join(dir, path)) : []
@@ -232,21 +260,21 @@ function rayComments(file: ProjectFile, installable: readonly Declared[], dir: s
   })
 }
 
-function suppliedTerms(all: readonly Declared[], isNeeded: (each: Declared) => boolean): Terms {
+function suppliedTerms(all: readonly DeclaredPackage[], isNeeded: (each: DeclaredPackage) => boolean): Terms {
   const supplied = all.flatMap((each) => (each.supplied ? { ...each.supplied, isNeeded: isNeeded(each) } : []))
   // A package from a private index has no `problem`, since an older provider that uses that index can still install it.
   return { supplied, needsBuilds: all.some((each) => each.supplied && each.problem !== undefined && isNeeded(each)) }
 }
 
 /** The imported packages whose base version a constraint or an override excludes. */
-function limitedImports({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
+function importsConflictingWithBase({ options, overrides = [] }: ProjectFile, { imports }: ProgramNeeds): Set<string> {
   const lines = [...constraintsAmong(options), ...overrides]
-  const limits = lines.map((line) => ({ name: nameIn(line), line }))
-  const isImported = (name: string): boolean => name !== 'ray' && [...imports].some((use) => provides(name, use))
+  const limits = lines.map((line) => ({ name: requirementName(line), line }))
+  const isImported = (name: string): boolean => name !== 'ray' && [...imports].some((use) => packageProvides(name, use))
   return namesOf(limits.filter((each) => isImported(each.name) && !isInBase(each)))
 }
 
-function rejectUninstallable(packages: readonly Declared[]): void {
+function rejectUninstallable(packages: readonly DeclaredPackage[]): void {
   if (packages.length === 0) return
   const reasons = [...Map.groupBy(packages, ({ name }) => name)].map(([name, [first]]) => `${name} (${first?.problem})`)
   throw new LayerError(
@@ -259,7 +287,7 @@ function rejectUninstallable(packages: readonly Declared[]): void {
  * Rejects packages whose names are only guessed. Any installed package may depend on one by its real name, and would
  * then pull in the index's package of that name.
  */
-function rejectGuessedNames(uninstallable: readonly Declared[]): void {
+function rejectGuessedNames(uninstallable: readonly DeclaredPackage[]): void {
   const unnamed = uninstallable.flatMap(({ name, problem, isGuess }) =>
     isGuess === true ? `${name} (${problem})` : []
   )
@@ -270,11 +298,11 @@ function rejectGuessedNames(uninstallable: readonly Declared[]): void {
   )
 }
 
-function namesOf(packages: readonly Declared[]): Set<string> {
+function namesOf(packages: readonly DeclaredPackage[]): Set<string> {
   return new Set(packages.map(({ name }) => name))
 }
 
-function withDependencies(names: Set<string>, all: readonly Declared[]): Set<string> {
+function withDependencies(names: Set<string>, all: readonly DeclaredPackage[]): Set<string> {
   const byName = Map.groupBy(all, ({ name }) => name)
   // Names that are added to the set during iteration are visited too.
   for (const name of names)
@@ -283,14 +311,14 @@ function withDependencies(names: Set<string>, all: readonly Declared[]): Set<str
 }
 
 /** The directories in a package's folder that can contain its modules. */
-function rootsOf({ folder }: Declared, dir: string): string[] {
+function rootsOf({ folder }: DeclaredPackage, dir: string): string[] {
   if (folder === undefined) return []
   const roots = [resolve(dir, folder), resolve(dir, folder, 'src')]
   return roots.filter((root) => existsSync(root) && statSync(root).isDirectory())
 }
 
 /** The modules in a package's folder, whose names can differ from the package name. */
-function modulesOf(declared: Declared, dir: string): string[] {
+function modulesOf(declared: DeclaredPackage, dir: string): string[] {
   if (declared.folder === '.') return []
   return rootsOf(declared, dir).flatMap((root) =>
     readdirSync(root).flatMap((name) =>
@@ -300,29 +328,36 @@ function modulesOf(declared: Declared, dir: string): string[] {
 }
 
 /** Whether the program can import a package from the working directory, without installing it. */
-function isUploaded(declared: Declared, dir: string, { roots, changesPath }: ProgramNeeds): boolean {
-  const inside = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
-  const isFound = (root: string): boolean => root === resolve(dir) || roots.includes(root)
+function isImportableFromWorkingDir(
+  declared: DeclaredPackage,
+  dir: string,
+  { roots, changesPath }: ProgramNeeds
+): boolean {
+  const rootsInWorkingDir = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
+  const isOnImportPath = (root: string): boolean => root === resolve(dir) || roots.includes(root)
   // Trust a modified `sys.path` only for packages that the base lacks. If the path is wrong, the base's package would
   // silently be imported instead.
-  return inside.some(isFound) || (changesPath && inside.length > 0 && lockedPackage(declared.name) === undefined)
+  return (
+    rootsInWorkingDir.some(isOnImportPath) ||
+    (changesPath && rootsInWorkingDir.length > 0 && lockedPackage(declared.name) === undefined)
+  )
 }
 
 /** Whether the base has a package exactly as the project requires it. */
-function isInBase({ name, line, indexes }: Declared): boolean {
+function isInBase({ name, line, indexes }: DeclaredPackage): boolean {
   const basePackage = lockedPackage(name)
   if (indexes !== undefined) return basePackage?.hashes.some((hash) => line.includes(hash)) === true
-  if (basePackage === undefined) return ![...UNLOCKED_MODULES].some((module) => provides(name, module))
+  if (basePackage === undefined) return ![...UNLOCKED_MODULES].some((module) => packageProvides(name, module))
   return satisfies(basePackage.version, rangeIn(line))
 }
 
 /** Whether a package that providers cannot install has the same name as a base package. */
-function isFork({ name, isMention }: Declared): boolean {
+function isFork({ name, isMention }: DeclaredPackage): boolean {
   return isMention !== true && lockedPackage(name) !== undefined
 }
 
 /** Whether the base has a matching version, but possibly not from the package's declared source. */
-function mayBeRebuild(declared: Declared): boolean {
+function mayBeRebuild(declared: DeclaredPackage): boolean {
   const basePackage = lockedPackage(declared.name)
   return basePackage !== undefined && satisfies(basePackage.version, rangeIn(declared.line)) && !isInBase(declared)
 }
@@ -331,7 +366,7 @@ function mayBeRebuild(declared: Declared): boolean {
  * Whether a package is a custom Ray build rather than PyPI's. An index that also serves Ray's dependencies is assumed
  * to be a mirror.
  */
-function isCustomRay(ray: Declared, all: readonly Declared[]): boolean {
+function isCustomRay(ray: DeclaredPackage, all: readonly DeclaredPackage[]): boolean {
   const { name, line, indexes, needs = [] } = ray
   if (name !== 'ray' || indexes === undefined || isInBase(ray)) return false
   if (rangeIn(line).includes('+') || (line.includes('--hash') && mayBeRebuild(ray))) return true
@@ -351,12 +386,12 @@ function sourceOf({ pinned, main = [], extra = [], isFetched }: Indexes, lines: 
  * The requirement lines of a package that is bound to a source. A line without a hash gets a placeholder, since nothing
  * else proves that a file came from its index. PyTorch's index needs none, because the job adds that index itself.
  */
-function boundLines(declared: Declared): string[] {
+function sourceBoundLines(declared: DeclaredPackage): string[] {
   const { name, line, indexes = {} } = declared
   const isVerifiable =
     line.includes('--hash=') || Object.keys(indexes).length === 0 || pytorchOptions(indexes.pinned).length > 0
   const hashedLine = isVerifiable ? line : `${line} --hash=sha256:${NO_FILE}`
-  // A provider of version 0.3.0 would use its preinstalled copy instead.
+  // A provider running Swarm 0.3.0 would use its preinstalled copy instead. The unsatisfiable constraint prevents that.
   const mayUseBaseCopy = mayBeRebuild(declared) && pytorchOptions(indexes.pinned).length === 0
   return mayUseBaseCopy ? [hashedLine, `-c ${name}<0`] : [hashedLine]
 }

@@ -2,12 +2,12 @@
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
 import { normalName } from '../packages/requirements.ts'
 import { satisfies } from '../packages/version-ranges.ts'
-import { type Declared, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
-import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
-import { acceptsPython, holds, type Platform, PLATFORMS, markerOf, pythonWithin } from './platforms.ts'
+import { type DeclaredPackage, isPypi, type ProjectFile, pytorchOptions } from './declared.ts'
+import { chooseSets, type PackageSet, setLabel, type DependencySelection } from './extras.ts'
+import { acceptsPython, evaluateMarker, type Platform, PLATFORMS, markerOf, pythonWithin } from './platforms.ts'
 
 /** A dependency of a project or package. */
-export interface Need {
+export interface LockDependency {
   name: string
   extras?: readonly string[] | undefined
   /** If set, the dependency applies only when this extra of the dependent package is requested. */
@@ -25,11 +25,11 @@ export interface Need {
 export interface LockedPackage {
   name: string
   version: string
-  needs: readonly Need[]
+  needs: readonly LockDependency[]
   /** Names of its files, with their SHA-256 as hex where it is known. */
   files: ReadonlyArray<{ name: string; sha256: string }>
   /** The package's origin, if it does not come from an index. */
-  from?: Pick<Declared, 'problem' | 'folder' | 'origin'> | undefined
+  from?: Pick<DeclaredPackage, 'problem' | 'folder' | 'origin'> | undefined
   /** Distinguishes packages with the same name and version. */
   source?: string
   /** The URL of its index. */
@@ -43,7 +43,7 @@ export interface LockedPackage {
 export interface Lock {
   packages: readonly LockedPackage[]
   /** The project's direct dependencies. */
-  needs: readonly Need[]
+  needs: readonly LockDependency[]
   /** Its extras and groups. */
   sets: readonly LockedSet[]
   /** The versions of Python that it accepts. */
@@ -52,13 +52,13 @@ export interface Lock {
 
 /** An extra or a group. */
 export interface LockedSet extends Pick<PackageSet, 'kind' | 'name' | 'conflicts'> {
-  needs: readonly Need[]
+  needs: readonly LockDependency[]
   /** The set's name in the lock's `extra` markers. */
   inMarkers?: string
 }
 
 /** All packages that the project needs on Linux. */
-export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
+export function packagesFromLock(lock: Lock, wanted: DependencySelection): ProjectFile {
   const compatible = PLATFORMS.filter(({ python }) => acceptsPython(lock.python, python))
   const platforms = compatible.length === 0 ? PLATFORMS : compatible
   const byName = Map.groupBy(lock.packages, ({ name }) => normalName(name))
@@ -66,7 +66,7 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
     const needs = [...lock.needs, ...sets.flatMap((set) => set.needs)]
     const extras = sets.flatMap(({ inMarkers }) => inMarkers ?? [])
     const graph: Graph = new Map()
-    for (const platform of platforms) addNeeded(graph, platform, extras, needs, byName)
+    for (const platform of platforms) addPlatformPackages(graph, platform, extras, needs, byName)
     return graph
   }
   const namesOf = (graph: Graph): Set<string> => new Set([...graph.keys()].map(({ name }) => normalName(name)))
@@ -82,7 +82,7 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
     needs: [...needs]
   }))
   return {
-    packages: declaredOf(rows),
+    packages: toDeclaredPackages(rows),
     options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
     isLocked: true,
     isComplete: true,
@@ -95,10 +95,10 @@ export function packagesOf(lock: Lock, wanted: Wanted): ProjectFile {
  * Converts locked packages into requirement lines. For a large lock, omits the hashes of PyPI packages to stay within
  * the providers' size limit.
  */
-export function declaredOf(
+export function toDeclaredPackages(
   rows: ReadonlyArray<{ locked: LockedPackage; marker: string; needs?: string[] }>
-): Declared[] {
-  const declare = (keepsAllHashes: boolean): Declared[] =>
+): DeclaredPackage[] {
+  const declare = (keepsAllHashes: boolean): DeclaredPackage[] =>
     rows.map(({ locked, marker, needs = [] }) => ({ ...toDeclared(locked, marker, keepsAllHashes), needs }))
   const packages = declare(true)
   const isLarge = packages.reduce((sum, { line }) => sum + line.length, 0) > MAX_REQUIREMENTS_BYTES * 0.75
@@ -109,9 +109,13 @@ export function declaredOf(
  * Throws if the lock does not satisfy `pyproject.toml`. uv would update such a lock, and Poetry rejects it too.
  * @param relockCommand the command that updates the lock
  */
-export function refuseStale(packages: readonly LockedPackage[], needs: readonly Need[], relockCommand: string): void {
+export function refuseStale(
+  packages: readonly LockedPackage[],
+  needs: readonly LockDependency[],
+  relockCommand: string
+): void {
   for (const { name, marker, accepts = '' } of needs) {
-    if (marker !== undefined && !PLATFORMS.every((platform) => holds(marker, platform))) continue
+    if (marker !== undefined && !PLATFORMS.every((platform) => evaluateMarker(marker, platform))) continue
     const fits = ({ version, from }: LockedPackage): boolean => from !== undefined || satisfies(version, accepts)
     if (!packages.some((each) => normalName(each.name) === normalName(name) && fits(each)))
       throw new Error(`it lacks ${name}${accepts.trim()}, which pyproject.toml asks for. Run \`${relockCommand}\``)
@@ -122,16 +126,16 @@ export function refuseStale(packages: readonly LockedPackage[], needs: readonly 
 type Graph = Map<LockedPackage, { on: Set<Platform>; needs: Set<string> }>
 
 /** Adds all packages that one platform installs. */
-function addNeeded(
+function addPlatformPackages(
   graph: Graph,
   platform: Platform,
   projectExtras: readonly string[],
-  needs: readonly Need[],
+  needs: readonly LockDependency[],
   byName: ReadonlyMap<string, readonly LockedPackage[]>
 ): void {
   const visitedExtras = new Map<LockedPackage, Set<string>>()
   const markerHolds = (marker: string | undefined): boolean =>
-    marker === undefined || holds(marker, platform, projectExtras)
+    marker === undefined || evaluateMarker(marker, platform, projectExtras)
   const queue = needs.filter(({ marker }) => markerHolds(marker))
   // Breadth-first search: the loop appends to the queue.
   for (const need of queue) {
@@ -155,7 +159,7 @@ function addNeeded(
 
 function chooseVersion(
   candidates: readonly LockedPackage[],
-  need: Need,
+  need: LockDependency,
   python: string,
   markerHolds: (marker: string) => boolean
 ): LockedPackage | undefined {
@@ -183,7 +187,7 @@ export function isForLinux({ name }: { name: string }): boolean {
  * @param keepsAllHashes if false, only packages from indexes other than PyPI keep their hashes, which prove their
  * origin
  */
-function toDeclared(locked: LockedPackage, marker: string, keepsAllHashes: boolean): Declared {
+function toDeclared(locked: LockedPackage, marker: string, keepsAllHashes: boolean): DeclaredPackage {
   const { version, files, from, index } = locked
   const name = normalName(locked.name)
   if (from !== undefined) {

@@ -1,6 +1,6 @@
 /** Merges two dependency files of a project, such as `requirements.txt` and `pyproject.toml`. */
 import { rangeIn } from '../packages/version-ranges.ts'
-import { type Declared, extrasAndMarker, nameIn, type ProjectFile } from './declared.ts'
+import { type DeclaredPackage, extrasAndMarker, requirementName, type ProjectFile } from './declared.ts'
 
 /**
  * Suffixes that distinguish builds of one package, as in `onnxruntime-gpu`. Installing two builds would mix their
@@ -8,7 +8,7 @@ import { type Declared, extrasAndMarker, nameIn, type ProjectFile } from './decl
  */
 const BUILD_SUFFIX = /-(cpu|gpu|headless|nightly|cu\d+|cuda\d+x)\b|(?<=psycopg2)-binary|(?<=opencv)-contrib/g
 
-export function declaresNothing(packages: readonly Declared[]): boolean {
+export function declaresNothing(packages: readonly DeclaredPackage[]): boolean {
   return packages.every(({ folder, origin }) => folder === '.' && origin === undefined)
 }
 
@@ -18,37 +18,41 @@ export function declaresNothing(packages: readonly Declared[]): boolean {
  * @param otherName shown in the summary
  */
 export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: string): ProjectFile {
-  const isDeclared = ({ isMention, origin }: Declared): boolean => isMention !== true || origin?.isLink === true
-  const others = other.packages.filter(isDeclared)
-  const kept = main.packages.flatMap((each) => {
-    const sameName = others.filter(({ name }) => name === each.name)
+  // `isMention` marks a package that has a configured source, but is not a dependency.
+  const isDeclared = ({ isMention, origin }: DeclaredPackage): boolean => isMention !== true || origin?.isLink === true
+  const otherPackages = other.packages.filter(isDeclared)
+  const mainPackages = main.packages.flatMap((each) => {
+    const sameName = otherPackages.filter(({ name }) => name === each.name)
     return main.isComplete || hasSource(each) || !sameName.some(hasSource) ? [each] : withIndexFrom(sameName, each)
   })
-  const keptByBaseName = Map.groupBy(kept.filter(isDeclared), ({ name }) => name.replaceAll(BUILD_SUFFIX, ''))
+  const mainByBaseName = Map.groupBy(mainPackages.filter(isDeclared), ({ name }) => name.replaceAll(BUILD_SUFFIX, ''))
   const changes = [...(main.changes ?? []), ...(other.changes ?? [])]
-  const additions = others.flatMap((each): Declared[] => {
-    const builds = keptByBaseName.get(each.name.replaceAll(BUILD_SUFFIX, ''))
+  const additions = otherPackages.flatMap((each): DeclaredPackage[] => {
+    const builds = mainByBaseName.get(each.name.replaceAll(BUILD_SUFFIX, ''))
     if (builds === undefined || (each.origin?.isLink === true && main.isComplete !== true)) return [each]
-    const first = builds.find(({ name }) => name === each.name)
-    if (first === undefined || first.line === '' || each.line === '' || first.line === each.line) return []
+    const mainPackage = builds.find(({ name }) => name === each.name)
+    if (mainPackage === undefined || mainPackage.line === '' || each.line === '' || mainPackage.line === each.line)
+      return []
     const range = rangeIn(each.line)
     const { extras } = extrasAndMarker(each.line)
-    const isPinned = /^==\s*[\d.]*\d(?!\.?[\d*])/.test(rangeIn(first.line))
+    const isPinned = /^==\s*[\d.]*\d(?!\.?[\d*])/.test(rangeIn(mainPackage.line))
     if (!isPinned)
       return range === '' && extras === undefined
         ? []
-        : [{ ...first, line: each.line, indexes: each.indexes ?? first.indexes }]
+        : [{ ...mainPackage, line: each.line, indexes: each.indexes ?? mainPackage.indexes }]
     if (extras === undefined || main.isComplete === true) return []
-    return [{ ...first, line: first.line.replace(/^[\w.-]+\s*(\[.*?\])?/, `${each.name}[${extras.join()}]`) }]
+    return [
+      { ...mainPackage, line: mainPackage.line.replace(/^[\w.-]+\s*(\[.*?\])?/, `${each.name}[${extras.join()}]`) }
+    ]
   })
-  const isUnchanged = declaresNothing(additions) && kept.every((each) => main.packages.includes(each))
+  const isUnchanged = declaresNothing(additions) && mainPackages.every((each) => main.packages.includes(each))
   // A lock already reflects the constraints.
   const options = main.isComplete && declaresNothing(additions) ? main.options : [...main.options, ...other.options]
   if (isUnchanged) return { ...main, options, changes }
-  const overrides = other.overrides?.filter((line) => !keptByBaseName.has(nameIn(line)))
+  const overrides = other.overrides?.filter((line) => !mainByBaseName.has(requirementName(line)))
   return {
     ...main,
-    packages: [...kept, ...additions],
+    packages: [...mainPackages, ...additions],
     options,
     overrides: [...(main.overrides ?? []), ...(overrides ?? [])],
     searched: [...(main.searched ?? []), ...(other.searched ?? [])],
@@ -64,9 +68,9 @@ export function mergeFiles(main: ProjectFile, other: ProjectFile, otherName: str
  * Keeps the version range of `mainPackage`, but takes the package's index from `others`. Returns an empty list if
  * `others` names a specific file, build or repository, which has only one version.
  */
-function withIndexFrom(others: readonly Declared[], mainPackage: Declared): Declared[] {
+function withIndexFrom(others: readonly DeclaredPackage[], mainPackage: DeclaredPackage): DeclaredPackage[] {
   const range = rangeIn(mainPackage.line)
-  const isFixed = ({ problem, indexes, line }: Declared): boolean =>
+  const isFixed = ({ problem, indexes, line }: DeclaredPackage): boolean =>
     problem !== undefined ||
     (indexes !== undefined && Object.keys(indexes).length === 0) ||
     (line.includes('--hash') && ['', rangeIn(line)].includes(range))
@@ -86,6 +90,6 @@ function withIndexFrom(others: readonly Declared[], mainPackage: Declared): Decl
   })
 }
 
-function hasSource({ problem, indexes, isMention, folder }: Declared): boolean {
+function hasSource({ problem, indexes, isMention, folder }: DeclaredPackage): boolean {
   return isMention !== true && folder !== '.' && (problem ?? indexes) !== undefined
 }

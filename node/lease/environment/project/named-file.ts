@@ -6,11 +6,24 @@ import { basename, dirname, relative, resolve } from 'node:path'
 import { checkGranted } from '../../../core/disk/granted.ts'
 import { LayerError, LayerErrorCode, requirementsError } from '../errors.ts'
 import { PYLOCK, readRequirementsFile } from '../packages/requirements-file.ts'
-import { logicalLines, optionProblem, parseRequirements, placeOf, sectionHead } from '../packages/requirements.ts'
-import { type Declared, isVendor, projectItself, localPackage, NO_SETS, type ProjectFile } from './declared.ts'
+import {
+  logicalLines,
+  optionProblem,
+  parseRequirements,
+  formatRequirementLocation,
+  sectionHead
+} from '../packages/requirements.ts'
+import {
+  type DeclaredPackage,
+  isVendor,
+  projectItself,
+  localPackage,
+  MAIN_DEPENDENCIES_ONLY,
+  type ProjectFile
+} from './declared.ts'
 import { withLogin } from './fetch/downloads.ts'
 import { readPipLines } from './pip-lines.ts'
-import { whyUnread } from './project-files.ts'
+import { describeReadError } from './project-files.ts'
 
 const ACCEPTED_OPTIONS = /^(-e|--editable|-i|--index-url|--extra-index-url|-f|--find-links|--hash|-c)$/
 
@@ -43,11 +56,11 @@ async function readLock(path: string, paths: readonly string[], dir: string): Pr
     throw requirementsError(`the lock ${name} cannot be combined with another file: add packages with --with`)
   checkGranted(path)
   const { readPylock } = await import('./pylock-file.ts')
-  const file = await readPylock(path, NO_SETS).catch((cause: unknown) => {
-    throw requirementsError(`${name} cannot be used: ${whyUnread(cause)}`, cause)
+  const file = await readPylock(path, MAIN_DEPENDENCIES_ONLY).catch((cause: unknown) => {
+    throw requirementsError(`${name} cannot be used: ${describeReadError(cause)}`, cause)
   })
   const relativeToDir = (lockPath: string): string => relative(dir, resolve(dirname(path), lockPath)) || '.'
-  const rebasePaths = (each: Declared): Declared => {
+  const rebasePaths = (each: DeclaredPackage): DeclaredPackage => {
     const { pinned } = each.indexes ?? {}
     if (pinned !== undefined && !URL.canParse(pinned)) return { ...each, indexes: { pinned: relativeToDir(pinned) } }
     if (each.folder === undefined) return each
@@ -65,10 +78,10 @@ async function readRequirementsFiles(
 ): Promise<ProjectFile | undefined> {
   const isSingle = paths.length === 1
   const names = paths.map((path) => basename(path)).join(', ')
-  const text = isSingle ? await readRequirementsFile(paths.join()).catch(() => '') : await joinedText(paths)
+  const text = isSingle ? await readRequirementsFile(paths.join()).catch(() => '') : await concatenateFiles(paths)
   const lines = logicalLines(text)
   if (isSingle && !lines.some((line) => /^[-.]|[@/]|\.(whl|zip|gz)$/.test(line.text))) return undefined
-  const file = await readPipLines(text, dir, NO_SETS).catch((cause: Error) => {
+  const file = await readPipLines(text, dir, MAIN_DEPENDENCIES_ONLY).catch((cause: Error) => {
     throw new LayerError(LayerErrorCode.requirements, `${names}: ${cause.message}`, { cause })
   })
   // Providers access an index that needs no credentials directly, if their owners allow it.
@@ -78,18 +91,26 @@ async function readRequirementsFiles(
   if (isSingle && !isPrivate && file.packages.every(({ origin, folder }) => (origin ?? folder) === undefined))
     return undefined
   for (const line of lines) {
-    const refused = line.text.match(/(?<!\S)(--[\w-]+|-\w)/g)?.find((option) => !ACCEPTED_OPTIONS.test(option))
-    if (refused !== undefined)
-      throw new LayerError(LayerErrorCode.requirements, `${placeOf(line)}: '${refused}': ${optionProblem(refused)}`)
+    const unsupportedOption = line.text
+      .match(/(?<!\S)(--[\w-]+|-\w)/g)
+      ?.find((option) => !ACCEPTED_OPTIONS.test(option))
+    if (unsupportedOption !== undefined)
+      throw new LayerError(
+        LayerErrorCode.requirements,
+        `${formatRequirementLocation(line)}: '${unsupportedOption}': ${optionProblem(unsupportedOption)}`
+      )
   }
-  const missing = file.indexUses?.find(({ url, role }) => role === 'links' && !/:\/\/|\$/.test(url))
-  if (missing !== undefined)
-    throw new LayerError(LayerErrorCode.requirements, `${names}: --find-links ${missing.url} is not a directory`)
+  const missingLinksDir = file.indexUses?.find(({ url, role }) => role === 'links' && !/:\/\/|\$/.test(url))
+  if (missingLinksDir !== undefined)
+    throw new LayerError(
+      LayerErrorCode.requirements,
+      `${names}: --find-links ${missingLinksDir.url} is not a directory`
+    )
   return file
 }
 
 /** As in pip, the options of one file apply to all files. */
-async function joinedText(paths: readonly string[]): Promise<string> {
+async function concatenateFiles(paths: readonly string[]): Promise<string> {
   const texts = paths.map(async (path) => `${sectionHead(basename(path))}\n${await readRequirementsFile(path)}`)
   // The blank line terminates a last line that ends in a backslash.
   return (await Promise.all(texts)).join('\n\n')

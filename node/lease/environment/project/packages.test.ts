@@ -2,7 +2,7 @@ import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { linesIn, projectFolder } from './_project.ts'
-import { findProject, NOT_NEEDED } from './packages.ts'
+import { findProject, NOT_NEEDED_REASON } from './packages.ts'
 
 test('requirements.txt of the folder is taken, without lines that providers refuse', async (t) => {
   const text = [
@@ -61,7 +61,7 @@ test('a program that imports nothing from outside waits for no packages', async 
   })
   const uses = async (...command: string[]) => (await findProject(dir, command)).packages !== undefined
   for (const command of ['python hello.py', 'hostname -f']) t.false(await uses(...command.split(' ')), command)
-  t.is((await findProject(dir, ['python', 'hello.py'])).unused?.why, NOT_NEEDED)
+  t.is((await findProject(dir, ['python', 'hello.py'])).unused?.why, NOT_NEEDED_REASON)
   t.false(await uses('python', '-c', 'print(1)'))
   for (const command of [
     'python train.py',

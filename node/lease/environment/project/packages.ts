@@ -1,6 +1,7 @@
 /**
  * Finds the packages that a project directory declares: in a uv or Poetry lock file, in `requirements.txt` or in
- * another dependency file. Providers receive them as one text in requirements file format.
+ * another dependency file. Providers receive them as one text in requirements file format. The "base" is the set of
+ * packages that every provider has preinstalled.
  */
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -9,14 +10,14 @@ import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { LayerError, requirementsError } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
-import type { Wanted } from './extras.ts'
+import type { DependencySelection } from './extras.ts'
 import type { LocalEnvironment } from './local/environment.ts'
-import type { LocalChoice, LocalUse } from './local/use.ts'
+import type { LocalChoice, LocalEnvironmentUsage } from './local/use.ts'
 import { type ProgramNeeds, programNeeds } from './program/imports.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
-import { type FileReader, projectFiles, unreadFile, whyUnread } from './project-files.ts'
-import { KNOWN_MODULES, provides, UNLOCKED_MODULES } from './program/python-modules.ts'
+import { type FileReader, projectFiles, findUnsupportedFile, describeReadError } from './project-files.ts'
+import { KNOWN_MODULES, packageProvides, UNLOCKED_MODULES } from './program/python-modules.ts'
 import { pinnedPython } from './python-version.ts'
 import { rejectShadowedPackage, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
@@ -71,18 +72,19 @@ export interface FoundProject {
   cpuBuilds?: string[]
   /** Lines that tell the user which parts of a conda file the job gets. */
   condaLines?: string[]
-  local?: LocalUse
+  local?: LocalEnvironmentUsage
   /** The job's preferred minor Python version. */
   python?: string
 }
 
 const NO_PACKAGES: ProjectFile = { packages: [], options: [] }
 
-export const NOT_NEEDED = 'the command needs none of its packages'
-export const UNREAD_WHY = 'Swarm does not read its dependencies; export them to pylock.toml or requirements.txt'
+export const NOT_NEEDED_REASON = 'the command needs none of its packages'
+export const UNSUPPORTED_FILE_REASON =
+  'Swarm does not read its dependencies; export them to pylock.toml or requirements.txt'
 
 /** Options for `findProject`. */
-export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras' | 'groups' | 'runner'>> {
+export interface ProjectOptions extends Additions, Partial<Pick<DependencySelection, 'extras' | 'groups' | 'runner'>> {
   /** The job has a requirements file that the user has named. */
   hasRequirements?: boolean
   /** False if the user specified the packages explicitly, or asked for none. */
@@ -110,7 +112,7 @@ export interface ProjectOptions extends Additions, Partial<Pick<Wanted, 'extras'
 
 interface Program {
   needs: ProgramNeeds
-  /** See `isPlainCommand`. */
+  /** Whether the command is "plain": it clearly needs none of the project's packages. See `isPlainCommand`. */
   isPlain: boolean
   /** The command is `uv run`, which creates its own environment. */
   runsUv: boolean
@@ -169,9 +171,9 @@ export async function findProject(
   if (named !== undefined) readers.unshift([named.from, async () => async () => named.file])
   if (hasExtrasOrGroups && readers.length === 0)
     throw requirementsError(`extras and groups need a pyproject.toml, and ${dir} has none`)
-  const unsupportedFile = wantsPackages ? await unreadFile(dir, names) : undefined
+  const unsupportedFile = wantsPackages ? await findUnsupportedFile(dir, names) : undefined
   if (
-    readers.length + originsOf(options).length === 0 &&
+    readers.length + additionLabels(options).length === 0 &&
     unsupportedFile === undefined &&
     options.environment === undefined &&
     options.hasRequirements !== true &&
@@ -180,9 +182,9 @@ export async function findProject(
   )
     return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(command[0] ?? '')
-  const script = mayBeScript ? (await import('./pyproject.ts')).scriptOf(dir, command) : undefined
+  const script = mayBeScript ? (await import('./pyproject.ts')).entryPointCommand(dir, command) : undefined
   let files: Promise<string[]> | undefined
-  const listFiles = async (): Promise<string[]> => await (files ??= filesOf(dir, without))
+  const listFiles = async (): Promise<string[]> => await (files ??= listUploadedFiles(dir, without))
   const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath)
   if (wantsPackages && needs.usesSrc && names.has('src')) rejectShadowedPackage(dir, needs)
   const effectiveNeeds = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
@@ -191,9 +193,9 @@ export async function findProject(
   const program = { needs: effectiveNeeds, isPlain, runsUv }
   const found =
     (await findPackages(dir, readers, program, selection, options)) ?? (await findLocalPackages(dir, program, options))
-  const rayless =
+  const preinstalledImports =
     found.packages !== undefined || options.hasRequirements
-      ? await (await import('./program/base-imports.ts')).raylessImports(dir, effectiveNeeds, listFiles)
+      ? await (await import('./program/base-imports.ts')).preinstalledImportsWithoutRay(dir, effectiveNeeds, listFiles)
       : undefined
   const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
@@ -206,12 +208,14 @@ export async function findProject(
       ? {
           unused: {
             from: unsupportedFile,
-            why: unsupportedFile.startsWith('setup.') ? 'add --with . to install its dependencies' : UNREAD_WHY
+            why: unsupportedFile.startsWith('setup.')
+              ? 'add --with . to install its dependencies'
+              : UNSUPPORTED_FILE_REASON
           }
         }
       : {}),
     ...((await usesSrc(dir, needs, isInImage)) ? { usesSrc: true } : {}),
-    ...omitUndefined({ command: script, raylessImports: rayless })
+    ...omitUndefined({ command: script, raylessImports: preinstalledImports })
   }
 }
 
@@ -223,13 +227,13 @@ async function findPackages(
   dir: string,
   readers: readonly FileReader[],
   program: Program,
-  selection: Omit<Wanted, 'uses'>,
+  selection: Omit<DependencySelection, 'uses'>,
   options: ProjectOptions
 ): Promise<FoundProject | undefined> {
   const { needs, isPlain } = program
-  const origins = originsOf(options)
+  const addedFrom = additionLabels(options)
   const isExplicitlyRequested =
-    selection.extras.length + selection.groups.length + origins.length > 0 || options.named !== undefined
+    selection.extras.length + selection.groups.length + addedFrom.length > 0 || options.named !== undefined
   const showsNoPackageUse =
     !isExplicitlyRequested && needs.modules.size === 0 && !needs.importsByName && !needs.startsUnseen
   const installsOwnPackages = !isExplicitlyRequested && needs.installs
@@ -237,7 +241,8 @@ async function findPackages(
     if (program.runsUv && !isExplicitlyRequested)
       return { leftOut: [], unused: { from, why: 'uv installs the packages in the job' } }
     if (isPlain && !isExplicitlyRequested && needs.imports.size === 0) return notNeeded(from)
-    // Up to 0.4.0 such programs ran without their packages, so a failed installation must not stop them.
+    // Up to Swarm 0.4.0, programs that install their own packages or show no use of any ran without the project's
+    // packages, so a failed installation must not stop them.
     let isOptional = installsOwnPackages || (showsNoPackageUse && needs.imports.size === 0)
     try {
       const declared = await readWanted(await load(), dir, from, selection, needs)
@@ -248,9 +253,9 @@ async function findPackages(
       const mayDifferFromBase =
         isDynamic(file) || file.isStale || local !== undefined || mayHaveOtherVersions(file, needs)
       if (isPlain && isBaseSufficient && !mayDifferFromBase) return notNeeded(from)
-      const isRefused = file.isStale === true && selection.runner?.switches.includes('--locked') === true
-      isOptional = !isRefused && (installsOwnPackages || isBaseSufficient)
-      if (isRefused) throw requirementsError(String(file.changes?.[0]))
+      const isStaleLockRejected = file.isStale === true && selection.runner?.switches.includes('--locked') === true
+      isOptional = !isStaleLockRejected && (installsOwnPackages || isBaseSufficient)
+      if (isStaleLockRejected) throw requirementsError(String(file.changes?.[0]))
       return {
         ...(await allPackages(file, from, dir, needs, options)),
         ...omitUndefined({ local }),
@@ -279,7 +284,7 @@ async function preferLocal(
 async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
   const { environment, isAllLocal = false, env = {} } = options
   const { needs, runsUv } = program
-  if (!isAllLocal && originsOf(options).length > 0) {
+  if (!isAllLocal && additionLabels(options).length > 0) {
     const { file, local } = await preferLocal(NO_PACKAGES, dir, needs, options)
     return { ...(await allPackages(file, '', dir, needs, options)), ...omitUndefined({ local }) }
   }
@@ -290,7 +295,8 @@ async function findLocalPackages(dir: string, program: Program, options: Project
     const { file, local } = await localPackages({ environment, dir, needs, env }, isAllLocal ? 'all' : 'imports')
     if (local === undefined) return { leftOut: [] }
     const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
-    // Such jobs have always run without these packages, so a failed installation must not stop them.
+    // Jobs that declare no packages have always run without the local ones, so a failed installation must not stop
+    // them.
     return { ...found, local, ...(!isAllLocal && found.packages && { isOptional: true }) }
   } catch (error) {
     if (isAllLocal || !(error instanceof LayerError)) throw error
@@ -307,11 +313,12 @@ async function allPackages(
   options: ProjectOptions
 ): Promise<FoundProject> {
   const { env, without } = options
-  const origins = originsOf(options)
-  let all = origins.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, options)
+  const addedFrom = additionLabels(options)
+  let all =
+    addedFrom.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, options)
   const needsFetch =
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
-  if (needsFetch) all = await (await import('./supplier.ts')).supply(all, dir, { env, without })
+  if (needsFetch) all = await (await import('./supplier.ts')).supplyPackages(all, dir, { env, without })
   const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
   const found = {
     leftOut,
@@ -324,8 +331,8 @@ async function allPackages(
       `${from} has more packages than providers accept: at most ${MAX_LINES}, in ${MAX_BYTES} bytes`
     )
   const path = join(dir, from)
-  const [first = '', ...alsoFrom] = [from || [], file.alsoFrom ?? [], origins].flat()
-  const hasDownloadSizes = from.endsWith('uv.lock') && origins.length === 0
+  const [first = '', ...alsoFrom] = [from || [], file.alsoFrom ?? [], addedFrom].flat()
+  const hasDownloadSizes = from.endsWith('uv.lock') && addedFrom.length === 0
   const details = omitUndefined({
     sent: unlessEmpty(sent),
     isDynamic: (needsFetch && isDynamic(all)) || undefined,
@@ -354,7 +361,7 @@ async function readWanted(
   read: Reader,
   dir: string,
   from: string,
-  selection: Omit<Wanted, 'uses'>,
+  selection: Omit<DependencySelection, 'uses'>,
   needs: ProgramNeeds
 ): Promise<ProjectFile> {
   // Only a lock file shows whether the main dependencies already pull in a package such as NumPy.
@@ -369,25 +376,26 @@ async function readWanted(
     // Do not fetch an optional package from git or a URL just for an import in a function that may never be called.
     const remote = file.packages.filter(({ origin }) => origin?.git ?? origin?.url)
     const certainUses = uses.filter(
-      (use) => needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => provides(name, use))
+      (use) =>
+        needs.eagerImports.has(use) || needs.commands.has(use) || !remote.some(({ name }) => packageProvides(name, use))
     )
     return certainUses.length === uses.length ? file : await read(join(dir, from), { ...selection, uses: certainUses })
   } catch (error) {
-    throw requirementsError(`${from} cannot be used: ${whyUnread(error)}`)
+    throw requirementsError(`${from} cannot be used: ${describeReadError(error)}`)
   }
 }
 
 /** Names the sources of packages other than the project's files. */
-function originsOf({ added = [], script }: Additions): string[] {
+function additionLabels({ added = [], script }: Additions): string[] {
   return [...(script?.dependencies.length ? [script.name] : []), ...(added.length > 0 ? ['--with'] : [])]
 }
 
 /** Does not report `pyproject.toml` as unused, since many projects have one only for other settings. */
 function notNeeded(from: string): FoundProject {
-  return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED } }) }
+  return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED_REASON } }) }
 }
 
-export async function filesOf(dir: string, without: readonly string[]): Promise<string[]> {
+export async function listUploadedFiles(dir: string, without: readonly string[]): Promise<string[]> {
   const { selectEntries } = await import('../../../files/archive/select.ts')
   const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
   return entries.filter(({ type }) => type === 'file').map(({ path }) => path)

@@ -5,7 +5,7 @@ import { readRequirementsFile } from '../packages/requirements-file.ts'
 import { logicalLines } from '../packages/requirements.ts'
 import {
   withExtrasAndMarkerOf,
-  type Declared,
+  type DeclaredPackage,
   type IndexUse,
   indexesFor,
   isPypi,
@@ -13,13 +13,13 @@ import {
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
-import type { Wanted } from './extras.ts'
+import type { DependencySelection } from './extras.ts'
 import {
   ARCHIVE,
-  declaredBy,
+  parseDependencyLine,
   dynamicProject,
   hasSetupDependencies,
-  nameOfFile,
+  packageNameFromPath,
   type PipLineOptions,
   requirementOf
 } from './requirement.ts'
@@ -40,7 +40,7 @@ const FROZEN_EDITABLE = /^# Editable .*\(([\w.-]+)==.*\)\r?\n(?:#.*\n)*-e +/gm
 const CONDA_BUILD =
   /^([\w.-]+) @ file:\/\/\S*\/(?:feedstock_root|croot|80754af9|ci_py\d+\w*|runner\/\w+\/conda-bld|[A-Z]:\/(?:bld|ci\w*|b\/abs_\w+))\/\S*$/
 
-export async function readRequirementsTxt(path: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readRequirementsTxt(path: string, wanted: DependencySelection): Promise<ProjectFile> {
   const dir = dirname(path)
   const file = await readPipLines(await readRequirementsFile(path), dir, wanted)
   if (!hasSources(dir)) return file
@@ -56,7 +56,7 @@ export async function readRequirementsTxt(path: string, wanted: Wanted): Promise
   return { ...file, packages, options: [...file.options, ...sources.options], searched: sources.searched, indexUses }
 }
 
-export async function readSetupPy(path: string, { extras, groups }: Wanted): Promise<ProjectFile> {
+export async function readSetupPy(path: string, { extras, groups }: DependencySelection): Promise<ProjectFile> {
   if (groups.length > 0) throw new Error('groups need a pyproject.toml')
   const dir = dirname(path)
   if (existsSync(join(dir, 'pyproject.toml')) || (extras.length === 0 && !hasSetupDependencies(dir)))
@@ -74,7 +74,7 @@ export async function readSetupPy(path: string, { extras, groups }: Wanted): Pro
 export async function readPipLines(
   text: string,
   dir: string,
-  wanted: Wanted,
+  wanted: DependencySelection,
   { isForPip }: PipLineOptions = {}
 ): Promise<ProjectFile> {
   const lines = logicalLines(text.replaceAll(FROZEN_EDITABLE, '$1 @ ')).map((each) =>
@@ -102,9 +102,9 @@ export async function readPipLines(
     else if (isConstraint && requirementOf(line) !== undefined) file.options.push(line)
     else if (isConstraint)
       file.packages.push(
-        ...declaredBy(line.slice(3), dir, { isForPip }).map((each) => ({ ...each, isMention: true as const }))
+        ...parseDependencyLine(line.slice(3), dir, { isForPip }).map((each) => ({ ...each, isMention: true as const }))
       )
-    else file.packages.push(...declaredBy(line, dir, { isForPip }))
+    else file.packages.push(...parseDependencyLine(line, dir, { isForPip }))
   }
   if (lines.some((line) => PRERELEASES.test(line)) && file.packages.some(({ line }) => /^[^=]+$|[<>~!]=/.test(line)))
     throw new Error('providers do not accept --pre; pin the versions you want, like torch==2.14.0rc1')
@@ -112,14 +112,15 @@ export async function readPipLines(
     ...each,
     indexes: indexesFor(each.name, indexes) ?? each.indexes
   }))
-  const mentioned = linked.map((each) => ({ ...each, isMention: true as const }))
+  // `isMention` marks a package that has a known source, but is not itself a dependency.
+  const findLinksPackages = linked.map((each) => ({ ...each, isMention: true as const }))
   // `pip freeze` names PyTorch's builds, but not the index that has them.
   const builds = withIndexes.flatMap(
     ({ line, indexes: match }) => (match?.main === undefined && TORCH_BUILD.exec(line)?.[1]) || []
   )
   if (options.length === 0)
     options.push(...builds.flatMap((build) => pytorchOptions(`https://download.pytorch.org/whl/${build}`)))
-  return { ...file, packages: [...withIndexes, ...mentioned] }
+  return { ...file, packages: [...withIndexes, ...findLinksPackages] }
 }
 
 /**
@@ -129,20 +130,20 @@ export async function readPipLines(
 function parseSourceOptions(
   lines: readonly string[],
   dir: string
-): { main: string[]; extra: string[]; options: string[]; linked: Declared[]; indexUses: IndexUse[] } {
+): { main: string[]; extra: string[]; options: string[]; linked: DeclaredPackage[]; indexUses: IndexUse[] } {
   const indexUses: IndexUse[] = []
   const sourceOptions = lines
     .flatMap((line) => (OPTION_LINE.test(line) ? [...line.matchAll(SOURCE_OPTION)] : []))
     .map(([, option = '', place = '']) => ({ option, place, isMain: /^(-i|--index-url|--pypi-url)$/.test(option) }))
   // As in pip, the last `--index-url` wins.
-  const last = sourceOptions.findLast(({ isMain }) => isMain)
+  const lastMainIndex = sourceOptions.findLast(({ isMain }) => isMain)
   const main: string[] = []
   const extra: string[] = []
   const options: string[] = []
-  const linked: Declared[] = []
+  const linked: DeclaredPackage[] = []
   for (const each of sourceOptions) {
     const { option, place, isMain } = each
-    if ((isMain && each !== last) || isPypi(place)) continue
+    if ((isMain && each !== lastMainIndex) || isPypi(place)) continue
     const folder = resolve(dir, place.replace(/^file:(\/\/)?/, ''))
     const isLinks = option === '-f' || option === '--find-links'
     if (isLinks && statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true)
@@ -157,7 +158,7 @@ function parseSourceOptions(
   return { main, extra, options, linked, indexUses }
 }
 
-function linkedFile(file: string, folder: string): Declared {
+function linkedFile(file: string, folder: string): DeclaredPackage {
   const path = join(folder.replace(/^file:(\/\/)?/, ''), file)
-  return { ...localPackage(nameOfFile(file), path), origin: { path, isLink: true } }
+  return { ...localPackage(packageNameFromPath(file), path), origin: { path, isLink: true } }
 }

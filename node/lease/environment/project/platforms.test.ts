@@ -1,6 +1,6 @@
 import test from 'ava'
 import { satisfies } from '../packages/version-ranges.ts'
-import { holds, PLATFORMS, markerOf } from './platforms.ts'
+import { evaluateMarker, PLATFORMS, markerOf } from './platforms.ts'
 
 const here = { python: '3.11', arch: 'x86_64' }
 
@@ -17,8 +17,8 @@ test('markers are read as pip reads them', (t) => {
     'this is none'
   ]
   const no = ["sys_platform == 'darwin'", "python_version >= '3.12'", "extra == 'dev'", "platform_machine == 'arm64'"]
-  for (const marker of yes) t.true(holds(marker, here), marker)
-  for (const marker of no) t.false(holds(marker, here), marker)
+  for (const marker of yes) t.true(evaluateMarker(marker, here), marker)
+  for (const marker of no) t.false(evaluateMarker(marker, here), marker)
 })
 
 test('versions are compared by their numbers', (t) => {
@@ -46,7 +46,7 @@ test('a marker for some platforms is true on these alone', (t) => {
   const some = PLATFORMS.filter(({ python, arch }) => arch === 'x86_64' || python >= '3.13')
   const marker = markerOf(some, PLATFORMS)
   t.deepEqual(
-    PLATFORMS.filter((platform) => holds(marker, platform)),
+    PLATFORMS.filter((platform) => evaluateMarker(marker, platform)),
     some
   )
 })

@@ -38,7 +38,7 @@ const TOKEN = /\s*(\(|\)|'[^']*'|"[^"]*"|===|==|~=|!=|<=|>=|<|>|not\s+in\b|[A-Za
  * Evaluates a PEP 508 marker on a platform. A marker that cannot be parsed counts as true.
  * @param extras the installed extras
  */
-export function holds(rawMarker: string, { python, arch }: Platform, extras: readonly string[] = []): boolean {
+export function evaluateMarker(rawMarker: string, { python, arch }: Platform, extras: readonly string[] = []): boolean {
   const marker = rawMarker.replaceAll(
     /\bextra\s*([=!]=)\s*["']([^"']*)["']/g,
     (match, operator: string, name: string) => (extras.includes(name) ? `extra ${operator} ""` : match)
@@ -98,10 +98,10 @@ class MarkerEvaluator {
     }
     const [left = '', operator = '', right = ''] = this.#tokens.splice(0, 3)
     const isVersion = [left, right].some((each) => /_(full_)?version$/.test(each) && !each.startsWith('platform'))
-    return compare(this.#read(left), operator.replace(/\s+/, ' '), this.#read(right), isVersion)
+    return compare(this.#operandValue(left), operator.replace(/\s+/, ' '), this.#operandValue(right), isVersion)
   }
 
-  #read(token: string): string {
+  #operandValue(token: string): string {
     if (/^['"]/.test(token)) return token.slice(1, -1)
     const value = ownValue(this.#values, token)
     if (value === undefined) throw new Error(`unknown: ${token}`)

@@ -7,11 +7,11 @@ import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, projectItself, localPackage, type ProjectFile } from './declared.ts'
-import type { Wanted } from './extras.ts'
-import { type LockedPackage, type Need, packagesOf, refuseStale } from './lock-graph.ts'
+import type { DependencySelection } from './extras.ts'
+import { type LockedPackage, type LockDependency, packagesFromLock, refuseStale } from './lock-graph.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
 import { hasContentHash } from './poetry-hash.ts'
-import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
+import { defaultGroups, dependenciesWithSets, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 
 const File = z.looseObject({ file: z.string(), hash: z.string().default('') })
@@ -47,10 +47,10 @@ const PoetryLock = z.looseObject({
     .optional()
 })
 
-export async function readPoetryLock(path: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readPoetryLock(path: string, wanted: DependencySelection): Promise<ProjectFile> {
   const { package: rows, metadata } = PoetryLock.parse(parseToml(readTextFile(path)))
-  const project = join(dirname(path), 'pyproject.toml')
-  const manifest = existsSync(project) ? projectNeeds(project) : undefined
+  const pyprojectPath = join(dirname(path), 'pyproject.toml')
+  const manifest = existsSync(pyprojectPath) ? projectNeeds(pyprojectPath) : undefined
   const needs =
     manifest?.needs ??
     rows
@@ -61,12 +61,13 @@ export async function readPoetryLock(path: string, wanted: Wanted): Promise<Proj
   const sets =
     manifest?.sets.map((set) => (set.kind === 'extra' ? { ...set, inMarkers: normalName(set.name) } : set)) ?? []
   const groupNames = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
-  const groups = manifest && wanted.runner?.tool === 'poetry' ? defaultGroups(project, groupNames, wanted.runner) : []
-  const file = packagesOf({ packages, needs, sets, python }, { ...wanted, groups: [...wanted.groups, ...groups] })
+  const groups =
+    manifest && wanted.runner?.tool === 'poetry' ? defaultGroups(pyprojectPath, groupNames, wanted.runner) : []
+  const file = packagesFromLock({ packages, needs, sets, python }, { ...wanted, groups: [...wanted.groups, ...groups] })
   const requiredSets = file.chosen?.filter((label) => !groups.some((name) => label === `group ${name}`))
-  refuseStale(packages, manifest === undefined ? needs : needsWith(manifest, requiredSets), 'poetry lock')
+  refuseStale(packages, manifest === undefined ? needs : dependenciesWithSets(manifest, requiredSets), 'poetry lock')
   const hash = metadata?.['content-hash']
-  if (manifest !== undefined && hash !== undefined && !hasContentHash(project, hash))
+  if (manifest !== undefined && hash !== undefined && !hasContentHash(pyprojectPath, hash))
     file.changes = ['poetry.lock is out of date, run `poetry lock`: pyproject.toml has changed']
   const { indexUses } = new Sources(dirname(path))
   return {
@@ -93,7 +94,7 @@ function toLockedPackage(row: z.infer<typeof Package>, files: ReadonlyArray<z.in
     name,
     version,
     needs: Object.entries(row.dependencies).flatMap(([each, entries]) =>
-      entries.flatMap((constraint) => needsOf(row, each, constraint))
+      entries.flatMap((constraint) => toLockDependencies(row, each, constraint))
     ),
     files: files.map(({ file, hash }) => ({ name: file, sha256: /^sha256:([0-9a-f]{64})$/.exec(hash)?.[1] ?? '' })),
     from: packageOrigin(row),
@@ -104,11 +105,11 @@ function toLockedPackage(row: z.infer<typeof Package>, files: ReadonlyArray<z.in
 }
 
 /** An optional dependency is needed only by the extras that list it. */
-function needsOf(
+function toLockDependencies(
   row: z.infer<typeof Package>,
   name: string,
   { version, markers, extras, optional }: PoetryConstraint
-): Need[] {
+): LockDependency[] {
   const marker = markers?.replaceAll(/\s+and\s+extra\s*==\s*["'][^"']*["']|extra\s*==\s*["'][^"']*["']\s+and\s+/g, '')
   const need = {
     name,

@@ -7,7 +7,14 @@ import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseRequirements } from '../packages/requirements.ts'
 import { indexId } from '../packages/optional-requirements.ts'
-import { constraintsAmong, type Declared, hashesIn, type IndexUse, isVendor, type ProjectFile } from './declared.ts'
+import {
+  constraintsAmong,
+  type DeclaredPackage,
+  hashesIn,
+  type IndexUse,
+  isVendor,
+  type ProjectFile
+} from './declared.ts'
 import { checkHash, download, openServer, withLogin } from './fetch/downloads.ts'
 import { runUv } from './fetch/local-uv.ts'
 import { isOfVersion, isWheelForProviders } from './fetch/release-files.ts'
@@ -37,7 +44,7 @@ export class PrivateIndexes {
   }
 
   /** Fetches a package that is pinned to an index. */
-  async fetchPinned(declared: Declared, url: string): Promise<Declared> {
+  async fetchPinned(declared: DeclaredPackage, url: string): Promise<DeclaredPackage> {
     const configured = this.#file.indexUses?.find((each) => indexId(each.url) === indexId(url))
     const index = configured ?? { url, role: URL.canParse(url) ? 'explicit' : 'links' }
     await this.#refuseMirror(index)
@@ -53,9 +60,9 @@ export class PrivateIndexes {
    * Fetches every package that uv resolves from the searched indexes.
    * @param lines the requirements to install, in the form that is valid on this machine
    */
-  async fetchSearched(lines: readonly string[], packages: readonly Declared[]): Promise<Declared[]> {
+  async fetchSearched(lines: readonly string[], packages: readonly DeclaredPackage[]): Promise<DeclaredPackage[]> {
     for (const index of this.searched) await this.#refuseMirror(index)
-    const fetched: Declared[] = []
+    const fetched: DeclaredPackage[] = []
     for (const { name, version, from } of await this.#resolve(lines, this.searched)) {
       const index = this.searched.find((each) => indexId(this.#address(each)) === indexId(from))
       if (index === undefined) continue
@@ -84,22 +91,22 @@ export class PrivateIndexes {
     version: string,
     hashes: string[],
     marker?: string
-  ): Promise<Pick<Declared, 'supplied' | 'sentFrom'>> {
+  ): Promise<Pick<DeclaredPackage, 'supplied' | 'sentFrom'>> {
     using server = this.#open(index)
     const files = (await server.list(name, AbortSignal.timeout(TIMEOUT_MS))).filter(
       ({ filename }) => isOfVersion(filename, version) && (isWheelForProviders(filename) || !filename.endsWith('.whl'))
     )
     const { id, folder } = await this.#store.add(async (targetDir) => {
-      let kept = 0
+      let verifiedCount = 0
       for (const { filename, url } of files) {
         const file = join(targetDir, basename(filename))
         await download(server, url, file)
         await checkHash(file, hashes).then(
-          () => kept++,
+          () => verifiedCount++,
           async () => await rm(file)
         )
       }
-      if (kept === 0)
+      if (verifiedCount === 0)
         throw new Error(
           `it has no file of ${name} ${version} ${files.length === 0 ? 'for Linux' : 'with the locked hash'}`
         )

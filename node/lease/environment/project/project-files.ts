@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
 import { searchableText } from '../../../core/disk/text-file.ts'
 import type { Reader } from './declared.ts'
-import type { Wanted } from './extras.ts'
+import type { DependencySelection } from './extras.ts'
 import { declaresNothing, mergeFiles } from './merged-files.ts'
-import { provides } from './program/python-modules.ts'
+import { packageProvides } from './program/python-modules.ts'
 
 /** Readers are imported lazily, so that programs without such files start no slower. */
 export type FileReader = readonly [name: string, load: () => Promise<Reader>]
@@ -51,20 +51,20 @@ const UNSUPPORTED_LOCKS = ['pdm.lock', 'pixi.lock', 'requirements.lock', 'conda-
 export async function projectFiles(
   dir: string,
   names: ReadonlySet<string>,
-  wanted: Omit<Wanted, 'uses'>
+  wanted: Omit<DependencySelection, 'uses'>
 ): Promise<FileReader[]> {
-  const all = await withWorkspaceLock(dir, filesAmong(names, wanted))
+  const all = await withWorkspaceLock(dir, readersFor(names, wanted))
   // `poetry run` uses its own lock file, even if the directory has others.
   const runnerPriority = ([name]: FileReader): number => Number(name.endsWith(`${wanted.runner?.tool}.lock`))
   return all.toSorted((a, b) => runnerPriority(b) - runnerPriority(a))
 }
 
-export async function unreadFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
+export async function findUnsupportedFile(dir: string, names: ReadonlySet<string>): Promise<string | undefined> {
   for (const [name, declares] of UNSUPPORTED_FILES) if (declares.test(await textOf(dir, name))) return name
   return names.has('requirements.txt') ? undefined : UNSUPPORTED_LOCKS.find((name) => names.has(name))
 }
 
-export function whyUnread(error: unknown): string {
+export function describeReadError(error: unknown): string {
   if ((error as Error).name === 'ZodError') return 'it has an unexpected format'
   return ((error as Error).message.split('\n')[0] ?? '').trim()
 }
@@ -83,43 +83,46 @@ async function withWorkspaceLock(dir: string, readers: FileReader[]): Promise<Fi
 }
 
 /** Wraps a reader so that it also merges in the packages of the first existing file in `others`. */
-function mergingWith(readList: Reader, others: readonly string[]): Reader {
+function mergingWith(readMainFile: Reader, others: readonly string[]): Reader {
   return async (path, wanted) => {
-    const list = await readList(path, wanted)
+    const mainFile = await readMainFile(path, wanted)
     const dir = dirname(path)
-    const readers = filesAmong(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
+    const readers = readersFor(new Set(others.filter((name) => existsSync(join(dir, name)))), wanted)
     const [from, load] = readers[0] ?? []
-    // With `-e .`, the list has the project's dependencies already.
+    // With `-e .`, the main file already includes the project's dependencies.
     const includesProject =
-      list.isComplete !== true && wanted.runner === undefined && list.packages.some(({ folder }) => folder === '.')
-    if (from === undefined || load === undefined || includesProject || declaresNothing(list.packages)) return list
-    const isListed = (use: string): boolean => list.packages.some(({ name }) => provides(name, use))
-    const uses = list.isComplete ? wanted.uses.filter((use) => !isListed(use)) : []
+      mainFile.isComplete !== true &&
+      wanted.runner === undefined &&
+      mainFile.packages.some(({ folder }) => folder === '.')
+    if (from === undefined || load === undefined || includesProject || declaresNothing(mainFile.packages))
+      return mainFile
+    const isListed = (use: string): boolean => mainFile.packages.some(({ name }) => packageProvides(name, use))
+    const uses = mainFile.isComplete ? wanted.uses.filter((use) => !isListed(use)) : []
     try {
-      const isRunnersFile = wanted.runner?.tool === 'uv' && from === 'pyproject.toml' && list.isComplete !== true
+      const isUvRunManifest = wanted.runner?.tool === 'uv' && from === 'pyproject.toml' && mainFile.isComplete !== true
       const other = await (await load())(join(dir, from), {
         ...wanted,
         uses,
-        env: isRunnersFile ? wanted.env : undefined
+        env: isUvRunManifest ? wanted.env : undefined
       })
-      if (isRunnersFile && !declaresNothing(other.packages))
-        return { ...mergeFiles(other, list, basename(path)), alsoFrom: [from] }
+      if (isUvRunManifest && !declaresNothing(other.packages))
+        return { ...mergeFiles(other, mainFile, basename(path)), alsoFrom: [from] }
       // Building the project to get its dependencies would add seconds to every job.
-      const skipsBuild = list.isComplete || /["'](\.\/)?requirements\.txt/.test(await textOf(dir, 'setup.py'))
+      const skipsBuild = mainFile.isComplete || /["'](\.\/)?requirements\.txt/.test(await textOf(dir, 'setup.py'))
       return mergeFiles(
-        list,
+        mainFile,
         { ...other, packages: other.packages.filter(({ folder }) => !skipsBuild || folder !== '.') },
         from
       )
     } catch (error) {
       if (wanted.extras.length + wanted.groups.length > 0) throw error
       // The later check of the job's packages reports the unreadable file.
-      return list
+      return mainFile
     }
   }
 }
 
-function filesAmong(names: ReadonlySet<string>, { extras, groups }: Omit<Wanted, 'uses'>): FileReader[] {
+function readersFor(names: ReadonlySet<string>, { extras, groups }: Omit<DependencySelection, 'uses'>): FileReader[] {
   return READERS.filter(
     ([name]) => names.has(name) && (extras.length + groups.length === 0 || SUPPORTS_EXTRAS.test(name))
   )

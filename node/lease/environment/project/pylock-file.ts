@@ -6,9 +6,9 @@ import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import { FROM_GIT, FROM_URL, projectItself, localPackage, type ProjectFile, pytorchOptions } from './declared.ts'
-import { chooseSets, type PackageSet, setLabel, type Wanted } from './extras.ts'
-import { declaredOf, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
-import { acceptsPython, holds, type Platform, PLATFORMS, markerOf } from './platforms.ts'
+import { chooseSets, type PackageSet, setLabel, type DependencySelection } from './extras.ts'
+import { toDeclaredPackages, fileNameOf, isForLinux, type LockedPackage } from './lock-graph.ts'
+import { acceptsPython, evaluateMarker, type Platform, PLATFORMS, markerOf } from './platforms.ts'
 
 const FileLocation = z.looseObject({
   url: z.string().optional(),
@@ -48,7 +48,7 @@ const PYPI_FILE = /\/packages\/[0-9a-f]{2}\/[0-9a-f]{2}\/[0-9a-f]{60}\//
 const MAX_MARKER_CHARS = 400
 const SET_MARKER = /["']([^"']+)["']\s*(not\s+)?in\s+(extras|dependency_groups)\b/g
 
-export async function readPylock(path: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readPylock(path: string, wanted: DependencySelection): Promise<ProjectFile> {
   const file = packagesOfPylock(readTextFile(path), wanted)
   const requestedSets = [
     ...wanted.extras.map((name) => ['extra', name]),
@@ -60,26 +60,26 @@ export async function readPylock(path: string, wanted: Wanted): Promise<ProjectF
 }
 
 /** Extras and groups that the lock lacks are left to `pyproject.toml`. */
-export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
+export function packagesOfPylock(text: string, wanted: DependencySelection): ProjectFile {
   const lock = Pylock.parse(parseToml(text))
   const chosen = chosenSets(lock, wanted)
   const allowed = PLATFORMS.filter(({ python }) => acceptsPython(lock['requires-python'], python))
   const platforms = allowed.length === 0 ? PLATFORMS : allowed
   const rows = lock.packages.flatMap((row) => {
     const marker = resolveSetMarkers(row.marker, lock, chosen)
-    const on = platforms.filter((platform) => marker === '' || holds(marker, platform))
+    const on = platforms.filter((platform) => marker === '' || evaluateMarker(marker, platform))
     // Only the provider knows its Python patch version, so markers that test it are passed on unchanged.
-    const isKept = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
+    const keepsMarker = /["']3\.\d+\.\d/.test(marker) && marker.length <= MAX_MARKER_CHARS
     return on.length === 0
       ? []
-      : { locked: toLockedPackage(row), marker: isKept ? marker : markerOf(on, platforms), on }
+      : { locked: toLockedPackage(row), marker: keepsMarker ? marker : markerOf(on, platforms), on }
   })
   // `pip lock` lists the wheels of one Python and one system, without saying which.
   const supportedPlatforms = platforms.filter((each) =>
     rows.every(({ locked, on }) => !on.includes(each) || hasInstallableFile(locked, each))
   )
   return {
-    packages: declaredOf(rows),
+    packages: toDeclaredPackages(rows),
     options: rows.flatMap(({ locked }) => pytorchOptions(locked.index)),
     isLocked: true,
     isComplete: true,
@@ -92,10 +92,10 @@ export function packagesOfPylock(text: string, wanted: Wanted): ProjectFile {
 }
 
 /** The labels of the lock's extras and groups that are installed, besides its default groups. */
-function chosenSets(lock: Pylock, wanted: Wanted): string[] {
+function chosenSets(lock: Pylock, wanted: DependencySelection): string[] {
   const namesWith = (...chosen: string[]): Set<string> => {
     const isSelected = ({ marker }: Package): boolean =>
-      marker === '' || PLATFORMS.some((platform) => holds(resolveSetMarkers(marker, lock, chosen), platform))
+      marker === '' || PLATFORMS.some((platform) => evaluateMarker(resolveSetMarkers(marker, lock, chosen), platform))
     return new Set(lock.packages.filter(isSelected).map(({ name }) => name))
   }
   const setsOf = (kind: PackageSet['kind'], names: string[]): PackageSet[] =>

@@ -5,13 +5,13 @@ import { parse as parseToml } from 'smol-toml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { logicalLines, normalName } from '../packages/requirements.ts'
-import { excluding } from '../packages/optional-requirements.ts'
-import { type Declared, isVendor, projectItself, type ProjectFile } from './declared.ts'
-import { chooseSets, type Runner, setLabel, type Wanted } from './extras.ts'
-import type { LockedSet, Need } from './lock-graph.ts'
+import { exclusionOverride } from '../packages/optional-requirements.ts'
+import { type DeclaredPackage, isVendor, projectItself, type ProjectFile } from './declared.ts'
+import { chooseSets, type Runner, setLabel, type DependencySelection } from './extras.ts'
+import type { LockedSet, LockDependency } from './lock-graph.ts'
 import { pythonWithin } from './platforms.ts'
 import { type PoetryConstraint, PoetryTable, rangeOf } from './poetry-constraints.ts'
-import { declaredBy, dynamicProject, hasSetupDependencies } from './requirement.ts'
+import { parseDependencyLine, dynamicProject, hasSetupDependencies } from './requirement.ts'
 import { type PackageSource, Sources, workspaceAbove } from './sources.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
 
@@ -65,7 +65,7 @@ const Pyproject = z.looseObject({
 })
 
 /** A dependency, both as a requirement line and as fields for looking it up in a lock. */
-interface Dependency extends Need {
+interface Dependency extends LockDependency {
   line: string
   /** Its entry in Poetry's table. */
   entry?: PackageSource
@@ -89,7 +89,7 @@ function readProject(path: string): z.infer<typeof Pyproject> {
 export function projectNeeds(path: string): ProjectNeeds {
   const { project, tool, 'dependency-groups': groups } = readProject(path)
   const { pdm, poetry, setuptools, uv } = tool ?? {}
-  const { python, ...table } = poetry?.dependencies ?? {}
+  const { python, ...poetryTable } = poetry?.dependencies ?? {}
   const rawName = project?.name ?? poetry?.name
   const name = rawName === undefined ? undefined : normalName(rawName)
   const extras = project?.['optional-dependencies'] ?? {}
@@ -99,23 +99,23 @@ export function projectNeeds(path: string): ProjectNeeds {
     seen.add(lines)
     return lines.flatMap((line) => {
       if (typeof line !== 'string') return expand(entryOf(groups, line['include-group']), seen)
-      const need = needOf(line)
+      const need = parseDependency(line)
       if (need.name === name) return need.extras?.flatMap((extra) => expand(entryOf(extras, extra), seen)) ?? []
       // Poetry 2 keeps the source of such a dependency in its own table.
-      const [entry] = entryOf(table, need.name) ?? []
+      const [entry] = entryOf(poetryTable, need.name) ?? []
       return [{ ...need, ...(entry && { entry }) }]
     })
   }
   const poetryDependencies = (
-    entries: typeof table,
+    entries: typeof poetryTable,
     isIncluded = (_: PoetryConstraint, _name: string): boolean => true
   ): Dependency[] =>
     Object.entries(entries).flatMap(([key, all]) =>
       all.flatMap((each) => (isIncluded(each, key) ? fromPoetry(key, each) : []))
     )
   const poetryExtraDependencies = (names: readonly string[]): Dependency[] =>
-    poetryDependencies(table, (_, key) => names.some((each) => normalName(each) === normalName(key)))
-  const parts: Array<readonly [LockedSet['kind'], string, Dependency[]]> = [
+    poetryDependencies(poetryTable, (_, key) => names.some((each) => normalName(each) === normalName(key)))
+  const setEntries: Array<readonly [LockedSet['kind'], string, Dependency[]]> = [
     ...Object.entries(extras).map(([key, lines]) => ['extra', key, expand(lines)] as const),
     ...Object.entries(poetry?.extras ?? {}).map(
       ([key, names]) => ['extra', key, poetryExtraDependencies(names)] as const
@@ -134,27 +134,30 @@ export function projectNeeds(path: string): ProjectNeeds {
     )
   ]
   const dev = [...expand(uv?.['dev-dependencies']), ...poetryDependencies(poetry?.['dev-dependencies'] ?? {})]
-  if (dev.length > 0) parts.push(['group', 'dev', dev])
-  const inSets = new Set(parts.flatMap(([, , needs]) => needs.map((each) => each.name)))
+  if (dev.length > 0) setEntries.push(['group', 'dev', dev])
+  const namesInSets = new Set(setEntries.flatMap(([, , needs]) => needs.map((each) => each.name)))
   // An optional package that no extra lists becomes an extra of its own.
-  for (const each of poetryDependencies(table, ({ optional }, key) => optional && !inSets.has(normalName(key))))
-    parts.push(['extra', each.name, [each]])
+  for (const each of poetryDependencies(
+    poetryTable,
+    ({ optional }, key) => optional && !namesInSets.has(normalName(key))
+  ))
+    setEntries.push(['extra', each.name, [each]])
   const dynamic = [setuptools?.dynamic?.dependencies?.file ?? []]
     .flat()
     .flatMap((file) => logicalLines(readTextFile(join(dirname(path), file))))
     .flatMap(({ text }) => (text.startsWith('-') ? [] : text))
   const listedDependencies = expand([...(project?.dependencies ?? []), ...dynamic])
-  const inExtras = new Set(Object.values(extras).flatMap((lines) => expand(lines).map((each) => each.name)))
+  const namesInExtras = new Set(Object.values(extras).flatMap((lines) => expand(lines).map((each) => each.name)))
   const isOnlyInPoetryTable = (key: string): boolean =>
-    !inExtras.has(key) && !listedDependencies.some((each) => each.name === key)
+    !namesInExtras.has(key) && !listedDependencies.some((each) => each.name === key)
   return {
     name,
     needs: [
       ...listedDependencies,
-      ...poetryDependencies(table, ({ optional }, key) => !optional && isOnlyInPoetryTable(normalName(key)))
+      ...poetryDependencies(poetryTable, ({ optional }, key) => !optional && isOnlyInPoetryTable(normalName(key)))
     ],
-    sets: [...Map.groupBy(parts, ([kind, key]) => `${kind} ${key}`).values()].map((sameSet) => {
-      const [[kind, key]] = sameSet as [(typeof parts)[number]]
+    sets: [...Map.groupBy(setEntries, ([kind, key]) => `${kind} ${key}`).values()].map((sameSet) => {
+      const [[kind, key]] = sameSet as [(typeof setEntries)[number]]
       return {
         kind,
         name: key,
@@ -171,7 +174,7 @@ export function projectNeeds(path: string): ProjectNeeds {
  * Returns a project's dependencies, including those of the chosen extras and groups.
  * @param chosen labels such as `extra plots`
  */
-export function needsWith({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Dependency[] {
+export function dependenciesWithSets({ needs, sets }: ProjectNeeds, chosen: readonly string[] = []): Dependency[] {
   const selectedSets = sets.filter((set) => chosen.map(normalName).includes(normalName(setLabel(set))))
   return [...needs, ...selectedSets.flatMap((set): Dependency[] => set.needs)]
 }
@@ -199,7 +202,7 @@ export function refuseBuildSources(dir: string): void {
   const path = join(dir, 'pyproject.toml')
   if (!existsSync(path)) return
   const sources = new Sources(dir)
-  const needs = readProject(path)['build-system']?.requires.flatMap((line) => declaredBy(line, dir)) ?? []
+  const needs = readProject(path)['build-system']?.requires.flatMap((line) => parseDependencyLine(line, dir)) ?? []
   const customSourced = needs
     .flatMap((each) => sources.place(each, []))
     .find(({ problem, indexes: { pinned } = {} }) => problem ?? (pinned && !isVendor(pinned)))
@@ -208,7 +211,7 @@ export function refuseBuildSources(dir: string): void {
 }
 
 /** Whether the project's dependencies are known only after building it. */
-function hasDynamicNeeds(path: string, { extras }: Wanted): boolean {
+function hasDynamicNeeds(path: string, { extras }: DependencySelection): boolean {
   const { project, tool } = readProject(path)
   if (Object.keys(tool?.poetry?.dependencies ?? {}).length > 0) return false
   if (project === undefined) return hasSetupDependencies(dirname(path))
@@ -217,10 +220,10 @@ function hasDynamicNeeds(path: string, { extras }: Wanted): boolean {
 }
 
 /** Reads a project without a lock. */
-export async function readPyproject(path: string, wanted: Wanted): Promise<ProjectFile> {
+export async function readPyproject(path: string, wanted: DependencySelection): Promise<ProjectFile> {
   const dir = dirname(path)
   const { name, needs, sets, python } = projectNeeds(path)
-  const namesOf = (entries: readonly Need[]): string[] => entries.map((each) => each.name)
+  const namesOf = (entries: readonly LockDependency[]): string[] => entries.map((each) => each.name)
   const groups = defaultGroups(
     path,
     sets.flatMap((set) => (set.kind === 'group' ? set.name : [])),
@@ -246,35 +249,37 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
   )
   const chosen = selectedSets.map(setLabel)
   const sources = new Sources(dir)
-  const withSources = ({ line, entry }: Dependency): Declared[] =>
-    declaredBy(line, dir).flatMap((each) => sources.place(each, chosen, entry))
+  const withSources = ({ line, entry }: Dependency): DeclaredPackage[] =>
+    parseDependencyLine(line, dir).flatMap((each) => sources.place(each, chosen, entry))
   // In a workspace, uv reads these settings from its root.
   const { uv } = readProject(join(workspaceAbove(dir)[0] ?? dir, 'pyproject.toml')).tool ?? {}
   // A workspace root that is not a project itself installs all its members.
-  if (name === undefined) needs.push(...sources.members.map(needOf))
+  if (name === undefined) needs.push(...sources.members.map(parseDependency))
   const constraints = uv?.['constraint-dependencies'] ?? []
   const excluded = (uv?.['exclude-dependencies'] ?? []).flatMap((each) =>
-    typeof each === 'string' ? excluding(each) : []
+    typeof each === 'string' ? exclusionOverride(each) : []
   )
   const overrides = [...(uv?.['override-dependencies'] ?? []), ...excluded].flatMap((line) =>
-    typeof line === 'string' ? needOf(line) : []
+    typeof line === 'string' ? parseDependency(line) : []
   )
   const overridesOf = Map.groupBy(overrides, (each) => each.name)
   const packages = [...needs, ...selectedSets.flatMap((set): Dependency[] => set.needs)]
     .flatMap((need) => overridesOf.get(need.name) ?? need)
     .flatMap(withSources)
   // Constraints and overrides can set the source of a transitive dependency.
-  const sourced = [...constraints.flatMap((line) => declaredBy(line, dir)), ...overrides.flatMap(withSources)]
-  const mentioned = sourced.flatMap((each): Declared[] => {
+  const sourced = [...constraints.flatMap((line) => parseDependencyLine(line, dir)), ...overrides.flatMap(withSources)]
+  const transitiveWithSources = sourced.flatMap((each): DeclaredPackage[] => {
     if (each.problem !== undefined) return [{ ...each, isMention: true }]
     return each.indexes?.pinned === undefined || packages.some((other) => other.name === each.name) ? [] : [each]
   })
   // On a provider, an override would also replace the package's source, so packages with a source get none.
   const namesWithSource = new Set(
-    [...packages, ...mentioned].flatMap((each) => ((each.problem ?? each.indexes) === undefined ? [] : each.name))
+    [...packages, ...transitiveWithSources].flatMap((each) =>
+      (each.problem ?? each.indexes) === undefined ? [] : each.name
+    )
   )
   const file = {
-    packages: [...packages, ...mentioned, ...sources.nonIndexPackages(chosen), ...projectPackage],
+    packages: [...packages, ...transitiveWithSources, ...sources.nonIndexPackages(chosen), ...projectPackage],
     indexUses: sources.indexUses,
     options: [...sources.options, ...constraints.flatMap((line) => (/[@[]/.test(line) ? [] : `-c ${line}`))],
     overrides: overrides.flatMap((each) =>
@@ -294,7 +299,7 @@ export async function readPyproject(path: string, wanted: Wanted): Promise<Proje
  * Converts a call of one of the project's entry point scripts into a `python -c` command, since the script exists only
  * where the project is installed. Returns undefined for any other command.
  */
-export function scriptOf(dir: string, [name = '', ...args]: readonly string[]): string[] | undefined {
+export function entryPointCommand(dir: string, [name = '', ...args]: readonly string[]): string[] | undefined {
   try {
     const { project, tool } = readProject(join(dir, 'pyproject.toml'))
     const scripts = { ...tool?.poetry?.scripts, ...project?.scripts }
@@ -312,7 +317,7 @@ function entryOf<T>(table: Readonly<Record<string, T>>, name: string): T | undef
   return Object.entries(table).find(([key]) => normalName(key) === normalName(name))?.[1]
 }
 
-function needOf(line: string): Dependency {
+function parseDependency(line: string): Dependency {
   const [withoutMarker = '', marker] = line.split(';', 2)
   const extras = /\[([^\]]*)\]/
     .exec(withoutMarker)?.[1]

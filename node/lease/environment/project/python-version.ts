@@ -75,7 +75,7 @@ export async function projectPython(dir: string): Promise<ProjectPython> {
         allowed.length === LOCKED_PYTHONS.length &&
         (name === '.python-version' || (nearestFolder ?? folder) === folder)
       )
-        found.unmet ??= { from: relative(dir, path), why: whyUnmet(range) }
+        found.unmet ??= { from: relative(dir, path), why: unsupportedPythonReason(range) }
       if (range !== undefined) nearestFolder ??= folder
     }
   const [python, ...others] = allowed
@@ -99,11 +99,11 @@ export async function declaredPythons(dir: string): Promise<Array<{ from: string
 /** What the inline metadata of a script asks for. */
 export function scriptPython(from: string, range: string): ProjectPython {
   const [python, ...others] = LOCKED_PYTHONS.filter((minor) => acceptsPython(range, minor))
-  if (python === undefined) return { unmet: { from, why: whyUnmet(range) } }
+  if (python === undefined) return { unmet: { from, why: unsupportedPythonReason(range) } }
   return pythonWithin(range) === undefined ? {} : { python, others }
 }
 
-function whyUnmet(range: string | undefined): string {
+function unsupportedPythonReason(range: string | undefined): string {
   const supportedRange = `${LOCKED_PYTHONS[0]} to ${LOCKED_PYTHONS.at(-1)}`
   return `it asks for Python ${range}, and providers run ${supportedRange}; use --image for another version`
 }

@@ -6,7 +6,7 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName, parseRequirements, type Requirement } from '../packages/requirements.ts'
 import {
   withExtrasAndMarkerOf,
-  type Declared,
+  type DeclaredPackage,
   FROM_GIT,
   FROM_URL,
   hashesIn,
@@ -14,7 +14,7 @@ import {
   localPackage,
   type Origin
 } from './declared.ts'
-import { holds, PLATFORMS } from './platforms.ts'
+import { evaluateMarker, PLATFORMS } from './platforms.ts'
 
 export const ARCHIVE = /\.(whl|zip|tar\.\w+|tgz)$/
 /**
@@ -24,11 +24,11 @@ const RELEASE_FILE = /^(?!.*\/(archive|tarball|zipball)\/).*-\d[^/\\]*\.(whl|zip
 const SUBDIRECTORY = /[#&]subdirectory=([^&]+)/
 const PYTHON_MARKER = /\bpython_(?:full_)?version\b/
 /** A project whose dependencies are known only after building it, as with `setup.py`. */
-export function dynamicProject(dir: string, extras: readonly string[]): Declared {
+export function dynamicProject(dir: string, extras: readonly string[]): DeclaredPackage {
   const name = nameInFolder(dir)
   const origin = { path: '.', extras: [...extras] }
   return {
-    ...projectItself(normalName(name ?? nameOfFile(resolve(dir)))),
+    ...projectItself(normalName(name ?? packageNameFromPath(resolve(dir)))),
     origin,
     ...(name === undefined ? { isGuess: true } : {})
   }
@@ -50,14 +50,15 @@ export interface PipLineOptions {
 }
 
 /** Parses one line. Returns an empty list if its marker excludes all provider platforms. */
-export function declaredBy(line: string, dir: string, { isForPip }: PipLineOptions = {}): Declared[] {
+export function parseDependencyLine(line: string, dir: string, { isForPip }: PipLineOptions = {}): DeclaredPackage[] {
   const requirement = requirementOf(line)
   const marker = (requirement?.text ?? line).split(requirement === undefined ? /\s;|;\s/ : ';')[1]
   const canEvaluateMarker = marker !== undefined && !(isForPip === true && PYTHON_MARKER.test(marker))
-  if (canEvaluateMarker && !PLATFORMS.some((platform) => holds(marker, platform))) return []
+  if (canEvaluateMarker && !PLATFORMS.some((platform) => evaluateMarker(marker, platform))) return []
   if (requirement === undefined) return [withExtrasAndMarkerOf(parseUrlOrPath(line, dir), line)]
   const { name, version, hashes } = requirement
-  // PyPI has no builds such as 2.9.0+cu126.
+  // With hashes or a local version such as 2.9.0+cu126, which PyPI does not have, only that exact file or build will
+  // do. An empty `indexes` expresses this.
   return [{ name, line, indexes: hashes.length > 0 || version.includes('+') ? {} : undefined }]
 }
 
@@ -70,7 +71,7 @@ export function requirementOf(line: string): Requirement | undefined {
 }
 
 /** Parses a line with a URL or path. URLs can contain passwords, so messages must never include them. */
-function parseUrlOrPath(line: string, dir: string): Declared {
+function parseUrlOrPath(line: string, dir: string): DeclaredPackage {
   const [, nameBeforeUrl, rest = line] = /^([\w.-]+)\s*(?:\[[^\]]*\])?\s*@\s*(.*)$/.exec(line) ?? []
   const [address = ''] = rest.split(/\s+;|;\s|\s+--/)
   const path = address.replace(/[?#].*$|\[[^\]]*\]$/, '').replace(/^file:(\/\/)?/, '')
@@ -78,7 +79,7 @@ function parseUrlOrPath(line: string, dir: string): Declared {
   const guess = explicitName === undefined && !RELEASE_FILE.test(path) ? { isGuess: true as const } : {}
   if (/^[a-z][a-z+]+:\/\/|^git[+@]/i.test(path)) {
     const last = SUBDIRECTORY.exec(address)?.[1] ?? path.replace(/(?<=\/\/[^/]*\/.*)@.*$/, '')
-    const name = normalName(explicitName ?? nameOfFile(last))
+    const name = normalName(explicitName ?? packageNameFromPath(last))
     return {
       name,
       line: '',
@@ -95,12 +96,16 @@ function parseUrlOrPath(line: string, dir: string): Declared {
       hashes: hashesIn(line)
     }
     return {
-      ...localPackage(normalName(name ?? nameOfFile(resolve(dir, path))), path),
+      ...localPackage(normalName(name ?? packageNameFromPath(resolve(dir, path))), path),
       origin,
       ...(name === undefined ? guess : {})
     }
   }
-  return { name: nameOfFile(/^[\w.-]*/.exec(line)?.[0] ?? ''), line: '', problem: 'providers do not accept its line' }
+  return {
+    name: packageNameFromPath(/^[\w.-]*/.exec(line)?.[0] ?? ''),
+    line: '',
+    problem: 'providers do not accept its line'
+  }
 }
 
 /** Undefined for version control systems other than git. */
@@ -113,7 +118,7 @@ function remoteOrigin(address: string, line: string): Origin | undefined {
 }
 
 /** `flash-attn` for `…/flash_attn-2.8-cp311-linux_x86_64.whl`, and `tool` for `…/tool.git` or `…/tool/archive/main.zip`. */
-export function nameOfFile(path: string): string {
+export function packageNameFromPath(path: string): string {
   const parts = path.replace(/\/(-\/)?(archive|tarball|zipball)\/.*$/, '').split(/[/\\]/)
   const last = parts.findLast((part) => part !== '') ?? ''
   const name = ARCHIVE.test(last) ? last.replace(ARCHIVE, '').replace(/-v?\d.*$/, '') : last.replace(/\.git$/, '')

@@ -7,7 +7,7 @@ import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
 import {
   withExtrasAndMarkerOf,
-  type Declared,
+  type DeclaredPackage,
   FROM_GIT,
   FROM_URL,
   hashesIn,
@@ -18,7 +18,7 @@ import {
   pytorchOptions,
   TORCH
 } from './declared.ts'
-import { holds, PLATFORMS } from './platforms.ts'
+import { evaluateMarker, PLATFORMS } from './platforms.ts'
 
 const Index = z.looseObject({
   name: z.string().default(''),
@@ -134,7 +134,7 @@ export class Sources {
    * @param chosen the installed extras and groups, such as `extra cpu`
    * @param inlineSource a source given inline on the dependency, as in Poetry
    */
-  place(declared: Declared, chosen: readonly string[], inlineSource?: PackageSource): Declared[] {
+  place(declared: DeclaredPackage, chosen: readonly string[], inlineSource?: PackageSource): DeclaredPackage[] {
     const { name, line } = declared
     if (declared.problem !== undefined) return [declared]
     const applicable = [
@@ -142,11 +142,11 @@ export class Sources {
       ...(this.#byName.get(name) ?? [])
     ].filter(
       ({ marker, extra, group }) =>
-        (marker === undefined || PLATFORMS.some((platform) => holds(marker, platform))) &&
+        (marker === undefined || PLATFORMS.some((platform) => evaluateMarker(marker, platform))) &&
         (extra === undefined || chosen.includes(`extra ${extra}`)) &&
         (group === undefined || chosen.includes(`group ${group}`))
     )
-    const foreign = applicable.flatMap((source) => {
+    const nonIndexEntries = applicable.flatMap((source) => {
       const found = this.#fromNonIndexSource(name, source)
       const [withoutMarker, lineMarker] = line.replace(/\s+--hash.*/, '').split(';')
       const markers = [lineMarker, source.marker].flatMap((each) => (each === undefined ? [] : `(${each.trim()})`))
@@ -154,12 +154,12 @@ export class Sources {
         ? []
         : withExtrasAndMarkerOf(found, markers.length === 0 ? line : `${withoutMarker};${markers.join(' and ')}`)
     })
-    if (foreign.length > 0)
-      return applicable.every(({ marker }) => marker !== undefined) ? foreign : foreign.slice(0, 1)
+    if (nonIndexEntries.length > 0)
+      return applicable.every(({ marker }) => marker !== undefined) ? nonIndexEntries : nonIndexEntries.slice(0, 1)
     // Pin torch to its index. Otherwise providers take the newest version across all indexes, which could be PyPI's.
     const [torch] = TORCH.test(name) ? this.searched : []
     const fallbackIndexes = torch === undefined ? declared.indexes : { pinned: torch }
-    const common = indexesFor(name, this.#sharedIndexes) ?? fallbackIndexes
+    const unpinnedIndexes = indexesFor(name, this.#sharedIndexes) ?? fallbackIndexes
     const pinned = applicable.flatMap(({ index, source, marker }) => {
       const indexName = index ?? source
       if (indexName === undefined) return []
@@ -169,31 +169,31 @@ export class Sources {
       return [{ name, line: marker === undefined || line.includes(';') ? line : `${line} ; ${marker}`, indexes }]
     })
     const isPinnedOnAllPlatforms = pinned.some((each) => each.line === line)
-    return [...pinned, ...(isPinnedOnAllPlatforms ? [] : [{ ...declared, indexes: common }])]
+    return [...pinned, ...(isPinnedOnAllPlatforms ? [] : [{ ...declared, indexes: unpinnedIndexes }])]
   }
 
   /** Updates a package that was locked from PyPI, if the project has since given it another source. */
-  replace(locked: Declared, chosen: readonly string[]): Declared[] {
+  replace(locked: DeclaredPackage, chosen: readonly string[]): DeclaredPackage[] {
     const hasUnconditionalSource = this.#byName.get(locked.name)?.some(({ marker }) => marker === undefined) === true
     if (!hasUnconditionalSource || locked.indexes !== undefined || locked.problem !== undefined) return [locked]
-    const [placed] = this.place({ ...locked, line: locked.line.replace(/ --hash.*/, '') }, chosen)
-    return placed?.problem === undefined && placed?.indexes?.pinned === undefined
+    const [withSource] = this.place({ ...locked, line: locked.line.replace(/ --hash.*/, '') }, chosen)
+    return withSource?.problem === undefined && withSource?.indexes?.pinned === undefined
       ? [locked]
-      : [{ ...locked, ...placed }]
+      : [{ ...locked, ...withSource }]
   }
 
   /**
    * Returns the packages whose source providers cannot install from. No index may serve them as transitive dependencies
    * either.
    */
-  nonIndexPackages(chosen: readonly string[]): Declared[] {
+  nonIndexPackages(chosen: readonly string[]): DeclaredPackage[] {
     return [...this.#byName.keys(), ...this.#members.keys()]
       .flatMap((name) => this.place({ name, line: name }, chosen, {}))
       .filter(({ problem }) => problem !== undefined)
       .map((each) => ({ ...each, isMention: true }))
   }
 
-  #fromNonIndexSource(name: string, source: PackageSource): Declared | undefined {
+  #fromNonIndexSource(name: string, source: PackageSource): DeclaredPackage | undefined {
     const { git, rev, tag, branch, subdirectory, url, path, file, workspace } = source
     if (git !== undefined)
       return {

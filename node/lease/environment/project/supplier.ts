@@ -1,7 +1,7 @@
 /**
  * Supplies the packages that providers' indexes lack, either from the uploaded directory or by fetching them on the
- * requester's machine. A package that cannot be fetched keeps its `problem` or its index, so that an unrelated package
- * of the same name is never installed instead.
+ * requester's machine. A package that cannot be fetched keeps its `problem` (the reason why providers cannot install
+ * it) or its index, so that an unrelated package of the same name is never installed instead.
  */
 import { existsSync, statSync } from 'node:fs'
 import { copyFile, readdir, rm } from 'node:fs/promises'
@@ -13,16 +13,16 @@ import { selectEntries } from '../../../files/archive/select.ts'
 import { SENT_FOLDER, type Supplied } from '../packages/supplied.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import {
-  type Declared,
+  type DeclaredPackage,
   extrasAndMarker,
   hashesIn,
   isVendor,
   type Origin,
-  OWN_PACKAGE,
+  SWARM_CLIENT_PACKAGE,
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
-import { checkHash, download, expandVariables, openServer, safeReason, withLogin } from './fetch/downloads.ts'
+import { checkHash, download, expandVariables, openServer, messageWithoutUrls, withLogin } from './fetch/downloads.ts'
 import { checkOut } from './fetch/git-source.ts'
 import { PrivateIndexes } from './private-indexes.ts'
 import { readPyproject, refuseBuildSources } from './pyproject.ts'
@@ -38,10 +38,16 @@ export interface SupplyOptions {
 const BUILD_FILES = ['pyproject.toml', 'setup.py']
 const REMOTE = /^((https?|ssh|git):\/\/|[\w.-]+@[\w.-]+:)/
 
-/** A package's location in the job (`kind`, `path`) and on this machine (`localPath`). */
+/**
+ * A package's location in the job (`kind`, `path`) and on this machine (`localPath`). The kinds are:
+ * `project`: the working directory itself.
+ * `editable`: a directory inside it.
+ * `sent`: a file or directory that is uploaded separately.
+ * `choice`: an uploaded directory with the files of one package for several platforms.
+ */
 type PackageLocation = Pick<Supplied, 'kind' | 'path'> & { localPath: string; sentFrom?: string }
 
-export async function supply(file: ProjectFile, dir: string, options: SupplyOptions): Promise<ProjectFile> {
+export async function supplyPackages(file: ProjectFile, dir: string, options: SupplyOptions): Promise<ProjectFile> {
   await using store = new SourceStore(options.env)
   return await new Supplier(file, resolve(dir), options, store).run()
 }
@@ -52,7 +58,7 @@ class Supplier {
   readonly #options: SupplyOptions
   readonly #store: SourceStore
   /** A locally valid requirement line for each supplied package. */
-  readonly #lines = new Map<Declared, string>()
+  readonly #lines = new Map<DeclaredPackage, string>()
   readonly #checkouts = new Map<string, PackageLocation>()
   #uploadedFiles: Promise<string[]> | undefined
 
@@ -68,7 +74,7 @@ class Supplier {
     const { packages } = this.#file
     // The loop appends dependencies that have their own sources to `packages`.
     for (const each of packages)
-      await this.#supply(each).catch((error: unknown) => this.#withdraw(each, safeReason(error)))
+      await this.#supply(each).catch((error: unknown) => this.#markNotSupplied(each, messageWithoutUrls(error)))
     const indexes = new PrivateIndexes(this.#file, this.#dir, this.#options.env, this.#store)
     for (const each of packages) {
       const { pinned } = each.indexes ?? {}
@@ -107,17 +113,17 @@ class Supplier {
       this.#noteIndexFailure(error)
       for (const each of packages)
         if (each.supplied !== undefined)
-          this.#withdraw(each, `its dependencies may be in a private index, and ${safeReason(error)}`)
+          this.#markNotSupplied(each, `its dependencies may be in a private index, and ${messageWithoutUrls(error)}`)
     }
   }
 
   #noteIndexFailure(error: unknown): void {
     this.#file.notes.push(
-      `packages of a private index were not fetched, so providers must have them: ${safeReason(error)}`
+      `packages of a private index were not fetched, so providers must have them: ${messageWithoutUrls(error)}`
     )
   }
 
-  #withdraw(declared: Declared, why: string): void {
+  #markNotSupplied(declared: DeclaredPackage, why: string): void {
     Object.assign(declared, { supplied: undefined, sentFrom: undefined })
     this.#lines.delete(declared)
     if (declared.indexes !== undefined) declared.indexes = { ...declared.indexes, isFetched: false }
@@ -125,10 +131,11 @@ class Supplier {
     this.#file.notes.push(`${declared.name} cannot be sent with the job: ${why}`)
   }
 
-  async #supply(declared: Declared): Promise<void> {
+  async #supply(declared: DeclaredPackage): Promise<void> {
     const { name, origin, isMention, isGuess } = declared
-    if (origin === undefined || name === 'ray' || name === OWN_PACKAGE) return
+    if (origin === undefined || name === 'ray' || name === SWARM_CLIENT_PACKAGE) return
     const sameName = this.#file.packages.filter((each) => each.name === name)
+    // `isMention` marks a package that has a configured source, but is not itself a dependency.
     const isWanted = origin.isLink === true || sameName.some((each) => each.isMention !== true)
     if (isMention === true && (!isWanted || sameName.some((each) => each.supplied ?? (each.origin && !each.isMention))))
       return
@@ -155,7 +162,7 @@ class Supplier {
   }
 
   /** Adds the dependencies that have their own sources. Providers resolve the rest. */
-  async #addDependencies(parent: Declared, folder: string): Promise<void> {
+  async #addDependencies(parent: DeclaredPackage, folder: string): Promise<void> {
     const path = join(folder, 'pyproject.toml')
     if (!existsSync(path)) return
     const manifest = await readPyproject(path, { extras: parent.origin?.extras ?? [], groups: [], uses: [] })
@@ -165,7 +172,7 @@ class Supplier {
     // An index's name selects the credentials sent to it, so only the user's own files may define one.
     if (checkout === undefined)
       this.#file.indexUses.push(...(manifest.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const })))
-    const hasSource = (each: Declared): boolean =>
+    const hasSource = (each: DeclaredPackage): boolean =>
       !each.isMention && (each.problem ?? each.indexes?.pinned) !== undefined
     for (const each of needs.filter(hasSource)) {
       if (this.#file.packages.some((other) => other.name === each.name && hasSource(other))) continue
@@ -252,7 +259,7 @@ class Supplier {
   }
 
   /** Collects one package's files from the `--find-links` directories. */
-  async #collectFindLinks(sameName: readonly Declared[]): Promise<PackageLocation> {
+  async #collectFindLinks(sameName: readonly DeclaredPackage[]): Promise<PackageLocation> {
     const { id, folder } = await this.#store.add(async (targetDir) => {
       for (const { origin: { path, isLink } = {} } of sameName)
         if (isLink && path !== undefined) await copyFile(resolve(this.#dir, path), join(targetDir, basename(path)))
@@ -273,7 +280,7 @@ class Supplier {
 /**
  * Combines the version ranges that several files give a package, since only one version is uploaded. An exact pin wins.
  */
-function withAllRanges({ name, line }: Declared, all: readonly Declared[]): string {
+function withAllRanges({ name, line }: DeclaredPackage, all: readonly DeclaredPackage[]): string {
   const isPin = (text: string): boolean => /^==[^,*]+$/.test(rangeIn(text))
   const { marker } = extrasAndMarker(line)
   const lines = all.flatMap((each) => (each.name === name && each.line !== '' ? each.line : []))
@@ -284,7 +291,7 @@ function withAllRanges({ name, line }: Declared, all: readonly Declared[]): stri
 }
 
 /** Throws if a fetched package's source refers to the user's environment variables or files, which would leak them. */
-function refuseLocalAccess({ name, origin: { git, url, path } = {}, indexes }: Declared): void {
+function refuseLocalAccess({ name, origin: { git, url, path } = {}, indexes }: DeclaredPackage): void {
   const address = git ?? url ?? indexes?.pinned
   const hasVariable = [address, path].some((each) => each?.includes('${'))
   if (hasVariable || (address !== undefined && !REMOTE.test(address)))

@@ -9,9 +9,9 @@ import * as z from 'zod'
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { readTextFile } from '../../../core/disk/text-file.ts'
 import { normalName } from '../packages/requirements.ts'
-import { excluding } from '../packages/optional-requirements.ts'
+import { exclusionOverride } from '../packages/optional-requirements.ts'
 import {
-  type Declared,
+  type DeclaredPackage,
   FROM_GIT,
   FROM_URL,
   projectItself,
@@ -19,10 +19,17 @@ import {
   type ProjectFile,
   pytorchOptions
 } from './declared.ts'
-import type { Wanted } from './extras.ts'
-import { fileNameOf, type LockedPackage, type LockedSet, type Need, packagesOf, refuseStale } from './lock-graph.ts'
+import type { DependencySelection } from './extras.ts'
+import {
+  fileNameOf,
+  type LockedPackage,
+  type LockedSet,
+  type LockDependency,
+  packagesFromLock,
+  refuseStale
+} from './lock-graph.ts'
 import { Conflicts, conflictsOf } from './uv-conflicts.ts'
-import { defaultGroups, needsWith, projectNeeds } from './pyproject.ts'
+import { defaultGroups, dependenciesWithSets, projectNeeds } from './pyproject.ts'
 import { Sources } from './sources.ts'
 import { withUvExport } from './uv-project.ts'
 
@@ -71,7 +78,7 @@ const UvLock = z.looseObject({
 type Package = z.infer<typeof Package>
 
 /** @param dir the project directory: that of the lock, or of a workspace member */
-export async function readUvLock(path: string, wanted: Wanted, dir = dirname(path)): Promise<ProjectFile> {
+export async function readUvLock(path: string, wanted: DependencySelection, dir = dirname(path)): Promise<ProjectFile> {
   const lock = UvLock.parse(parseToml(readTextFile(path)))
   const isMember = dir !== dirname(path)
   const toProjectPath = (folder: string): string =>
@@ -90,29 +97,32 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
       needs: dependencies.map(({ name, marker, extras }) => ({ name, marker, extras }))
     }))
   ]
-  const project = join(dir, 'pyproject.toml')
-  const hasProject = existsSync(project)
+  const pyprojectPath = join(dir, 'pyproject.toml')
+  const hasProject = existsSync(pyprojectPath)
   const groups = sets.flatMap(({ kind, name }) => (kind === 'group' ? name : []))
   const locked = lock.package.map((row) => toLockedPackage(row, toProjectPath))
   const overriddenNames = [...lock.manifest.overrides.map(({ name }) => name), ...lock.manifest.excludes]
-  const manifest = hasProject ? projectNeeds(project) : undefined
-  const fromGraph = packagesOf(
+  const manifest = hasProject ? projectNeeds(pyprojectPath) : undefined
+  const fromGraph = packagesFromLock(
     {
       packages: locked,
       needs:
         projectPackages.length > 0
-          ? projectPackages.flatMap((each) => each.dependencies.map(needOf))
+          ? projectPackages.flatMap((each) => each.dependencies.map(toLockDependency))
           : roots.map(({ name }) => ({ name })),
       sets: sets.map((set) => ({ ...set, conflicts: conflictsOf(set, lock.conflicts) })),
       python: lock['requires-python']
     },
-    { ...wanted, groups: [...wanted.groups, ...(hasProject ? defaultGroups(project, groups, wanted.runner) : [])] }
+    {
+      ...wanted,
+      groups: [...wanted.groups, ...(hasProject ? defaultGroups(pyprojectPath, groups, wanted.runner) : [])]
+    }
   )
   // A stale `dev` group must not block a job. `uv lock --check` reports it.
   const declaredNeeds =
     manifest === undefined
       ? []
-      : needsWith(
+      : dependenciesWithSets(
           manifest,
           fromGraph.chosen?.filter((label) => label !== 'group dev')
         )
@@ -120,8 +130,8 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
   refuseStale(locked, requiredNeeds, 'uv lock')
   const { env } = wanted
   const paths = lock.package.flatMap(pathOf).map((each) => resolve(dirname(path), each))
-  const facts = { python: lock['requires-python'], paths }
-  const file = env && hasProject ? await withUvExport(fromGraph, facts, { cwd: dir, env }) : fromGraph
+  const lockMetadata = { python: lock['requires-python'], paths }
+  const file = env && hasProject ? await withUvExport(fromGraph, lockMetadata, { cwd: dir, env }) : fromGraph
   // Apply sources that changed after the lock was written, as `uv run` would by updating the lock.
   const sources = hasProject ? new Sources(dir) : undefined
   const packages = file.packages.flatMap((each) => sources?.replace(each, file.chosen ?? []) ?? each)
@@ -150,21 +160,21 @@ export async function readUvLock(path: string, wanted: Wanted, dir = dirname(pat
  * Returns override lines with the locked versions. Providers resolve again, and would otherwise follow other packages'
  * requirements.
  */
-function overridesOf(name: string, packages: readonly Declared[]): string[] {
+function overridesOf(name: string, packages: readonly DeclaredPackage[]): string[] {
   const matching = packages.filter((each) => each.name === name)
-  if (matching.length === 0) return [excluding(name)]
+  if (matching.length === 0) return [exclusionOverride(name)]
   return matching.flatMap(({ line, problem }) => (problem === undefined ? line.replace(/\s+--hash[^]*$/, '') : []))
 }
 
 function setsOf(row: Package, kind: LockedSet['kind']): LockedSet[] {
-  const [locked, named] =
+  const [locked, declaredNames] =
     kind === 'extra'
       ? [row['optional-dependencies'], row.metadata['provides-extras']]
       : [row['dev-dependencies'], Object.keys(row.metadata['requires-dev'])]
-  return [...new Set([...Object.keys(locked), ...named])].map((name) => ({
+  return [...new Set([...Object.keys(locked), ...declaredNames])].map((name) => ({
     kind,
     name,
-    needs: ownValue(locked, name)?.map(needOf) ?? [],
+    needs: ownValue(locked, name)?.map(toLockDependency) ?? [],
     inMarkers: `${kind}-${row.name.length}-${row.name}-${name}`
   }))
 }
@@ -181,7 +191,7 @@ function pathOf(row: Package): string[] {
   return typeof path === 'string' && !/^https?:/.test(path) ? [path] : []
 }
 
-function needOf({ name, version, source, marker, extra }: z.infer<typeof Dependency>): Need {
+function toLockDependency({ name, version, source, marker, extra }: z.infer<typeof Dependency>): LockDependency {
   return { name, version, source: source && JSON.stringify(source), marker, extras: extra }
 }
 
@@ -211,12 +221,12 @@ function toLockedPackage(row: Package, toProjectPath: (folder: string) => string
     sha256: /^sha256:([0-9a-f]{64})$/.exec(file.hash ?? '')?.[1] ?? ''
   }))
   const extraNeeds = Object.entries(row['optional-dependencies']).flatMap(([ofExtra, group]) =>
-    group.map((each) => ({ ...needOf(each), ofExtra }))
+    group.map((each) => ({ ...toLockDependency(each), ofExtra }))
   )
   return {
     name,
     version,
-    needs: [...dependencies.map(needOf), ...extraNeeds],
+    needs: [...dependencies.map(toLockDependency), ...extraNeeds],
     files,
     from: packageOrigin(row, toProjectPath),
     source: JSON.stringify(source),

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { DEFAULT_PYTHON } from '../versions.ts'
-import { NO_SETS, type ProjectFile } from './declared.ts'
-import { safeReason } from './fetch/downloads.ts'
+import { MAIN_DEPENDENCIES_ONLY, type ProjectFile } from './declared.ts'
+import { messageWithoutUrls } from './fetch/downloads.ts'
 import { openExportCache } from './fetch/export-cache.ts'
 import { runUv, type UvRun } from './fetch/local-uv.ts'
-import { holds, PLATFORMS } from './platforms.ts'
+import { evaluateMarker, PLATFORMS } from './platforms.ts'
 import { packagesOfPylock } from './pylock-file.ts'
 
 const EXPORT = ['export', '--format=pylock.toml']
@@ -18,7 +18,7 @@ const STALE_LOCK_REASON = /(?:Resolving despite|Ignoring) existing lockfile:? (.
 type LockStatus = Pick<ProjectFile, 'changes' | 'isStale'>
 
 /** Metadata read from a `uv.lock`. */
-export interface LockFacts {
+export interface LockMetadata {
   /** Its `requires-python`. */
   python: string | undefined
   /** Absolute paths of its packages and indexes on this machine. */
@@ -26,7 +26,11 @@ export interface LockFacts {
 }
 
 /** Replaces the packages that Swarm read from `uv.lock` with uv's export. Keeps them if the export fails. */
-export async function withUvExport(file: ProjectFile, { python, paths }: LockFacts, run: UvRun): Promise<ProjectFile> {
+export async function withUvExport(
+  file: ProjectFile,
+  { python, paths }: LockMetadata,
+  run: UvRun
+): Promise<ProjectFile> {
   const args = [...EXPORT, ...FROZEN, '--no-emit-project', '--no-default-groups', ...extraAndGroupFlags(file)]
   const cache = await openExportCache(args, paths, run)
   const [{ stdout, problem }, lockStatus]: [{ stdout: string; problem?: string }, LockStatus] =
@@ -40,7 +44,7 @@ export async function withUvExport(file: ProjectFile, { python, paths }: LockFac
   if (problem !== undefined) return { ...file, ...lockStatus }
   if (lockStatus.changes === undefined) await cache.keep(stdout)
   const lockedByName = Map.groupBy(file.packages, ({ name }) => name)
-  const exported = packagesOfPylock(stdout, NO_SETS).packages.map((each) => ({
+  const exported = packagesOfPylock(stdout, MAIN_DEPENDENCIES_ONLY).packages.map((each) => ({
     ...each,
     needs: lockedByName.get(each.name)?.flatMap(({ needs = [] }) => needs) ?? []
   }))
@@ -57,7 +61,7 @@ export async function exportScript(path: string, run: UvRun): Promise<ProjectFil
   const { stdout, problem } = await runUv([...EXPORT, script, ...(isLocked ? FROZEN : [])], run)
   if (problem !== undefined) throw new Error(problem)
   const lockStatus = isLocked ? await checkLock(`${basename(path)}.lock`, [script], run) : {}
-  return { ...packagesOfPylock(stdout, NO_SETS), ...lockStatus }
+  return { ...packagesOfPylock(stdout, MAIN_DEPENDENCIES_ONLY), ...lockStatus }
 }
 
 /**
@@ -79,7 +83,7 @@ export async function withUvVersions(file: ProjectFile, settings: readonly strin
   if (problem !== undefined)
     return { ...file, changes: [...(file.changes ?? []), `versions without uv's ${settings.join(', ')}: ${problem}`] }
   const pins = [...stdout.matchAll(/^[\w.-]+==\S+(?: ; ([^#\n]*))?/gm)].flatMap(([line, marker]) =>
-    marker === undefined || PLATFORMS.some((platform) => holds(marker, platform)) ? `-c ${line}` : []
+    marker === undefined || PLATFORMS.some((platform) => evaluateMarker(marker, platform)) ? `-c ${line}` : []
   )
   return { ...file, options: [...file.options, ...pins] }
 }
@@ -91,7 +95,10 @@ async function checkLock(name: string, flags: string[], run: UvRun): Promise<Loc
   const reason = STALE_LOCK_REASON.exec(stderr)?.[1]
   if (reason === undefined)
     return { changes: [`${name} was installed without checking that it is up to date: ${problem}`] }
-  return { isStale: true, changes: [`${name} is out of date, run \`uv lock\`: ${safeReason(new Error(reason))}`] }
+  return {
+    isStale: true,
+    changes: [`${name} is out of date, run \`uv lock\`: ${messageWithoutUrls(new Error(reason))}`]
+  }
 }
 
 function extraAndGroupFlags({ chosen = [] }: ProjectFile): string[] {

@@ -1,6 +1,6 @@
 /** Builds the command lines of `ray start`. They contain no secrets. */
 import { objectStoreBytes, schedulableMemoryBytes } from '../../sandbox/limits.ts'
-import { Inside } from '../../sandbox/spec.ts'
+import { SandboxPaths } from '../../sandbox/spec.ts'
 import type { Limits } from '../../../machine/privileged/verbs.ts'
 import { RayPort } from './ports.ts'
 
@@ -55,7 +55,7 @@ function nodeArguments(options: RayNodeOptions, resources: Record<string, number
   return [
     '--block',
     `--node-ip-address=${nodeIp}`,
-    `--temp-dir=${root}${Inside.temp}`,
+    `--temp-dir=${root}${SandboxPaths.temp}`,
     '--disable-usage-stats',
     '--log-style=record',
     '--log-color=false',

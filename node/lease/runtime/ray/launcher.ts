@@ -6,12 +6,12 @@ import { RayPort } from './ports.ts'
  * frees the CPUs for its startup: with two members on two cores, torchrun prints its first line after 1.3 s instead of
  * 3.0 s. If a rank is a Ray driver, the helpers start as soon as it connects.
  */
-const RANKS_HELPERS_AFTER_S = 5
+const PER_NODE_HELPER_DELAY_S = 5
 /**
  * The helper delay if the program starts while Ray is still starting. The log helper is not delayed, since a short
  * program would exit before seeing its tasks' output.
  */
-const PROGRAM_HELPERS_AFTER_S = 10
+const EARLY_PROGRAM_HELPER_DELAY_S = 10
 
 /** The JSON line that makes the launcher start Ray. It may contain secrets, because it is sent over stdin. */
 export interface StartMessage {
@@ -38,8 +38,9 @@ export interface StartMessage {
 }
 
 /**
- * Builds the input line that makes `plain.py` write the token and report these events. It is not JSON, since importing
- * `json` would double that script's startup time.
+ * Builds the input line for `plain.py`, which takes the launcher's place in a sandbox that has no Ray, or starts it on
+ * demand. The line makes it write the token and report these events. It is not JSON, since importing `json` would
+ * double that script's startup time.
  * @param listen an address to listen on until stdin closes. A connection to it is reported as `wanted`.
  */
 export function plainLine(
@@ -65,11 +66,14 @@ export function launcherDelaysFor({
   onDemand?: boolean
 }): LauncherDelays {
   if (perNode && onDemand) return { helpersAfterS: 0, logsAfterS: 0, givesWay: true }
-  if (perNode) return { helpersAfterS: RANKS_HELPERS_AFTER_S, logsAfterS: RANKS_HELPERS_AFTER_S, givesWay: true }
-  return { helpersAfterS: programAhead ? PROGRAM_HELPERS_AFTER_S : 0, logsAfterS: 0, givesWay: false }
+  if (perNode) return { helpersAfterS: PER_NODE_HELPER_DELAY_S, logsAfterS: PER_NODE_HELPER_DELAY_S, givesWay: true }
+  return { helpersAfterS: programAhead ? EARLY_PROGRAM_HELPER_DELAY_S : 0, logsAfterS: 0, givesWay: false }
 }
 
-/** A line of the launcher's log. All types but `log` come from the launcher or from `ray start`. */
+/**
+ * A line of the launcher's log. All types but `log` come from the launcher or from `ray start`. See `RayEvent` for the
+ * meaning of `ready`, `open`, `wanted`, `listening` and `started`.
+ */
 export type LauncherLine =
   | { type: 'ready' }
   | { type: 'open' }

@@ -1,4 +1,7 @@
-/** The context shared by all parts (components) of a lease. */
+/**
+ * The context shared by all parts (components) of a lease. Commit, Started and LeaseGrant are protocol messages. With
+ * the Commit, the requester confirms the lease and sends the job's details.
+ */
 import type { Effect } from '../../../../protocol/effects.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Blob, Dataset, GpuRequest, PeerId, Versions } from '../../../../protocol/messages/messages.ts'
@@ -44,6 +47,7 @@ export interface LeaseInfo {
   /** Whether all members can build source packages. */
   buildsSources?: boolean
   requester: PeerId
+  /** The job's lead. */
   driver: PeerId | undefined
   /** All members, this one included. Undefined before the Commit. */
   members?: readonly PeerId[] | undefined

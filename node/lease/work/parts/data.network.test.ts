@@ -15,7 +15,7 @@ import { JobApiServer } from '../../../files/job-api/server.ts'
 import type { Gate } from '../../../machine/privileged/abilities.ts'
 import type { FileGate, GateEvents } from '../../../machine/privileged/mounts/gate.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
-import { dataCause, LeaseData } from './data.ts'
+import { endCauseOfDataError, LeaseData } from './data.ts'
 
 const MIB = 2 ** 20
 const FILES = { 'a.bin': noise(MIB + 1, 1), 'deep/er/b.bin': noise(MIB, 2), 'c.txt': Buffer.from('short'), 'd.txt': '' }
@@ -189,7 +189,7 @@ test('if the gate breaks, the lease fails for a reason of this provider; a stop 
   begin([datasetOf(set)], new GatedSource('requester', set, () => new Promise(() => {})))
   await data.ready(() => {})
   gate.events?.onBroken()
-  t.is(dataCause(failures[0]!), EndCause.preparing)
+  t.is(endCauseOfDataError(failures[0]!), EndCause.preparing)
   data.endWaits(0)
   await yieldUntil(() => gate.end === 'refused')
   t.pass()
@@ -331,7 +331,7 @@ test('a full disk is a problem of the provider, so another one is tried', async 
   blob.write = async () => await Promise.reject(new BlobError(BlobErrorCode.diskFull, 'not enough disk space'))
   full.begin([datasetOf(set)], new GatedSource('requester', set))
   await full.emitted('data:failed')
-  t.is(dataCause(full.failures[0]!), EndCause.preparing)
+  t.is(endCauseOfDataError(full.failures[0]!), EndCause.preparing)
 })
 
 test('a stop ends downloads without a failure, and allows the cache to remove the data', async (t) => {

@@ -1,13 +1,13 @@
 /**
- * Downloads a job's datasets to this member, starting at the Commit and in parallel with the other preparation. The
- * program starts once the directory tree exists, and blocks when it opens a file that has not arrived. The directory is
- * removed with the lease; the data stays in the node's cache.
+ * Downloads a job's datasets ("sets") to this member, in parallel with the other preparation, once the requester's
+ * Commit message has confirmed the lease. The program starts once the directory tree exists, and blocks when it opens a
+ * file that has not arrived. The directory is removed with the lease; the data stays in the node's cache.
  */
 import { chmod, mkdir } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { type Dataset, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
-import type { BlobSource, Holding } from '../../../files/blob/source.ts'
+import type { BlobSource, ServedBlob } from '../../../files/blob/source.ts'
 import { blobRoute } from '../../../files/blob/http-route.ts'
 import { HttpSource } from '../../../files/blob/http-source.ts'
 import type { Manifest } from '../../../files/blob/manifest.ts'
@@ -45,6 +45,10 @@ export interface LeaseDataOptions
     'lease' | 'job' | 'attempt' | 'requester' | 'folder' | 'name' | 'sandbox' | 'clock' | 'emit'
   > {
   privileged: Pick<Privileged, 'level' | 'connect'>
+  /**
+   * The node's blob cache, and download sources for a requester's datasets (`dataSource`) and for earlier results that
+   * a peer holds (`keptSource`).
+   */
   bulk: Pick<NodeBlobs, 'cache' | 'dataSource' | 'keptSource'>
   /** The model hub that this node's owner chose. Absent in tests without one. */
   models?: Pick<Models, 'source' | 'isPublic'>
@@ -75,7 +79,7 @@ export class LeaseData {
   #staging: string
   #sets: ArrivingSet[] = []
   /** The model of a job that splits it across members, unless this member needs all of it. */
-  #partial: PartialSet[] = []
+  #partialSets: PartialSet[] = []
   /** The layers of the job's image, which its programs do not see as a dataset. */
   #image: ArrivingSet | undefined
   #running: Promise<void>[] = []
@@ -93,7 +97,7 @@ export class LeaseData {
     this.#options = options
     this.folder = join(options.folder, 'data')
     this.#staging = join(options.folder, 'arriving')
-    this.route = dataRoute(() => [...this.sets, ...this.#partial])
+    this.route = dataRoute(() => [...this.sets, ...this.#partialSets])
     this.meshRoute = {
       prefix: '/blob',
       maxRequests: MAX_BLOB_REQUESTS,
@@ -146,7 +150,8 @@ export class LeaseData {
       images?.packages.source(manifest) ?? images?.registries.source(manifest)
     const isRelayed = (manifest: Manifest): boolean =>
       images?.registries.isRelayed(manifest, this.#allowedHosts) === true
-    // If the owner restricts registries, layers must come from them: a requester could forge its own.
+    // A `hub` is the public origin of a set's files, here a registry or package mirror. If the owner restricts
+    // registries (`takesAny` is false), layers must come only from there, since a requester could forge its own.
     const isHubAlone = (manifest: Manifest): boolean =>
       images?.registries.takesAny === false && images.packages.source(manifest) === undefined
     const isShared = async (manifest: Manifest): Promise<boolean> =>
@@ -195,7 +200,7 @@ export class LeaseData {
   #startPartial(dataset: Dataset, hub: ArrivingSetOptions['hub']): void {
     if (this.#stopping.signal.aborted) return
     const set = new PartialSet(this.#optionsFor(dataset, hub))
-    this.#partial.push(set)
+    this.#partialSets.push(set)
     this.#running.push(this.#fetch(set))
   }
 
@@ -239,7 +244,7 @@ export class LeaseData {
   /**
    * Returns the locally available chunks of a dataset, to serve to other members. Undefined for datasets of other jobs.
    */
-  async holding(address: Digest): Promise<Holding | undefined> {
+  async holding(address: Digest): Promise<ServedBlob | undefined> {
     return this.#sets.find((set) => set.address === address)?.holding ?? (await this.hubFiles?.holding(address))
   }
 
@@ -250,10 +255,10 @@ export class LeaseData {
    */
   async ready(onProgress: (line: string) => void): Promise<void> {
     const sets = this.#sets.filter((set) => set !== this.#image)
-    const reportProgress = (): void => onProgress(sets.map(arrivedText).join(', '))
+    const reportProgress = (): void => onProgress(sets.map(downloadProgressText).join(', '))
     await withProgress(reportProgress, async () => {
       await Promise.all(sets.map(async (set) => await set.whenReady()))
-      await Promise.all(this.#partial.map(async (set) => await set.manifest()))
+      await Promise.all(this.#partialSets.map(async (set) => await set.manifest()))
       await this.#refresh()
     })
   }
@@ -267,12 +272,12 @@ export class LeaseData {
   }
 
   progress(): SetProgress[] {
-    return [...this.#sets, ...this.#partial].map((set) => set.progress())
+    return [...this.#sets, ...this.#partialSets].map((set) => set.progress())
   }
 
   /** The sets that may explain idle GPUs. A split model never becomes complete, so it counts only while it downloads. */
   blockingDownloads(): SetProgress[] {
-    return [...this.#sets, ...this.#partial.filter((set) => set.isDownloading)].map((set) => set.progress())
+    return [...this.#sets, ...this.#partialSets.filter((set) => set.isDownloading)].map((set) => set.progress())
   }
 
   /** Makes calls that are blocked on a file fail soon. Signals cannot interrupt them, so the program could not exit. */
@@ -331,7 +336,7 @@ export class LeaseData {
   }
 }
 
-export function arrivedText(set: ArrivingSet): string {
+export function downloadProgressText(set: ArrivingSet): string {
   const { name, haveBytes, sizeBytes } = set.progress()
   const { waitsFor } = set
   const percent = sizeBytes === 0 ? 100 : Math.floor((100 * haveBytes) / sizeBytes)
@@ -344,7 +349,7 @@ export function arrivedText(set: ArrivingSet): string {
  * Maps a download error to the lease's end cause. A full cache or disk, or a model hub that cannot be reached, is a
  * problem of this provider. Any other failure would happen elsewhere too.
  */
-export function dataCause(error: Error): EndCause {
+export function endCauseOfDataError(error: Error): EndCause {
   const providerErrorCodes: DataErrorCode[] = [DataErrorCode.full, DataErrorCode.hub, DataErrorCode.gate]
   return error instanceof DataError && providerErrorCodes.includes(error.code)
     ? EndCause.preparing

@@ -1,8 +1,8 @@
 /**
  * Installs a job's requirements in its sandbox. The requirements file comes from the requester. Its lock is either the
  * file itself, or the lead resolves the file and sends the lock to the other members. Each member then finds or builds
- * the environment of the lock and attaches it to its sandbox. This starts with the Commit, while the mesh and Ray are
- * being started.
+ * the environment of the lock (a "layer") and attaches it to its sandbox. This starts when the requester's Commit
+ * message confirms the lease, while the mesh and Ray are being started.
  */
 import { once } from 'node:events'
 import { readFile, stat } from 'node:fs/promises'
@@ -30,7 +30,7 @@ import { withProgress } from './reports.ts'
 export interface LeaseEnvironmentOptions
   extends Pick<LeaseContext, 'self' | 'name' | 'folder' | 'info' | 'sandbox' | 'signal' | 'emit' | 'timeStep'> {
   effect: Pick<LeaseContext['effect'], 'lease' | 'job' | 'attempt' | 'requester' | 'withoutRay'>
-  /** Undefined if this host builds no environments. */
+  /** Builds and caches the Python environments of jobs. Undefined if this host builds none. */
   layers: Layers | undefined
   /** The job's Python, whose environments replace `layers`. Undefined if it is the provider's own. */
   python?: () => Promise<OtherPython | undefined>
@@ -168,28 +168,36 @@ export class LeaseEnvironment {
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
     const { text, isForeign, ...initial } = await this.#findLock(layers, requirements, driver, indexes)
-    const packages = this.#packagesId(requirements)
-    const file = { digest: packages, text, indexes }
+    const packagesDigest = this.#packagesId(requirements)
+    const file = { digest: packagesDigest, text, indexes }
     const members = this.#otherMembers()
-    const layerRequest = { requirements: packages, text, lease: name, isForeign, indexes, packageSketch, ...members }
-    const check = (lock: string): void => {
+    const layerRequest = {
+      requirements: packagesDigest,
+      text,
+      lease: name,
+      isForeign,
+      indexes,
+      packageSketch,
+      ...members
+    }
+    const checkGpuSupport = (lock: string): void => {
       if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
     }
-    const use = async (lock: string, stop = signal): Promise<UsedLayer> => {
+    const acquireLayer = async (lock: string, stop = signal): Promise<UsedLayer> => {
       this.#layer = await layers.use({ ...layerRequest, lock }, this.#emit, stop)
       this.#compile = () => void layers.compile(lock, emitWithoutJob)
       return this.#layer
     }
-    check(splitLock(initial.lock).lock)
+    checkGpuSupport(splitLock(initial.lock).lock)
     const { using, ...resolved } = initial.isUntried
-      ? await this.#buildSourcesInParallel(layers, file, initial, use)
+      ? await this.#buildSourcesInParallel(layers, file, initial, acquireLayer)
       : initial
     let lock = this.#extractSourceBuilds(resolved.lock)
-    if (resolved.lock !== initial.lock) check(lock)
+    if (resolved.lock !== initial.lock) checkGpuSupport(lock)
     this.#resolvedLock = lock
     this.#lock.resolve(resolved.lock)
-    const used = await this.#options.timeStep('environment', async () => {
-      const layer = await (using ?? use(lock)).catch(async (error: unknown) => {
+    const attachedLayer = await this.#options.timeStep('environment', async () => {
+      const layer = await (using ?? acquireLayer(lock)).catch(async (error: unknown) => {
         // A fully pinned file was never resolved, so a missing wheel shows only now.
         const builder = this.#builder
         const isMissing =
@@ -200,36 +208,38 @@ export class LeaseEnvironment {
         })
         await this.#cacheResolution(built, text)
         lock = this.#extractSourceBuilds(built.lock)
-        return await use(lock)
+        return await acquireLayer(lock)
       })
       await this.#attach(layer)
       this.#mayReplaceRayPackages = layer.replacesRayPackages || Boolean(this.#options.sources?.lines.length)
       return layer
     })
-    const changes = driver === this.#options.self ? (resolved.changes ?? (await layers.locks.changes(packages))) : []
+    const changes =
+      driver === this.#options.self ? (resolved.changes ?? (await layers.locks.changes(packagesDigest))) : []
     for (const failure of this.#builder?.failures ?? []) this.#options.onNote?.(`swarm: ${failure}`)
     emit('environment:ready', {
       lock: digestOfText(lock),
-      wasBuilt: used.wasBuilt,
+      wasBuilt: attachedLayer.wasBuilt,
       ...(changes.length === 0 ? {} : { changes })
     })
   }
 
   /**
-   * Builds the source packages of an exact lock while its wheels are installed. If a build fails, a resolution decides
-   * whether the job can do without the package.
+   * Builds the source packages of an exact lock while its wheels are installed. It is used for a lock whose builds have
+   * not been tried yet (`isUntried`). If a build fails, a resolution decides whether the job can do without the
+   * package.
    */
   async #buildSourcesInParallel(
     { locks }: Layers,
     file: RequirementsFile,
     exact: FoundLock,
-    use: (lock: string, signal: AbortSignal) => Promise<UsedLayer>
+    acquireLayer: (lock: string, signal: AbortSignal) => Promise<UsedLayer>
   ): Promise<FoundLock> {
     const { signal } = this.#options
     const builder = this.#builder!
     const { lock, builds } = splitLock(exact.lock)
     const abandon = new AbortController()
-    const using = use(lock, AbortSignal.any([signal, abandon.signal]))
+    const using = acquireLayer(lock, AbortSignal.any([signal, abandon.signal]))
     using.catch(() => {})
     let isUsed = false
     try {

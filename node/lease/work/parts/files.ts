@@ -119,12 +119,16 @@ export class LeaseFiles {
       this.#cacheWorkDir = await uploadCache.unpack({ ...paths, requester, signal, onMiss: this.#onCacheError })
       return
     }
-    // The size was agreed with the Award, and a provider may accept more than the default.
+    // The archive's size was agreed in the Award message that created the lease, and a provider may accept more than
+    // the default.
     await unpackArchive(file, join(scratch, 'unpacked'), { ...limitsFor(effect.archive.sizeBytes), signal })
     await moveEntries(join(scratch, 'unpacked'), this.workDir)
   }
 
-  /** Undefined if nothing of the working directory is to be cached. */
+  /**
+   * A similarity sketch of the uploaded archive, for incremental uploads. Undefined if nothing of the working directory
+   * is to be cached.
+   */
   get #sketch(): string | undefined {
     const { archiveSketch, forgets } = this.#options.info() ?? {}
     return forgets === true ? undefined : archiveSketch

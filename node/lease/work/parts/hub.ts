@@ -1,4 +1,4 @@
-/** Connects a job's read-only model hub to its lease. */
+/** Connects a job's model hub, a read-only Hugging Face endpoint that the node serves, to its lease. */
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { HttpSource } from '../../../files/blob/http-source.ts'
 import { MESH_JOB_API_PORT } from '../../../files/job-api/mesh-agent.ts'

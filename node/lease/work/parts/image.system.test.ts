@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import test from 'ava'
 import { hostLayer, layerOf } from '../../../files/images/_mini-image.ts'
-import { whyNot } from '../../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { Sandboxes } from '../../../machine/privileged/_sandboxes.ts'
 import { mountProblem } from '../../../machine/privileged/mounts/attach.ts'
 import { LayerStore } from '../../image/layer-store.ts'
@@ -13,7 +13,7 @@ import { LeaseImage } from './image.ts'
 
 const sandboxes = new Sandboxes('k')
 const { privileged } = sandboxes
-const reason = (await whyNot()) || ((await mountProblem('image', sandboxes.newFolder())) ?? '')
+const reason = (await unavailableReason()) || ((await mountProblem('image', sandboxes.newFolder())) ?? '')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, overlays with mapped users${reason === '' ? '' : `: ${reason}`}]`
 

@@ -1,12 +1,13 @@
 /**
  * Mounts a job's container image or Debian packages in its sandbox. Layers are unpacked as they arrive, and cached for
- * later jobs. This starts at the Commit, in parallel with the mesh.
+ * later jobs. This starts when the requester's Commit message confirms the lease, in parallel with the setup of the
+ * job's network.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Dataset } from '../../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../../core/given.ts'
-import { contentOf } from '../../../files/blob/cached-blob.ts'
+import { fileContentKey } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -15,12 +16,12 @@ import { compatFolder } from '../../image/cuda-compat.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
-import { hiddenByUpload, layOut } from '../../image/own-files.ts'
-import { checkCuda, type ImageSettings, readSettings } from '../../image/settings.ts'
+import { shadowedFileWarnings, planImageLayout } from '../../image/own-files.ts'
+import { rejectMuslImage, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
-import { Inside } from '../../sandbox/spec.ts'
+import { SandboxPaths } from '../../sandbox/spec.ts'
 import type { LeaseContext } from './context.ts'
-import { arrivedText } from './data.ts'
+import { downloadProgressText } from './data.ts'
 import { withProgress } from './reports.ts'
 
 /** The image's config file. All its other files are layers. */
@@ -97,33 +98,33 @@ export class LeaseImage {
       (await timeStep('image', () =>
         withProgress(this.#reportProgress, () => this.#fetchImage(layers, requestedImage))
       ))
-    const folders = stored.layers.map((key) => join(layers.folder, key)).toReversed()
-    const { settings: imageSettings, files } = readSettings(stored.config, folders)
-    if (gpuCount > 0) checkCuda(folders)
-    const cudaCompat = compatFolder(folders, gpus, gpuVersions?.driver)
+    const layerDirs = stored.layers.map((key) => join(layers.folder, key)).toReversed()
+    const { settings: imageSettings, files } = readSettings(stored.config, layerDirs)
+    if (gpuCount > 0) rejectMuslImage(layerDirs)
+    const cudaCompat = compatFolder(layerDirs, gpus, gpuVersions?.driver)
     await work()
     signal.throwIfAborted()
     // As with Docker, a job that uploads no files starts in the image's WORKDIR.
     const names = await readdir(workDir)
     const hasFiles = names.length > 0
-    const startsPython = names.includes(CALL_FOLDER) && !isWrapper(imageSettings, folders)
-    if (startsPython && imageSettings.entrypoint.length > 0)
+    const bypassesEntrypoint = names.includes(CALL_FOLDER) && !isWrapper(imageSettings, layerDirs)
+    if (bypassesEntrypoint && imageSettings.entrypoint.length > 0)
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")
     const job = { command, hasFiles, isMapWorker: isMapWorker(command), dataSets: data.map((set) => set.name) }
     const {
-      settings: laidOut,
+      settings: layoutSettings,
       workdir,
       hidden,
       ...mounts
-    } = layOut({ ...imageSettings, ...omitUndefined({ cudaCompat }) }, folders, job)
-    hidden.push(...(await hiddenByUpload(folders, mounts.belowWork, workDir)))
+    } = planImageLayout({ ...imageSettings, ...omitUndefined({ cudaCompat }) }, layerDirs, job)
+    hidden.push(...(await shadowedFileWarnings(layerDirs, mounts.belowWork, workDir)))
     for (const line of hidden) this.#options.onNote?.(`swarm: ${line}`)
     // The image has its own `/data`, so each dataset is mounted separately and its directory must exist first.
-    if (Inside.data in mounts.kept) await this.#options.dataReady?.()
+    if (SandboxPaths.data in mounts.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...mounts })
       this.#workdir = workdir
-      const settings = startsPython ? await this.#settingsForFunctionCall(laidOut) : laidOut
+      const settings = bypassesEntrypoint ? await this.#settingsForFunctionCall(layoutSettings) : layoutSettings
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       // A setup script may create the program.
       if (info()?.hasSetup === true) await this.#checkProgram({ ...settings, entrypoint: [] }, ['/bin/sh'])
@@ -149,7 +150,7 @@ export class LeaseImage {
     const add = async (name: string, file: number, lowerKeys: typeof keys): Promise<string> => {
       await set.whenComplete(file)
       const layer = { name, file: set.path(file) ?? '' }
-      const key = await layers.addAbove(lowerKeys, contentOf({ files, chunks }, file), layer, lease, signal)
+      const key = await layers.addAbove(lowerKeys, fileContentKey({ files, chunks }, file), layer, lease, signal)
       done++
       updateProgress()
       return key
@@ -198,7 +199,7 @@ export class LeaseImage {
   readonly #reportProgress = (): void => {
     const set = this.#download
     const isFetching = set !== undefined && set.haveBytes() < set.sizeBytes
-    this.#options.onPreparing(isFetching ? arrivedText(set) : this.#progressLine)
+    this.#options.onPreparing(isFetching ? downloadProgressText(set) : this.#progressLine)
   }
 
   #fetch(dataset: Dataset): ArrivingSet {

@@ -12,7 +12,7 @@ import { MESH_JOB_API_PORT, MeshAgent } from '../../../files/job-api/mesh-agent.
 import { Reporter, reportRoute } from '../../../files/job-api/report.ts'
 import { ScalarCollector } from '../../../files/job-api/scalars.ts'
 import type { ReplicaMember } from '../../../files/storage/replicas.ts'
-import { SAVED_ROOM } from '../../../files/storage/room.ts'
+import { BACKUP_STORAGE } from '../../../files/storage/room.ts'
 import { unlessAborted } from '../../../core/shared-work.ts'
 import { within } from '../../../core/waiting.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
@@ -49,7 +49,7 @@ export class LeaseJobApi {
   readonly #scalars: ScalarCollector
   readonly #storage: LeaseStorage | undefined
   readonly #checkpointStorage: LeaseStorage | undefined
-  #bearer: string | undefined
+  #bearerToken: string | undefined
 
   constructor(options: LeaseJobApiOptions) {
     this.#options = options
@@ -65,12 +65,12 @@ export class LeaseJobApi {
     this.own = new JobApiServer({ onError, meter: options.meter })
       .add(reportRoute(this.#reporter))
       .add(this.#scalars.route)
-    this.mesh = new JobApiServer({ onError, bearer: () => this.#bearer })
+    this.mesh = new JobApiServer({ onError, bearer: () => this.#bearerToken })
     const onChange = (changes: number): void => report({ type: 'stored', lease, epoch, changes })
     this.#storage = options.storages && new LeaseStorage({ ...options, storages: options.storages, onChange })
     this.#checkpointStorage =
-      options.saved && new LeaseStorage({ ...options, storages: options.saved, room: SAVED_ROOM })
-    this.agent = new MeshAgent(privileged, name, () => this.#bearer)
+      options.saved && new LeaseStorage({ ...options, storages: options.saved, room: BACKUP_STORAGE })
+    this.agent = new MeshAgent(privileged, name, () => this.#bearerToken)
   }
 
   /**
@@ -86,7 +86,7 @@ export class LeaseJobApi {
     if (storage !== undefined) this.#storage?.begin(this, members, storage)
     if (storage !== undefined && isElastic === true) this.#checkpointStorage?.begin(this, members, storage)
     const meshAddress = members.find(({ peer }) => peer === self)?.address ?? ''
-    this.#bearer = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
+    this.#bearerToken = createHmac('sha256', token).update(`swarm/door/v1|${lease}`).digest('hex')
     const { hostname, port } = new URL(JOB_API_URL)
     await Promise.all([
       privileged.listen(name, hostname, Number(port)).then((listener) => this.own.serve(listener)),
@@ -96,7 +96,7 @@ export class LeaseJobApi {
 
   /** The headers for a request to another member's job API. */
   get headers(): Record<string, string> {
-    return { authorization: `Bearer ${this.#bearer ?? ''}` }
+    return { authorization: `Bearer ${this.#bearerToken ?? ''}` }
   }
 
   /** Sends the program's last report. Called when the program has ended, before its end is reported. */

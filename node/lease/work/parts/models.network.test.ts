@@ -12,11 +12,11 @@ import type { Manifest } from '../../../files/blob/manifest.ts'
 import { LocalSource } from '../../../files/blob/source.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { cacheOf, noise, scratch } from '../../../files/data/_sets.ts'
-import { ListedSet } from '../../../files/blob/source.ts'
+import { RemoteDataset } from '../../../files/blob/source.ts'
 import { listedModel, testHub, type TestHub, type TestModel } from '../../../files/models/_hub.ts'
 import { Models } from '../../../files/models/models.ts'
-import { sealListed } from '../../../files/web/web-source.ts'
-import { dataCause, LeaseData } from './data.ts'
+import { manifestForListedFiles } from '../../../files/web/web-source.ts'
+import { endCauseOfDataError, LeaseData } from './data.ts'
 
 const WEIGHTS = noise(9 * 2 ** 20, 1)
 const MODEL: TestModel = { commit: 'c0'.repeat(20), files: { 'config.json': Buffer.from('{}'), 'm.gguf': WEIGHTS } }
@@ -62,8 +62,8 @@ async function lease(
     },
     bulk: {
       cache,
-      dataSource: () => new LocalSource(requester, async () => new ListedSet(hub.manifest, named), true),
-      keptSource: () => new LocalSource('nobody', async () => new ListedSet(hub.manifest))
+      dataSource: () => new LocalSource(requester, async () => new RemoteDataset(hub.manifest, named), true),
+      keptSource: () => new LocalSource('nobody', async () => new RemoteDataset(hub.manifest))
     },
     models: hub.own,
     sandbox: async () => {},
@@ -157,7 +157,10 @@ test('a cached gated model is reused for its requester, but not for another who 
   t.is(await outcome(hub.manifest, {}), 'complete')
   t.regex(await outcome(hub.manifest, { requester: 'ben' }), /answers 401/)
   const file = { path: 'm.gguf', sizeBytes: WEIGHTS.length, sha256: hash('sha256', WEIGHTS, 'buffer') }
-  t.regex(await outcome(sealListed([file], '', `a/public@${MODEL.commit}`), { requester: 'ben' }), /does not match/)
+  t.regex(
+    await outcome(manifestForListedFiles([file], '', `a/public@${MODEL.commit}`), { requester: 'ben' }),
+    /does not match/
+  )
   t.is(earlier.have.count, 0)
 })
 
@@ -230,7 +233,7 @@ test('a hub that sends wrong bytes is a problem of this provider, so another one
   begin()
   const error = await failed
   t.regex(error.message, /^dataset model: m\.gguf does not match its digest/)
-  t.is(dataCause(error), EndCause.preparing)
+  t.is(endCauseOfDataError(error), EndCause.preparing)
 })
 
 /** Serves what a member has, as its job API in the mesh does. Returns what connects to it. */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../../protocol/messages/messages.ts'
-import { whyNot } from '../../../machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../machine/privileged/_lab.ts'
 import { HomeMember, Homes, type Router } from '../_homes.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -1,6 +1,7 @@
 /**
  * The network of a lease on this host: its namespace and device, this member's addresses, and a connection to each
- * other member. A connection is a WireGuard tunnel, or libp2p streams as a fallback.
+ * other member. Together the members form the job's mesh. A connection is a WireGuard tunnel, or libp2p streams as a
+ * fallback. The Commit is the requester's signed message that lists the members.
  */
 import type { Effect } from '../../../../protocol/effects.ts'
 import {
@@ -93,7 +94,7 @@ export class LeaseNetwork {
   #probes: ProbeSocket | undefined
   /** The relays that this member has announced. */
   #relays: RelayPoint[] = []
-  #joined: JoinMesh | undefined
+  #joinEffect: JoinMesh | undefined
   /** Members that joined after this one, each with the Commit that authorizes the pair at a relay. */
   #lateMembers = new Map<PeerId, Uint8Array | undefined>()
   #connectedPeers = new Set<PeerId>()
@@ -130,13 +131,13 @@ export class LeaseNetwork {
 
   /** This member's entry in the signed list, once that is known. */
   get own(): { index: number; name: string } | undefined {
-    return this.#joined?.members.find(({ peer }) => peer === this.#options.self)
+    return this.#joinEffect?.members.find(({ peer }) => peer === this.#options.self)
   }
 
   /** The latest member of each rank, with their addresses in the mesh. Empty until the list is known. */
   get members(): Array<{ peer: PeerId; name: string; rank: number; address: string }> {
     const { job } = this.#options
-    const members = byRank(this.#joined?.members ?? [])
+    const members = byRank(this.#joinEffect?.members ?? [])
     return members.map(({ peer, index, name }, rank) => {
       const address = memberAddresses(job, peer, index).ipv4
       return { peer, name, rank, address }
@@ -145,7 +146,7 @@ export class LeaseNetwork {
 
   /** The member that has this address in the mesh. */
   peerAt(address: string): PeerId | undefined {
-    if (address === HEAD_ADDRESS) return this.#joined?.head
+    if (address === HEAD_ADDRESS) return this.#joinEffect?.head
     return this.members.find((member) => member.address === address)?.peer
   }
 
@@ -172,11 +173,11 @@ export class LeaseNetwork {
     const { meshAddresses, natTraversal } = this.#options
     const own = meshAddresses()
     // A mapped port comes first, because it is reachable even behind a symmetric NAT.
-    const routed =
+    const natEndpoints =
       this.#mayBeBehindNat && this.#mode.hasWireguard
         ? [natTraversal?.forwardPort?.(listenPort), this.#mesh.findOwnAddress()]
         : []
-    const endpoints = await ownEndpoints({ listenPort, own, routed })
+    const endpoints = await ownEndpoints({ listenPort, own, routed: natEndpoints })
     const hints = this.#probes === undefined ? {} : { paths: PATHS_VERSION, relays: this.#relays }
     this.#announced = { endpoints, ...streamHint(this.#mode, natTraversal?.udp?.()) }
     return { publicKey, ...this.#announced, ...hints }
@@ -244,7 +245,7 @@ export class LeaseNetwork {
 
   async #joinRelay(...pair: Parameters<JoinRelay>): ReturnType<JoinRelay> {
     const { relayJoiner } = this.#options.natTraversal ?? {}
-    const commit = this.#lateMembers.get(pair[1]) ?? this.#joined?.commit
+    const commit = this.#lateMembers.get(pair[1]) ?? this.#joinEffect?.commit
     if (relayJoiner === undefined || commit === undefined) throw new Error('there is no Commit to show')
     return await relayJoiner(commit)(...pair)
   }
@@ -259,7 +260,7 @@ export class LeaseNetwork {
 
   /** Sets this member's addresses in the mesh. */
   async join(effect: JoinMesh): Promise<void> {
-    this.#joined = effect
+    this.#joinEffect = effect
     this.#checkConnected()
     await this.#deviceReady.promise
     const { self, job, natTraversal: { sessions } = {}, signal } = this.#options
@@ -273,9 +274,9 @@ export class LeaseNetwork {
   }
 
   change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): void {
-    if (this.#joined === undefined) return
-    for (const { peer } of members.slice(this.#joined.members.length)) this.#lateMembers.set(peer, commit)
-    this.#joined = { ...this.#joined, members }
+    if (this.#joinEffect === undefined) return
+    for (const { peer } of members.slice(this.#joinEffect.members.length)) this.#lateMembers.set(peer, commit)
+    this.#joinEffect = { ...this.#joinEffect, members }
   }
 
   /**
@@ -312,7 +313,7 @@ export class LeaseNetwork {
   }
 
   #checkConnected(): void {
-    const others = this.#joined?.members.filter(({ peer }) => peer !== this.#options.self)
+    const others = this.#joinEffect?.members.filter(({ peer }) => peer !== this.#options.self)
     if (others?.every(({ peer }) => this.#connectedPeers.has(peer)) === true) this.#connected.resolve()
   }
 

@@ -1,6 +1,6 @@
 /**
- * Runs the program of a lease on this member, with its variables and its log. With `--per-node` the lead also merges
- * the logs of all members.
+ * Runs the program of a lease on this member, with its variables and its log. With `--per-node` the lead
+ * (`info().driver`) also merges the logs of all members. `Driver` is Ray's term for the program's process.
  */
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -85,7 +85,7 @@ export class LeaseProgram {
   #log: LiveLog | undefined
   #localLog: LiveLog | undefined
   #rankLogs: RankLogs | undefined
-  #lost = new Set<PeerId>()
+  #lostPeers = new Set<PeerId>()
   #merging: Promise<void> | undefined
   /** With `--per-node`, this member's rank. */
   #rank: number | undefined
@@ -97,7 +97,7 @@ export class LeaseProgram {
 
   constructor(options: LeaseProgramOptions) {
     this.#options = options
-    // A stopped program gets its whole grace period.
+    // Disable the watchdog on a stop, so that the program gets its whole grace period.
     options.signal.addEventListener('abort', () => this.watchdog.close(), { once: true })
   }
 
@@ -167,15 +167,18 @@ export class LeaseProgram {
     }
   }
 
-  /** Prestarts a script from the job's requirements while Ray starts. It runs its imports, then waits for `run`. */
+  /**
+   * Prestarts a script that the job's requirements installed, while Ray starts. The process runs the script's imports,
+   * then waits for `run`.
+   */
   startAhead(command: string[], isRank: boolean): void {
     const { network, self } = this.#options
     const rank = isRank ? network.members.find(({ peer }) => peer === self)?.rank : undefined
     // If this fails, `run` starts the program, fails too and reports the reason.
-    this.#prestarted ??= this.#startHeld({ command, rank }).catch(() => undefined)
+    this.#prestarted ??= this.#prestart({ command, rank }).catch(() => undefined)
   }
 
-  async #startHeld(execution: Execution): Promise<Driver | undefined> {
+  async #prestart(execution: Execution): Promise<Driver | undefined> {
     if (!isStartupSafeEnv(await this.fetchEnv())) return undefined
     await this.#options.files.beginLog(this.#logFile(execution.rank))
     return await this.#execute(execution, true)
@@ -240,9 +243,9 @@ export class LeaseProgram {
 
   async #start({ command, rank }: StartProgram): Promise<Driver> {
     this.#options.signal.throwIfAborted()
-    const held = await this.#prestarted
-    held?.begin()
-    return held ?? (await this.#execute({ command, rank }))
+    const prestarted = await this.#prestarted
+    prestarted?.begin()
+    return prestarted ?? (await this.#execute({ command, rank }))
   }
 
   #logFile(rank: number | undefined): string {
@@ -254,15 +257,15 @@ export class LeaseProgram {
     const { ray } = this.#options
     const surroundings = await this.surroundings(rank)
     const logFile = this.#logFile(rank)
-    const hasMarks = decodeFields(surroundings.env).marksStderr
-    // The log of an earlier attempt may break off in the middle of stderr.
-    if (hasMarks) await appendFile(logFile, STDOUT_MARK)
+    const marksStderr = decodeFields(surroundings.env).marksStderr
+    // Marks in the log switch between stdout and stderr. An earlier attempt's log may end in stderr, so switch back.
+    if (marksStderr) await appendFile(logFile, STDOUT_MARK)
     return await ray.startDriver({
       held,
       waitsForRay: this.#options.isAheadOfRay(),
       argv: this.#options.mpi?.command(command) ?? command,
       logFile,
-      ...(hasMarks ? { stderrFile: `${logFile}.stderr` } : {}),
+      ...(marksStderr ? { stderrFile: `${logFile}.stderr` } : {}),
       ...(this.#options.mpi?.withVariables(surroundings) ?? surroundings)
     })
   }
@@ -288,11 +291,11 @@ export class LeaseProgram {
       headAddress: HEAD_ADDRESS,
       ...(image === undefined ? {} : { image }),
       metadata: { swarm_job: jobIdEnv.SWARM_JOB, swarm_trace: jobIdEnv.SWARM_TRACE },
-      ...(rank === undefined ? {} : { own: this.#variablesOf(rank, env) })
+      ...(rank === undefined ? {} : { own: this.#rankVariables(rank, env) })
     }
   }
 
-  #variablesOf(rank: number, env: Record<string, string>): Record<string, string> {
+  #rankVariables(rank: number, env: Record<string, string>): Record<string, string> {
     const { network, effect, info } = this.#options
     const gpus = effect.units.filter(isGpu).length
     const addresses = network.members.map(({ address }) => address)
@@ -313,7 +316,7 @@ export class LeaseProgram {
 
   /** Stops requesting a lost member's log. */
   lost(peer: PeerId): void {
-    this.#lost.add(peer)
+    this.#lostPeers.add(peer)
   }
 
   /** Merges the logs of all ranks into that of the program. */
@@ -337,7 +340,7 @@ export class LeaseProgram {
       client,
       onLastLines,
       onFull,
-      lost: this.#lost
+      lost: this.#lostPeers
     })
     this.#log = this.#rankLogs.merged
   }

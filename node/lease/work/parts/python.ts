@@ -1,10 +1,10 @@
-/** Gets the version of Python that a job asks for, if it is not this provider's own. The sandbox waits for it. */
+/** Installs the Python version that a job requires, if it is not this provider's default. The sandbox waits for it. */
 import type { Layers } from '../../environment/layers/layers.ts'
 import type { PythonEnvironment } from '../../environment/python.ts'
 import type { LeaseContext } from './context.ts'
 import { withProgress } from './reports.ts'
 
-/** A managed environment besides the provider's own. */
+/** A managed Python environment other than the provider's default. */
 export interface OtherPython {
   environment: PythonEnvironment
   /** Builds per-job environments for this Python version. Undefined if this host builds none. */
@@ -13,6 +13,7 @@ export interface OtherPython {
 
 /** The Pythons of a host, by minor version. */
 export interface PythonSource {
+  /** Whether this is the provider's default version. */
   isOwn: (minor: string) => boolean
   installed: (minor: string) => OtherPython | undefined
   /** Rejects with an error message for the requester, or with the signal's reason. */
@@ -26,7 +27,7 @@ export interface LeasePythonOptions extends Pick<LeaseContext, 'signal' | 'timeS
   pythons?: PythonSource | undefined
 }
 
-/** Resolves once the job's Python is installed. Undefined if it is the provider's own. */
+/** Resolves once the job's Python is installed, or with undefined if it is the provider's default. */
 export async function leasePython(options: LeasePythonOptions): Promise<OtherPython | undefined> {
   const { effect, pythons, signal, timeStep, onPreparing } = options
   const { python: minor } = effect

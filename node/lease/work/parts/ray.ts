@@ -1,4 +1,4 @@
-/** Makes the sandbox of a lease, starts Ray in it, and opens Ray's dashboard on demand. */
+/** Creates the sandbox of a lease, starts Ray in it, and opens Ray's dashboard on demand. */
 import type { Duplex } from 'node:stream'
 import { needsOtherRay } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
@@ -51,7 +51,10 @@ export class LeaseRay {
     return effect.withoutRay !== true && needsOtherRay(info() ?? {})
   }
 
-  /** Whether Ray starts only when the job needs it. All members decide alike, from the Commit. */
+  /**
+   * Whether Ray starts only when the job needs it. All members reach the same decision, since it follows from the
+   * requester's Commit message.
+   */
   get isOnDemand(): boolean {
     return this.#mayBeOnDemand && this.#options.info()?.defersRay === true
   }
@@ -62,7 +65,7 @@ export class LeaseRay {
     return mayDeferRay && effect.withoutRay !== true && !wantsImage && !this.mayBeOther
   }
 
-  /** Makes the sandbox with the limits of the leased units. */
+  /** Creates the sandbox with the limits of the leased units. A lease with a `slot` shares its unit with other jobs. */
   async prepare(folders: Pick<PrepareOptions, 'workDir' | 'dataDir' | 'logDir'>): Promise<void> {
     const { ray, name, devices, effect, info } = this.#options
     const total = (field: 'memoryMib' | 'cpus'): number => effect.units.reduce((sum, unit) => sum + unit[field], 0)
@@ -107,7 +110,8 @@ export class LeaseRay {
     // A program can read the provider's name from the labels in `ray.nodes()`.
     const labels = { 'swarm/name': name }
     const { isElastic = false, isPerNode = false, startMs = 0, data = [], driver } = info() ?? {}
-    // On the lead, preloading would compete for a core with the program's imports. Other members have one to spare.
+    // On the lead (`driver`), importing Ray Data in advance would compete for a core with the program's imports. Other
+    // members have one to spare.
     const importsDataAhead = data.length > 0 && (driver !== self || network.members.length === 1)
     // The head may still be installing the job's Python or Ray, so wait longer. The attempt's own deadline is extended
     // for that too.

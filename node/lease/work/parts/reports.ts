@@ -66,7 +66,7 @@ export class LeaseReports {
     if (!this.#isOver || report.type === 'scalarsLogged') this.#post(report)
   }
 
-  /** Reports that the output is still being packed. Otherwise the result would not wait for it. */
+  /** Reports that the output is still being packed, so that the job's result keeps waiting for it. */
   packing(line: string): void {
     this.#post({ type: 'preparing', line })
   }

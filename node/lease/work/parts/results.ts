@@ -74,6 +74,7 @@ export class LeaseResults {
     const { files, reports, over, roomMs = DISK_FULL_RETRY_MS } = this.#options
     const untilMs = performance.now() + roomMs
     let isFirstFailure = true
+    // Why the working directory is left out of the output, or '' to include it.
     for (let withoutWork = ''; ; ) {
       try {
         return await this.#pack(withoutWork)

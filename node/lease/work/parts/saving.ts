@@ -44,7 +44,7 @@ export class LeaseSaving {
   /** Set once the saver has been sent `begin`. */
   #watching: Promise<void> | undefined
   #hasProgramEnded = false
-  #hasFailed = false
+  #hasProgramFailed = false
   #isSignaled = false
   #problemCount = 0
 
@@ -61,7 +61,10 @@ export class LeaseSaving {
     return this.#options.info()?.isElastic === true
   }
 
-  /** Restores what earlier attempts have saved. The program starts after that. */
+  /**
+   * Restores what earlier attempts have saved, and calls `onRestored` on the lead (`info().driver`). The program starts
+   * after that.
+   */
   async restore(): Promise<void> {
     const { attempt, self, info, onPreparing, onRestored } = this.#options
     if (attempt === 1 || !this.#isWanted) return
@@ -80,11 +83,11 @@ export class LeaseSaving {
   begin(): void {
     if (this.#hasBegun || !this.#isWanted || this.#options.info()?.isReplacement === true) return
     this.#hasBegun = true
-    if (this.#saver !== undefined) return void this.#watch()
-    this.#startTimer = setTimeout(() => void this.#watch(), START_AFTER_MS)
+    if (this.#saver !== undefined) return void this.#startWatching()
+    this.#startTimer = setTimeout(() => void this.#startWatching(), START_AFTER_MS)
   }
 
-  #watch(): Promise<void> {
+  #startWatching(): Promise<void> {
     this.#watching ??= this.#start().then(
       (saver) => void saver.stdin.write('begin\n'),
       (error: unknown) => this.#fail((error as Error).message)
@@ -101,7 +104,7 @@ export class LeaseSaving {
     hasHandledStop: boolean
   ): Promise<void> {
     this.#hasProgramEnded = true
-    this.#hasFailed = exitCode !== 0
+    this.#hasProgramFailed = exitCode !== 0
     const isHandled = signal === 'SIGTERM' && hasHandledStop
     if (signal !== '' && !isHandled) await this.end()
   }
@@ -117,7 +120,7 @@ export class LeaseSaving {
     // Warn before giving up, since the log closes when the program ends.
     waits.use(setTimeout(() => void this.#report(timeoutWarning).then(giveUp), Math.min(FLUSH_TIMEOUT_MS, graceMs)))
     waits.use(addAbortListener(graceOver, giveUp))
-    await Promise.race([this.#watch(), this.#flushed.promise])
+    await Promise.race([this.#startWatching(), this.#flushed.promise])
     void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(giveUp)
     await this.#flushed.promise
   }
@@ -135,7 +138,7 @@ export class LeaseSaving {
     const saver = await this.#saver?.catch(() => undefined)
     if (saver === undefined) return
     using _ = addAbortListener(graceOver, () => saver.kill('SIGKILL'))
-    saver.stdin.write(this.#hasFailed ? 'failed\n' : 'finish\n')
+    saver.stdin.write(this.#hasProgramFailed ? 'failed\n' : 'finish\n')
     await saver.exited
   }
 

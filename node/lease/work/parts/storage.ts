@@ -10,7 +10,7 @@ import { fetchMissing, restoreStorage, type RestoreOptions } from '../../../file
 import type { StorageEntry } from '../../../files/storage/entry.ts'
 import { PrimaryStorage } from '../../../files/storage/primary.ts'
 import { replicaRoute } from '../../../files/storage/replica-route.ts'
-import { PROGRAM_ROOM, type StorageRoom } from '../../../files/storage/room.ts'
+import { PROGRAM_STORAGE, type StorageSpec } from '../../../files/storage/room.ts'
 import { type ReplicaMember, Replicas } from '../../../files/storage/replicas.ts'
 import { forwardRoute, storageRoute, withoutWrites } from '../../../files/storage/storage-route.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
@@ -24,8 +24,11 @@ const COPY_RETRY_MS = 10_000
 const REPORT_MS = 1_000
 
 interface JobApi {
+  /** Serves the job's processes on this member. */
   own: JobApiServer
+  /** Serves the other members. */
   mesh: JobApiServer
+  /** Sends requests to the other members. */
   agent: MeshAgent
 }
 
@@ -33,7 +36,7 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
   storages: Pick<StorageService, 'stores' | 'maxBytes' | 'source'> &
     Partial<Pick<StorageService, 'copied' | 'forgetCopied'>>
   /** Selects the program's storage (the default), or the storage for automatic checkpoints. */
-  room?: StorageRoom
+  room?: StorageSpec
   /** Called with the number of changes, at most every `REPORT_MS`. */
   onChange?: (changes: number) => void
   /** The idle timeout of `Replicas`; for tests. */
@@ -45,19 +48,19 @@ export interface LeaseStorageOptions extends Pick<LeaseContext, 'self' | 'job' |
 /** One member's part in a run's storage. Call `begin` once, before the job API servers open. */
 export class LeaseStorage {
   readonly #options: LeaseStorageOptions
-  readonly #area: StorageRoom
+  readonly #storageKind: StorageSpec
   readonly #stopping = new AbortController()
   #store: Promise<DiskStore> | undefined
   #replicas: Replicas | undefined
-  readonly #lost = new Set<PeerId>()
+  readonly #lostPeers = new Set<PeerId>()
   #routeForHead: ((head: PeerId, moved: AbortSignal) => JobApiRoute) | undefined
-  #current: { head: PeerId; route: JobApiRoute; moved: AbortController } | undefined
+  #currentRoute: { head: PeerId; route: JobApiRoute; moved: AbortController } | undefined
   #changes = 0
   #reportTimer: NodeJS.Timeout | undefined
 
   constructor(options: LeaseStorageOptions) {
     this.#options = options
-    this.#area = options.room ?? PROGRAM_ROOM
+    this.#storageKind = options.room ?? PROGRAM_STORAGE
   }
 
   /**
@@ -67,21 +70,21 @@ export class LeaseStorage {
   begin(jobApi: JobApi, members: readonly ReplicaMember[], info: StorageInfo): void {
     const { self, storages } = this.#options
     const store = (): Promise<DiskStore> => this.#openStore(info)
-    jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#area))
+    jobApi.mesh.add(replicaRoute(store, storages.maxBytes, this.#storageKind))
     this.#routeForHead = (head, moved) => {
       if (head !== self) {
         const address = members.find(({ peer }) => peer === head)?.address
-        return forwardRoute(jobApi.agent, () => address, this.#area.path, moved)
+        return forwardRoute(jobApi.agent, () => address, this.#storageKind.path, moved)
       }
       // A new head continues from the newest copy that any member has, even one from an earlier attempt.
       const reachableHolders = [...new Set([...members.map(({ peer }) => peer), ...info.holders])].filter(
-        (peer) => !this.#lost.has(peer)
+        (peer) => !this.#lostPeers.has(peer)
       )
       return this.#serve(jobApi, members, info.head === self ? info : { ...info, holders: reachableHolders }, store)
     }
     const moved = new AbortController()
     const current = { head: info.head, route: this.#routeForHead(info.head, moved.signal), moved }
-    this.#current = current
+    this.#currentRoute = current
     const route: JobApiRoute = { ...current.route, handle: (...call) => current.route.handle(...call) }
     jobApi.own.add(info.discardsWrites === true ? withoutWrites(route) : route)
     jobApi.mesh.add({
@@ -95,7 +98,7 @@ export class LeaseStorage {
 
   /** Moves the storage to a new head after the old one was lost. Pending requests to the old head get a 503. */
   moveTo(head: PeerId): void {
-    const current = this.#current
+    const current = this.#currentRoute
     if (current === undefined || this.#routeForHead === undefined || current.head === head) return
     current.moved.abort()
     current.moved = new AbortController()
@@ -105,7 +108,7 @@ export class LeaseStorage {
 
   /** Stops waiting for a member that is lost. */
   lost(peer: PeerId): void {
-    this.#lost.add(peer)
+    this.#lostPeers.add(peer)
     this.#replicas?.lost(peer)
   }
 
@@ -140,7 +143,7 @@ export class LeaseStorage {
       return opened
     }
     if (this.#options.attempt > 1 || info.head !== this.#options.self) void storage().catch(() => {})
-    return storageRoute(storage, this.#area.path, () => this.#options.storages.copied?.(this.#options.job))
+    return storageRoute(storage, this.#storageKind.path, () => this.#options.storages.copied?.(this.#options.job))
   }
 
   #open(
@@ -151,12 +154,12 @@ export class LeaseStorage {
   ): PrimaryStorage {
     const { self, job, attempt, clock, emit, storages, silenceMs, restoreTimeoutMs } = this.#options
     const { signal } = this.#stopping
-    const others = members.filter(({ peer }) => peer !== self && !this.#lost.has(peer))
+    const others = members.filter(({ peer }) => peer !== self && !this.#lostPeers.has(peer))
     this.#replicas = new Replicas({
       store,
       agent,
       members: others,
-      path: this.#area.replicaPath,
+      path: this.#storageKind.replicaPath,
       clock,
       signal,
       emit: (event, fields) => {
@@ -189,7 +192,7 @@ export class LeaseStorage {
       replicas: this.#replicas,
       clock,
       maxBytes: storages.maxBytes,
-      sparesDisk: this.#area.sparesDisk,
+      sparesDisk: this.#storageKind.sparesDisk,
       restored,
       fetch,
       onChange: (changes) => this.#onChange(changes)

@@ -38,7 +38,10 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   /** The download progress of the lease's datasets. */
   data: () => readonly SetProgress[]
   stepTimes?: () => StepTimes | undefined
-  /** Traffic over streams. The node's sockets have already counted it towards the monthly limit. */
+  /**
+   * Job traffic that went over libp2p streams. The node's sockets have already counted it towards the provider's
+   * monthly traffic limit.
+   */
   streamed?: () => Traffic | undefined
   /** Receives the lease's total usage before it ends. */
   onEnd: (totals: UsedResources) => void
@@ -53,7 +56,7 @@ export class LeaseUsage {
   #timer: NodeJS.Timeout | undefined
   #unsubscribe = (): void => {}
   #isOver = false
-  #last: { monoMs: number; cpuMs: number } | undefined
+  #lastCpuSample: { monoMs: number; cpuMs: number } | undefined
   #totals: UsedResources = {}
 
   constructor(options: LeaseUsageOptions) {
@@ -118,9 +121,9 @@ export class LeaseUsage {
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
     this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }
     const monoMs = clock.monoMs()
-    const previous = this.#last
+    const previous = this.#lastCpuSample
     if (previous !== undefined && monoMs - previous.monoMs < MIN_SAMPLE_INTERVAL_MS) return
-    this.#last = { monoMs, cpuMs }
+    this.#lastCpuSample = { monoMs, cpuMs }
     if (previous === undefined) return
     // Utilization is undefined for a lease without cores.
     const cpus = effect.units.reduce((sum, unit) => sum + unit.cpus, 0) || Number.NaN
@@ -135,9 +138,9 @@ export class LeaseUsage {
   #dataPct(): number | undefined {
     const sets = this.#options.data()
     const sum = (count: (set: SetProgress) => number): number => sets.reduce((all, set) => all + count(set), 0)
-    const have = sum(({ haveBytes }) => haveBytes)
-    const size = sum(({ sizeBytes }) => sizeBytes)
-    return have >= size ? undefined : Math.floor((have / size) * 100)
+    const downloadedBytes = sum(({ haveBytes }) => haveBytes)
+    const totalBytes = sum(({ sizeBytes }) => sizeBytes)
+    return downloadedBytes >= totalBytes ? undefined : Math.floor((downloadedBytes / totalBytes) * 100)
   }
 }
 

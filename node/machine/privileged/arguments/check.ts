@@ -60,7 +60,7 @@ export function checkPath({ to, candidates }: TunnelPath): void {
   for (const endpoint of [to, ...candidates]) checkEndpoint(endpoint)
 }
 
-/** A pair's id, ports, IPv4 addresses and limits. */
+/** Validates the ID, ports, IPv4 addresses and limits of a pair of relayed peers. */
 export function checkRelay({ id, sides, bytesPerSecond, ttlMs }: RelayPair, totalBytesPerSecond: number): void {
   check(/^[0-9a-z]{1,32}$/.test(id), `relay ${JSON.stringify(id)} is not 1-32 lower-case letters or digits`)
   for (const { port, peer } of sides) {

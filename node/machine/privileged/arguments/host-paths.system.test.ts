@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { Cgroups } from '../cgroup.ts'
 import { namesIn } from '../host/read.ts'
@@ -11,7 +11,8 @@ import { makeRayFolder } from '../system-files.ts'
 
 const sandboxes = new Sandboxes('h')
 const { privileged } = sandboxes
-const reason = (await whyNot()) || ((await mountProblem('image', sandboxes.newFolder())) ?? (await gateProblem()) ?? '')
+const reason =
+  (await unavailableReason()) || ((await mountProblem('image', sandboxes.newFolder())) ?? (await gateProblem()) ?? '')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, fanotify, overlays with mapped users${reason === '' ? '' : `: ${reason}`}]`
 const FAILED = { code: 'attach-failed' }

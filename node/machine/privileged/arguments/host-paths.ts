@@ -22,7 +22,10 @@ const [SHELL_SCRIPT, SSH_SCRIPT] = ['image_shell.py', 'ssh.py'].map((file) =>
   join(SWARM_PACKAGE, '_swarm_attach', file)
 )
 
-/** For each use, the node directories that a path may be in. */
+/**
+ * For each purpose that a path can have, the node directories that it may be in. `layer` is a cached per-job
+ * environment, `store` the image store, and `gate` a dataset file whose readers block until it is downloaded.
+ */
 const DIRECTORIES = {
   readOnly: ['layers', 'pythons'],
   venv: ['pythons'],
@@ -37,13 +40,13 @@ const DIRECTORIES = {
   gate: ['datasets']
 } satisfies Record<string, DirectoryKind[]>
 
-export type Use = keyof typeof DIRECTORIES
+export type PathUse = keyof typeof DIRECTORIES
 
 /** The read-only uses, which may also refer to the owner's files. */
-const READ_ONLY_USES: readonly Use[] = ['readOnly', 'venv', 'bind']
+const READ_ONLY_USES: readonly PathUse[] = ['readOnly', 'venv', 'bind']
 
 /** The owner of an unconfined node may have moved these to another disk, and left a symlink. */
-const RELOCATABLE_USES: readonly Use[] = ['readOnly', 'layer', 'store', 'volume']
+const RELOCATABLE_USES: readonly PathUse[] = ['readOnly', 'layer', 'store', 'volume']
 
 /** Paths below a directory of `Policy.environments`. */
 const MANAGED_PATH_PATTERNS = { venv: /^ray-[^/]+$/, python: /^ray-[^/]+\/bin\/python$/, ssh: /^asyncssh-[^/]+$/ }
@@ -63,7 +66,7 @@ export class HostPaths {
    * Checks that a path is allowed, and returns its real path, assuming that the node has planted no symlink in it.
    * Throws `bad-argument`.
    */
-  locate(use: Use, path: string): string {
+  locate(use: PathUse, path: string): string {
     const { policy } = this
     if (policy === undefined) return followLinks(use, path)
     const isReadOnly = READ_ONLY_USES.includes(use)
@@ -98,7 +101,7 @@ export class HostPaths {
 }
 
 /** Returns the arguments of bubblewrap that mount a caller's path. */
-export type Bind = (use: Use, path: string, inside?: string) => string[]
+export type Bind = (use: PathUse, path: string, inside?: string) => string[]
 
 /**
  * The file descriptors opened for one call. The `/proc` paths that it returns stay valid until it is disposed, also in
@@ -118,7 +121,7 @@ export class OpenPaths implements Disposable {
     this.#paths = paths
   }
 
-  directory(use: Use, path: string): string {
+  directory(use: PathUse, path: string): string {
     if (this.#paths === undefined) return path
     return `${procPathOf(this.#open(this.#paths.locate(use, path)))}/.`
   }
@@ -131,7 +134,7 @@ export class OpenPaths implements Disposable {
   }
 
   /** Throws `bad-argument` unless a path is allowed and exists. */
-  check(use: Use, path: string): void {
+  check(use: PathUse, path: string): void {
     if (this.#paths === undefined) checkExists(path)
     else this.#open(this.#paths.locate(use, path), use === 'readOnly')
   }
@@ -189,11 +192,15 @@ function procPathOf(descriptor: number): string {
 /** Returns the real path if `path` is strictly inside one of `allowedDirs`, and its relative part matches `pattern`. */
 function resolveInside(allowedDirs: readonly PolicyPath[], path: string, pattern = /^./s): string | undefined {
   if (path !== resolve('/', path)) return undefined
-  const place = allowedDirs.find((each) => isWithin(path, each.path) && pattern.test(relative(each.path, path)))
-  return place && join(place.real, relative(place.path, path))
+  const allowedDir = allowedDirs.find((each) => isWithin(path, each.path) && pattern.test(relative(each.path, path)))
+  return allowedDir && join(allowedDir.real, relative(allowedDir.path, path))
 }
 
-function resolveOwnerPath({ isConfined, environments, readOnly }: Policy, use: Use, path: string): string | undefined {
+function resolveOwnerPath(
+  { isConfined, environments, readOnly }: Policy,
+  use: PathUse,
+  path: string
+): string | undefined {
   if (!isConfined || (use === 'bind' && path === SWARM_PACKAGE)) return followLinks(use, path)
   if (use === 'bind') return resolveInside(environments, path, MANAGED_PATH_PATTERNS.ssh)
   // Do not accept `readOnly` paths as a venv: an overlay exposes all its files to the job, even those that only root
@@ -203,7 +210,7 @@ function resolveOwnerPath({ isConfined, environments, readOnly }: Policy, use: U
 }
 
 /** Resolves a path whose symlinks are trusted because the owner created them. */
-function followLinks(use: Use, path: string): string {
+function followLinks(use: PathUse, path: string): string {
   if (use === 'log' || use === 'gate') return join(followLinks('bind', dirname(path)), basename(path))
   checkExists(path)
   return realpathSync(path)

@@ -11,7 +11,10 @@ export interface PolicyPath {
   real: string
 }
 
-/** The kinds of directory that the node can write to. `pythons` holds the Pythons that a confined node installs. */
+/**
+ * The kinds of directory that the node can write to. `layers` holds cached per-job environments, and `pythons` the
+ * Pythons that a confined node installs.
+ */
 export type DirectoryKind = 'work' | 'layers' | 'images' | 'volumes' | 'datasets' | 'pythons'
 
 export interface Policy {
@@ -23,14 +26,14 @@ export interface Policy {
   isConfined: boolean
   directories: Record<DirectoryKind, PolicyPath[]>
   /**
-   * The directories with managed environments. Root runs their Pythons, so a confined node must be unable to create, rename
-   * or change them, except for `layers` in them.
+   * The directories with the Python environments that Swarm manages. Root runs their Pythons, so a confined node must
+   * be unable to create, rename or change them, except for their `layers` subdirectory.
    */
   environments: PolicyPath[]
   /** Other paths that sandboxes may see: Python installations, and the paths in pip's settings. */
   readOnly: PolicyPath[]
   /** The UDP ports of tunnels and relays. */
   ports: { first: number; last: number }
-  /** The host uid of a confined node. Path probes go only to its sockets. */
+  /** The host UID of a confined node. Datagrams that probe network paths are redirected only to this user's sockets. */
   nodeUid?: number
 }

@@ -6,7 +6,7 @@ import { PrivilegedError } from '../error.ts'
 import { readText } from '../host/read.ts'
 import type { Policy } from './policy.ts'
 
-/** For a port whose datagrams are redirected. */
+/** Checks that a port whose datagrams are redirected is within `--mesh-ports`. */
 export function checkMeshPort(policy: Policy | undefined, port: number): void {
   if (policy === undefined) return
   const { first, last } = policy.ports
@@ -14,7 +14,9 @@ export function checkMeshPort(policy: Policy | undefined, port: number): void {
     throw new PrivilegedError('bad-argument', `port ${port} is outside --mesh-ports ${first}-${last}`)
 }
 
-/** For a port that is bound. GPU checks and path probes use ephemeral ports, so those are allowed too. */
+/**
+ * Checks a port that the node binds. GPU checks and network path probes use ephemeral ports, so those are allowed too.
+ */
 export function checkBoundPort(policy: Policy | undefined, port: number): void {
   const [first = 32_768, last = 60_999] =
     readText('/proc/sys/net/ipv4/ip_local_port_range').match(/\d+/g)?.map(Number) ?? []
@@ -22,8 +24,8 @@ export function checkBoundPort(policy: Policy | undefined, port: number): void {
 }
 
 /**
- * For the probe port, to which untrusted datagrams are redirected past the host's firewall. It must belong to this
- * node.
+ * Checks the port for network path probes. Untrusted datagrams are redirected to it past the host's firewall, so it
+ * must belong to this node.
  */
 export function checkProbePort(policy: Policy | undefined, port: number): void {
   checkBoundPort(policy, port)

@@ -2,7 +2,9 @@
 import { constants } from 'node:os'
 import { PrivilegedError } from '../error.ts'
 
-/** @param label names the value in errors. They never include the value, which may be a key or a job's secret. */
+/**
+ * @param label names the value in errors. Errors never include the value itself, which may be a key or a job's secret.
+ */
 export type Parser<T> = (value: unknown, label: string) => T
 
 /** A parser for each field or element, including optional ones. */

@@ -1,10 +1,10 @@
 /**
- * Checks whether jobs can currently reach the internet from this host. Owners switch firewalls and VPNs on and off
- * while a node runs.
+ * Checks whether jobs can currently reach the internet from this host. The result can change, since owners switch
+ * firewalls and VPNs on and off while a node runs.
  */
 import { PrivilegedError } from '../error.ts'
 import { Queue } from '../queues.ts'
-import { checkEgress, routes } from './egress.ts'
+import { checkEgress, readHostRoutes } from './egress.ts'
 import { allowCommands, mayDrop, readFirewall } from './firewall.ts'
 import { droppedTraffic, fullTunnelInterface, sweepProbes, type Traffic } from './probe.ts'
 
@@ -32,11 +32,11 @@ export interface EgressProblem {
  */
 export class EgressCheck {
   readonly #queue = new Queue()
-  #last: { state: string; at: number; problem: EgressProblem | undefined } | undefined
+  #cachedResult: { state: string; at: number; problem: EgressProblem | undefined } | undefined
 
   /** Undefined if jobs reach the internet. Never rejects. */
   async problem(): Promise<EgressProblem | undefined> {
-    return await this.#queue.run(() => this.#examine()).catch(({ message }: Error) => ({ cause: message, fix: '' }))
+    return await this.#queue.run(() => this.#findProblem()).catch(({ message }: Error) => ({ cause: message, fix: '' }))
   }
 
   /** Like `problem`, as one sentence. */
@@ -51,8 +51,8 @@ export class EgressCheck {
     if (problem !== undefined) throw new PrivilegedError('egress-failed', problem.cause)
   }
 
-  async #examine(): Promise<EgressProblem | undefined> {
-    const [hostRoutes, { firewall, ruleset }] = await Promise.all([routes(), readFirewall()])
+  async #findProblem(): Promise<EgressProblem | undefined> {
+    const [hostRoutes, { firewall, ruleset }] = await Promise.all([readHostRoutes(), readFirewall()])
     // This is never cached, since a VPN can come and go without a change to the default route or the firewall.
     const tunnel = await fullTunnelInterface(hostRoutes)
     if (tunnel !== undefined)
@@ -62,7 +62,8 @@ export class EgressCheck {
       }
     // Compare only the WAN routes, since the routes to job links change with every job.
     const state = JSON.stringify([hostRoutes.wan, firewall])
-    if (this.#last?.state === state && performance.now() - this.#last.at < CACHE_TTL_MS) return this.#last.problem
+    if (this.#cachedResult?.state === state && performance.now() - this.#cachedResult.at < CACHE_TTL_MS)
+      return this.#cachedResult.problem
     await Promise.all([checkEgress(hostRoutes), sweepProbes(ruleset)])
     const firstDropped = mayDrop(firewall) ? await droppedTraffic(hostRoutes) : []
     // A busy machine can lose a packet too, so only what is dropped twice counts.
@@ -70,7 +71,7 @@ export class EgressCheck {
       firstDropped.length === 0 ? [] : (await droppedTraffic(hostRoutes)).filter((kind) => firstDropped.includes(kind))
     const cause = `this host's firewall blocks jobs: it drops ${new Intl.ListFormat('en').format(dropped.map((kind) => TRAFFIC_LABELS[kind]))}`
     const problem = dropped.length === 0 ? undefined : { cause, fix: allowCommands(firewall, dropped).join(' && ') }
-    this.#last = { state, at: performance.now(), problem }
+    this.#cachedResult = { state, at: performance.now(), problem }
     return problem
   }
 }

@@ -31,7 +31,7 @@ export interface LinkAddresses {
 export interface HostRulesInput extends LinkAddresses {
   /** Network interfaces of the host's default routes. */
   wan: readonly string[]
-  /** Destinations of all other routes, as CIDRs or addresses. They are the host's own networks and not the internet. */
+  /** The host's own networks: the destinations of all non-default routes, as CIDRs or addresses. */
   own: readonly string[]
   /** Whether the kernel can count connections (see `COUNT_RULES`). */
   canCount: boolean
@@ -202,7 +202,7 @@ export function insideLinkCommands({ host, job }: LinkAddresses): string[] {
  */
 export const GUARD_TABLE = 'swarm_egress'
 
-/** Adds interfaces to the table `GUARD_TABLE`. */
+/** An nft script that adds interfaces to `GUARD_TABLE`. */
 export function guardRules(links: readonly string[]): string {
   const elements = links.map((each) => `"${each}"`).join(', ')
   return `table ip ${GUARD_TABLE} {

@@ -2,12 +2,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { jobName, probeTcp, Member, ownerName, tempFolder, Underlay, whyNot } from '../_lab.ts'
+import { jobName, probeTcp, Member, ownerName, tempFolder, Underlay, unavailableReason } from '../_lab.ts'
 import { findTool, run, runIn } from '../host/command.ts'
 import { namesOf } from '../names.ts'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const it = (...tools: string[]) => (reason === '' && tools.every((name) => findTool(name)) ? test : test.skip)
 const NEEDS = `needs root, wireguard, nftables${reason === '' ? '' : `: ${reason}`}`
 

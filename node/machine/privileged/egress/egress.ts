@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { run, runAny, runIn } from '../host/command.ts'
+import { run, runUnchecked, runIn } from '../host/command.ts'
 import {
   COUNT_RULES,
   GUARD_TABLE,
@@ -21,7 +21,10 @@ import {
 import { PrivilegedError } from '../error.ts'
 import { type Names, namesOf } from '../names.ts'
 
-/** How many pairs of addresses 198.18.0.0/15 has, and how many of them are for the virtual endpoints of tunnels. */
+/**
+ * The number of address pairs in 198.18.0.0/15, and how many of them are reserved for the virtual endpoints of
+ * WireGuard tunnels.
+ */
 const PAIR_COUNT = 65_536
 const VIRTUAL_PAIRS = 256
 /**
@@ -56,12 +59,15 @@ export interface Routes {
 export async function checkEgress({ wan, own }: Routes): Promise<void> {
   for (const link of wan) writeForwarding(link, readForwarding(link))
   const names = namesOf('probe', '0'.repeat(10), '/')
-  await run(['nft', '-c', '-f', '-'], hostRules(names, { ...pairOf(0), wan, own, canCount: false }) + guardRules(wan))
+  await run(
+    ['nft', '-c', '-f', '-'],
+    hostRules(names, { ...addressPairAt(0), wan, own, canCount: false }) + guardRules(wan)
+  )
 }
 
 /** Whether this kernel can count open connections (nft_connlimit). Changes nothing. */
 export async function canCountConnections(): Promise<boolean> {
-  return (await runAny(['nft', '-c', '-f', '-'], COUNT_RULES)).code === 0
+  return (await runUnchecked(['nft', '-c', '-f', '-'], COUNT_RULES)).code === 0
 }
 
 /**
@@ -69,8 +75,8 @@ export async function canCountConnections(): Promise<boolean> {
  * `egress-failed`.
  */
 export async function openEgress(names: Names, record: () => Promise<void>): Promise<EgressLink> {
-  const [{ wan, own }, canCount] = await Promise.all([routes(), canCountConnections()])
-  const pair = await freePair(names)
+  const [{ wan, own }, canCount] = await Promise.all([readHostRoutes(), canCountConnections()])
+  const pair = await findFreeAddressPair(names)
   await record()
   const link = hostLink(names.name)
   const peer = ['peer', 'name', INSIDE_LINK, 'netns', names.namespace] as const
@@ -78,7 +84,7 @@ export async function openEgress(names: Names, record: () => Promise<void>): Pro
   await run(['nft', '-f', '-'], hostRules(names, { ...pair, wan, own, canCount }))
   const lines = [`link set ${link} addrgenmode none`, `addr add ${pair.host}/31 dev ${link}`, `link set ${link} up`]
   await run(['ip', '-batch', '-'], `${lines.join('\n')}\n`)
-  harden(link)
+  hardenLink(link)
   await startForwarding(wan)
   await runIn(names.namespacePath, ['nft', '-f', '-'], insideRules(pair))
   const insideCommands = [`link set ${INSIDE_LINK} addrgenmode none`, ...insideLinkCommands(pair)]
@@ -105,8 +111,8 @@ export async function preferMeshAddress(names: Names, link: LinkAddresses, addre
  * the names.
  */
 export async function closeEgress({ name, table }: Pick<Names, 'name' | 'table'>): Promise<void> {
-  await runAny(['ip', 'link', 'del', hostLink(name)])
-  await runAny(['nft', 'delete', 'table', 'ip', table])
+  await runUnchecked(['ip', 'link', 'del', hostLink(name)])
+  await runUnchecked(['nft', 'delete', 'table', 'ip', table])
   await stopForwarding()
 }
 
@@ -119,7 +125,7 @@ export async function egressUsage({ table }: Names): Promise<EgressUsage> {
 }
 
 /** Reads the host's routes. Throws `egress-failed` if the host has no internet to share. */
-export async function routes(): Promise<Routes> {
+export async function readHostRoutes(): Promise<Routes> {
   const rows = JSON.parse(await run(['ip', '-j', '-4', 'route', 'show'])) as Array<{ dst: string; dev?: string }>
   const wan = [...new Set(rows.flatMap(({ dst, dev }) => (dst === 'default' && dev !== undefined ? [dev] : [])))]
   const own = [...new Set(rows.flatMap(({ dst }) => (dst === 'default' ? [] : [dst])))]
@@ -131,27 +137,28 @@ export async function routes(): Promise<Routes> {
 }
 
 /** Finds a pair of addresses that is free on this host. It starts at a hash of the job's name. */
-export async function freePair({ owner, name }: Pick<Names, 'owner' | 'name'>): Promise<LinkAddresses> {
+export async function findFreeAddressPair({ owner, name }: Pick<Names, 'owner' | 'name'>): Promise<LinkAddresses> {
   const text = await run(['ip', '-j', '-4', 'addr', 'show'])
   const taken = new Set([...text.matchAll(/"local":"([0-9.]+)"/g)].map((match) => match[1]))
   const first = createHash('sha256').update(`swarm/egress/v1|${owner}|${name}`).digest().readUInt16BE(0)
   const count = PAIR_COUNT - VIRTUAL_PAIRS
   for (let step = 0; step < count; step++) {
-    const pair = pairOf(VIRTUAL_PAIRS + ((first + step) % count))
+    const pair = addressPairAt(VIRTUAL_PAIRS + ((first + step) % count))
     if (!taken.has(pair.host) && !taken.has(pair.job)) return pair
   }
   throw new PrivilegedError('egress-failed', 'every address of 198.18.0.0/15 is taken on this host')
 }
 
-function pairOf(index: number): LinkAddresses {
+function addressPairAt(index: number): LinkAddresses {
   const address = (offset: number): string => `198.${18 + (offset >> 16)}.${(offset >> 8) & 255}.${offset & 255}`
   return { host: address(2 * index), job: address(2 * index + 1) }
 }
 
 /** Makes the host's end of the link accept only packets from the job's address, and send and accept no redirects. */
-export function harden(link: string, changes: Record<string, number> = {}): void {
+export function hardenLink(link: string, changes: Record<string, number> = {}): void {
   const settings = { forwarding: 1, rp_filter: 1, accept_redirects: 0, send_redirects: 0, proxy_arp: 0, ...changes }
-  for (const [name, value] of Object.entries(settings)) write(`/proc/sys/net/ipv4/conf/${link}/${name}`, String(value))
+  for (const [name, value] of Object.entries(settings))
+    writeSysctl(`/proc/sys/net/ipv4/conf/${link}/${name}`, String(value))
 }
 
 /**
@@ -167,7 +174,7 @@ async function startForwarding(wan: readonly string[]): Promise<void> {
 
 /** Once the host's last job link is gone, undoes `startForwarding` and removes the guard table. */
 async function stopForwarding(): Promise<void> {
-  const guard = await runAny(['nft', 'list', 'set', 'ip', GUARD_TABLE, 'forwarded'])
+  const guard = await runUnchecked(['nft', 'list', 'set', 'ip', GUARD_TABLE, 'forwarded'])
   if (guard.code !== 0) return
   const links = await run(['ip', '-o', 'link', 'show'])
   if (/^[0-9]+: swe[0-9a-f]{10}[@:]/m.test(links)) return
@@ -179,7 +186,7 @@ async function stopForwarding(): Promise<void> {
       // The interface is gone, and its setting with it.
     }
   }
-  await runAny(['nft', 'delete', 'table', 'ip', GUARD_TABLE])
+  await runUnchecked(['nft', 'delete', 'table', 'ip', GUARD_TABLE])
 }
 
 export function readForwarding(link: string): string {
@@ -187,14 +194,14 @@ export function readForwarding(link: string): string {
 }
 
 function writeForwarding(link: string, value: string): void {
-  write(forwardingFile(link), value)
+  writeSysctl(forwardingFile(link), value)
 }
 
 function forwardingFile(link: string): string {
   return `/proc/sys/net/ipv4/conf/${link}/forwarding`
 }
 
-function write(file: string, value: string): void {
+function writeSysctl(file: string, value: string): void {
   try {
     writeFileSync(file, value)
   } catch (cause) {

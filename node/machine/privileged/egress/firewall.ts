@@ -1,6 +1,6 @@
 /**
- * Reads the host's firewall, to detect changes and to suggest commands that let job traffic through. `probe.ts` tests
- * whether the traffic actually passes.
+ * Reads the host's firewall, to detect changes and to suggest commands that let job traffic through. The host's
+ * interfaces to jobs are named `swe<job name>`. `probe.ts` tests whether the traffic actually passes.
  */
 import { realpathSync } from 'node:fs'
 import { findTool, run } from '../host/command.ts'
@@ -46,7 +46,10 @@ export function mayDrop({ tables, legacy }: Firewall): boolean {
   return DROPS.test(legacy) || tables.some(({ text }) => DROPS.test(text))
 }
 
-/** Commands that let the dropped traffic through each firewall in use, now and after a reboot. */
+/**
+ * Commands that let the dropped traffic through each firewall in use, now and after a reboot. The traffic kind 'names'
+ * is DNS queries.
+ */
 export function allowCommands({ tables, legacy }: Firewall, dropped: readonly Traffic[]): string[] {
   const blockedHooks = { input: dropped.includes('names'), forward: dropped.some((kind) => kind !== 'names') }
   // libvirt, fail2ban and VPNs have tables too, but drop only their own traffic. So prefer tables that drop by default.

@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
 import { PrivilegedError } from '../error.ts'
-import { run, runAny, runIn } from '../host/command.ts'
+import { run, runUnchecked, runIn } from '../host/command.ts'
 import { Helper } from '../host/helper.ts'
-import { freePair, harden, readForwarding, type Routes } from './egress.ts'
+import { findFreeAddressPair, hardenLink, readForwarding, type Routes } from './egress.ts'
 import { publicAddressTest } from './egress-ranges.ts'
 import { hostLink, hostRules, INSIDE_LINK, DNS_FORWARDER_PORT } from './egress-rules.ts'
 
@@ -37,12 +37,13 @@ export type Traffic = 'connections' | 'answers' | 'names'
  * Returns the interface of a full-tunnel VPN, if any. Such a VPN diverts internet traffic from the default route, with
  * wide routes such as 128.0.0.0/1 or with policy routing. A job's rules allow neither. The route lookup sends no
  * packets.
+ * `wan` lists the interfaces of the default routes, and `own` the destinations of all other routes.
  */
 export async function fullTunnelInterface({ wan, own }: Routes): Promise<string | undefined> {
   const networks = own.filter((range) => Number(range.split('/')[1] ?? 32) >= MIN_NETWORK_BITS)
   const server = TEST_ADDRESSES.find(publicAddressTest(networks))
   if (server === undefined) return undefined
-  const { code, stdout } = await runAny(['ip', '-j', '-4', 'route', 'get', server])
+  const { code, stdout } = await runUnchecked(['ip', '-j', '-4', 'route', 'get', server])
   const link = code === 0 ? (JSON.parse(stdout) as Array<{ dev?: string }>)[0]?.dev : undefined
   return link !== undefined && wan.includes(link) && publicAddressTest(own)(server) ? undefined : link
 }
@@ -58,8 +59,8 @@ export async function droppedTraffic({ wan, own }: Routes): Promise<Traffic[]> {
   const helper = new Helper(PROBE_COMMAND)
   try {
     const pid = await requestOrThrow(helper, 'pid')
-    const pair = await freePair({ owner: 'probe', name })
-    await batch([
+    const pair = await findFreeAddressPair({ owner: 'probe', name })
+    await runIpBatch([
       `link add ${link} type veth peer name ${INSIDE_LINK} netns ${pid}`,
       `link add ${fakeWanLink} address ${REPLY_MAC} type veth peer name ${REPLY_LINK} netns ${pid}`,
       `addr add ${pair.host}/31 dev ${link}`,
@@ -67,8 +68,8 @@ export async function droppedTraffic({ wan, own }: Routes): Promise<Traffic[]> {
       `addr add ${pair.host}/32 dev ${fakeWanLink}`,
       ...[link, fakeWanLink].flatMap((each) => [`link set ${each} addrgenmode none`, `link set ${each} up`])
     ])
-    harden(link)
-    harden(fakeWanLink, { rp_filter: 2 })
+    hardenLink(link)
+    hardenLink(fakeWanLink, { rp_filter: 2 })
     const rules = hostRules({ name, table }, { ...pair, wan: [...wan, fakeWanLink], own, canCount: false })
     await run(['nft', '-f', '-'], rules + countAndDropRules(table, pair.job))
     await redirectReplyToWan(fakeWanLink, wan[0] ?? '')
@@ -78,22 +79,28 @@ export async function droppedTraffic({ wan, own }: Routes): Promise<Traffic[]> {
       `route add default via ${pair.host}`
     ]
     await runIn(`/proc/${pid}/ns/net`, ['ip', '-batch', '-'], `${insideCommands.join('\n')}\n`)
-    const plan = { ...pair, server, namesPort: DNS_FORWARDER_PORT, answerLink: REPLY_LINK, answerMac: REPLY_MAC }
-    const dropped = JSON.parse(await requestOrThrow(helper, JSON.stringify(plan))) as Traffic[]
+    const probeRequest = {
+      ...pair,
+      server,
+      namesPort: DNS_FORWARDER_PORT,
+      answerLink: REPLY_LINK,
+      answerMac: REPLY_MAC
+    }
+    const dropped = JSON.parse(await requestOrThrow(helper, JSON.stringify(probeRequest))) as Traffic[]
     const counterOutput = await run(['nft', 'list', 'counter', 'ip', table, 'caught'])
     return counterOutput.includes('packets 0 ') ? ['connections', ...dropped] : dropped
   } finally {
     // The kernel would remove the links with the namespace, but only some time later.
-    await runAny(['ip', '-force', '-batch', '-'], `link del ${link}\nlink del ${fakeWanLink}\n`)
-    await Promise.all([helper.close(), runAny(['nft', 'delete', 'table', 'ip', table])])
+    await runUnchecked(['ip', '-force', '-batch', '-'], `link del ${link}\nlink del ${fakeWanLink}\n`)
+    await Promise.all([helper.close(), runUnchecked(['nft', 'delete', 'table', 'ip', table])])
   }
 }
 
 /** Removes the tables left by killed probes. Their links disappeared with their processes. */
 export async function sweepProbes(ruleset: string): Promise<void> {
   for (const [, name = ''] of ruleset.matchAll(/^table ip swarm_(p[0-9a-f]{9}) /gm)) {
-    const { code } = await runAny(['ip', 'link', 'show', hostLink(name)])
-    if (code !== 0) await runAny(['nft', 'delete', 'table', 'ip', `swarm_${name}`])
+    const { code } = await runUnchecked(['ip', 'link', 'show', hostLink(name)])
+    if (code !== 0) await runUnchecked(['nft', 'delete', 'table', 'ip', `swarm_${name}`])
   }
 }
 
@@ -116,10 +123,10 @@ function countAndDropRules(table: string, job: string): string {
 async function redirectReplyToWan(fakeWanLink: string, wan: string): Promise<void> {
   if (readForwarding(wan) === '0') return
   const filter = `filter add dev ${fakeWanLink} ingress protocol ip u32 match u32 0 0 action mirred ingress redirect dev ${wan}`
-  await runAny(['tc', '-batch', '-'], `qdisc add dev ${fakeWanLink} ingress\n${filter}\n`).catch(() => {})
+  await runUnchecked(['tc', '-batch', '-'], `qdisc add dev ${fakeWanLink} ingress\n${filter}\n`).catch(() => {})
 }
 
-async function batch(lines: readonly string[]): Promise<void> {
+async function runIpBatch(lines: readonly string[]): Promise<void> {
   await run(['ip', '-batch', '-'], `${lines.join('\n')}\n`)
 }
 

@@ -1,10 +1,11 @@
 /**
- * Exposes the GPU driver's libraries in a sandbox. A job cannot choose where they are on the host, so every library
- * that the node itself could load is available in the sandbox too, at the same path and through the linker cache.
+ * Exposes the GPU driver's libraries in a sandbox. Their location differs between hosts and a job cannot choose it. So
+ * every driver library that the node itself could load is available in the sandbox too, at the same path and through
+ * the linker cache.
  */
 import { closeSync, openSync, readSync, realpathSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { findTool, run, runAny } from '../host/command.ts'
+import { findTool, run, runUnchecked } from '../host/command.ts'
 import { bindArguments } from '../system-files.ts'
 import { namesIn } from '../host/read.ts'
 
@@ -108,7 +109,7 @@ function elfTarget(path: string): string | undefined {
 
 /** Builds a linker cache like the host's, plus these folders. */
 async function cacheArguments(folders: readonly LibraryFolder[], cache: string): Promise<string[]> {
-  const { code } = await runAny(['ldconfig', '-X', '-C', cache, ...folders.map(({ folder }) => folder)])
+  const { code } = await runUnchecked(['ldconfig', '-X', '-C', cache, ...folders.map(({ folder }) => folder)])
   return code === 0 ? ['--ro-bind', cache, '/etc/ld.so.cache'] : []
 }
 

@@ -22,7 +22,7 @@ const FOLDERS = {
 /** `10_nvidia.json`, `nvidia_icd.x86_64.json`, but not `nvidia_icd.i686.json`, which is for the 32-bit libraries. */
 const MANIFEST = /^(?:\d+_)?nvidia\w*(?:\.x86_64|\.aarch64)?\.(?:json|icd)$/
 
-/** The folder in front of a library's name. */
+/** Matches the directory part of a library's path. */
 const LIBRARY_FOLDER = /\/[^"\s]*\/(?=lib[^"\s/]+\.so)/g
 
 function manifests(): Array<{ onHost: string; inImage: string }> {

@@ -5,7 +5,7 @@
  */
 import { accessSync, constants, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { findTool, runAny } from '../host/command.ts'
+import { findTool, runUnchecked } from '../host/command.ts'
 import { namesIn } from '../host/read.ts'
 import { isRoot } from '../host/user.ts'
 import { PrivilegedError } from '../error.ts'
@@ -38,11 +38,11 @@ export interface GpuNodes {
 }
 
 /** Creates the missing device nodes. Rejects with `gpu-missing` if a GPU still lacks one that it needs. */
-export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes> {
+export async function prepareDeviceNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes> {
   const paths = new Set<string>()
   const groups = new Set<number>()
   for (const gpu of gpus) {
-    for (const node of nodesOf(gpu)) {
+    for (const node of deviceNodesOf(gpu)) {
       if (paths.has(node.path)) continue
       await makeNode(node)
       const { path } = node
@@ -69,14 +69,14 @@ export async function prepareNodes(gpus: readonly GpuDevice[]): Promise<GpuNodes
  * Whether these are unsliced NVIDIA GPUs, and include every GPU that this process may open. `access` also respects a
  * device cgroup.
  */
-export function areAllGpus(gpus: readonly GpuDevice[]): boolean {
+export function includesAllGpus(gpus: readonly GpuDevice[]): boolean {
   if (gpus.some(({ uuid, driver }) => uuid.startsWith('MIG-') || driver === 'wsl')) return false
   return namesIn('/dev')
     .filter((name) => /^nvidia\d+$/.test(name) && mayOpen(`/dev/${name}`))
     .every((name) => gpus.some(({ minor }) => name === `nvidia${minor}`))
 }
 
-function nodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): DeviceNode[] {
+function deviceNodesOf({ minor, migCapabilityPaths, driver = 'nvidia' }: GpuDevice): DeviceNode[] {
   if (driver === 'wsl') return [{ path: '/dev/dxg', fix: 'update WSL: `wsl --update` in Windows' }]
   if (driver === 'amd') {
     const fix = "load AMD's driver: modprobe amdgpu"
@@ -132,13 +132,13 @@ async function makeNode({ path, creation, fix }: DeviceNode): Promise<void> {
   const isReady = (): boolean => isDevice(path, creation && { major: majorOf(creation.major), minor: creation.minor })
   if (isReady()) return
   if (creation !== undefined) {
-    if (findTool('nvidia-modprobe') !== undefined) await runAny(['nvidia-modprobe', ...creation.options])
+    if (findTool('nvidia-modprobe') !== undefined) await runUnchecked(['nvidia-modprobe', ...creation.options])
     else if (creation.major === 'nvidia-uvm' && findTool('modprobe') !== undefined)
-      await runAny(['modprobe', 'nvidia-uvm'])
+      await runUnchecked(['modprobe', 'nvidia-uvm'])
     const major = majorOf(creation.major)
     if (!isReady() && major !== undefined && isRoot()) {
       mkdirSync(dirname(path), { recursive: true, mode: 0o755 })
-      await runAny(['mknod', '-m', '666', path, 'c', String(major), String(creation.minor)])
+      await runUnchecked(['mknod', '-m', '666', path, 'c', String(major), String(creation.minor)])
     }
   }
   if (!isReady()) throw gpuMissingError(`its device node ${path} is missing: ${fix}`)

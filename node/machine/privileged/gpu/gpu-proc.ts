@@ -37,7 +37,7 @@ export function procArguments(gpus: readonly GpuDevice[], copyDir: string): stri
   }
 }
 
-/** Fills the copy. Returns arguments of bwrap for files that cannot be copied. */
+/** Fills `copyDir`. Returns bwrap arguments for files that cannot be copied. */
 function copyFiles(gpus: readonly GpuDevice[], copyDir: string, parameters: string): string[] {
   // CUDA tries to correct the mode of a device node if it is not as the driver's parameters say, and gives up if it
   // cannot. With this parameter it takes the nodes as they are.

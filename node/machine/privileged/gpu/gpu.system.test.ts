@@ -2,11 +2,11 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { GpuHost } from '../_gpu-host.ts'
-import { tempFolder, whyNot } from '../_lab.ts'
+import { tempFolder, unavailableReason } from '../_lab.ts'
 import { findTool, run } from '../host/command.ts'
 import { mountProblem } from '../mounts/attach.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { PrivilegedError } from '../error.ts'
 import { libraryArguments } from './gpu-libraries.ts'
 import { manifestArguments } from './gpu-manifests.ts'
-import { deviceNumber, isRenderNode, prepareNodes } from './gpu-nodes.ts'
+import { deviceNumber, isRenderNode, prepareDeviceNodes } from './gpu-nodes.ts'
 import { procArguments } from './gpu-proc.ts'
 import { sysArguments } from './gpu-sys.ts'
 import { bindArguments } from '../system-files.ts'
@@ -30,7 +30,7 @@ export interface GpuAccess {
  */
 export async function gpuAccess(gpus: readonly GpuDevice[], folder: string): Promise<GpuAccess> {
   if (gpus.length === 0) return { args: [], devices: [], groups: [] }
-  const { paths, groups } = await prepareNodes(gpus)
+  const { paths, groups } = await prepareDeviceNodes(gpus)
   const isAmd = gpus.some(({ driver }) => driver === 'amd')
   const args = [
     ...bindArguments('--dev-bind', paths),
@@ -45,7 +45,7 @@ export async function gpuAccess(gpus: readonly GpuDevice[], folder: string): Pro
 /** Creates a GPU's device nodes. Returns why sandboxes cannot use the GPU, or undefined if they can. */
 export async function gpuProblem(gpu: GpuDevice): Promise<string | undefined> {
   try {
-    await prepareNodes([gpu])
+    await prepareDeviceNodes([gpu])
     return undefined
   } catch (error) {
     if (error instanceof PrivilegedError) return error.message

@@ -48,8 +48,8 @@ export class PowerLimits {
     const shouldRelease = (jobs: JobName[], gpu: string): boolean =>
       jobs.includes(job) && !limits.some((each) => each.gpu === gpu)
     return this.#enqueue(async (changed) => {
-      // Skip this for a new job, which has no limits to release. It must not wait for a GPU that was unresponsive when
-      // another job ended.
+      // Skip the release for a new job, which has no limits yet. A release also retries GPUs that were unresponsive
+      // when another job ended, and a new job must not wait for those.
       if (Object.entries(changed).some(([gpu, { jobs }]) => shouldRelease(jobs, gpu)))
         await this.#release(changed, (jobs, gpu) =>
           shouldRelease(jobs, gpu) ? jobs.filter((each) => each !== job) : jobs

@@ -2,13 +2,13 @@
  * Cached output of `bwrap --help`, which shows whether it can mount a file descriptor. Version 0.10 added that, and
  * distributions have backported it.
  */
-import { runAny } from './command.ts'
+import { runUnchecked } from './command.ts'
 
 let bwrapHelp: Promise<string> | undefined
 
 /** Why this host's bubblewrap cannot confine a node, or undefined if it can. Rejects with `missing-tool`. */
 export async function bindFdProblem(): Promise<string | undefined> {
-  bwrapHelp ??= runAny(['bwrap', '--help']).then(
+  bwrapHelp ??= runUnchecked(['bwrap', '--help']).then(
     ({ stdout }) => stdout,
     (error: unknown) => {
       bwrapHelp = undefined

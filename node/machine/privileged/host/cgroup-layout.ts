@@ -19,7 +19,8 @@ export interface CgroupLayout {
   unified?: string
   controllers: Partial<Record<Controller, { version: 1 | 2; mount: string }>>
   /**
-   * Mount point of v1's `cpuset`. It limits nothing here, but Java ignores all limits of a job that does not see it.
+   * Mount point of v1's `cpuset`. Swarm sets no limit with it, but Java ignores all cgroup limits unless it can see
+   * this controller.
    */
   cpuset?: string
 }

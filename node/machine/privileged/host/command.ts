@@ -77,7 +77,7 @@ export interface CommandResult {
 /**
  * Runs a tool to completion and returns its result, whatever the exit code. Rejects only if the tool cannot be started.
  */
-export function runAny([file, ...args]: [string, ...string[]], input = ''): Promise<CommandResult> {
+export function runUnchecked([file, ...args]: [string, ...string[]], input = ''): Promise<CommandResult> {
   return new Promise((resolve, reject) => {
     const options = { cwd: '/', env: TOOL_ENVIRONMENT, maxBuffer: Infinity }
     const child = execFile(tool(file), args, options, (error, stdout, stderr) => {
@@ -93,7 +93,7 @@ export function runAny([file, ...args]: [string, ...string[]], input = ''): Prom
  * Runs a tool and returns its standard output. If it does not exit 0, rejects with `tool-failed` and its last lines.
  */
 export async function run(argv: [string, ...string[]], input?: string): Promise<string> {
-  const result = await runAny(argv, input)
+  const result = await runUnchecked(argv, input)
   if (result.code !== 0) {
     throw new PrivilegedError(
       'tool-failed',

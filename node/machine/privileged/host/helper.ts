@@ -5,7 +5,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { missingTools, runAny, tool, TOOL_ENVIRONMENT } from './command.ts'
+import { missingTools, runUnchecked, tool, TOOL_ENVIRONMENT } from './command.ts'
 
 /** How long a helper may take to exit after its input is closed, ms. */
 const EXIT_TIMEOUT_MS = 2_000
@@ -93,6 +93,6 @@ export class Helper {
 export async function helperProblem(argv: [string, ...string[]], input?: string): Promise<string | undefined> {
   const [missing] = missingTools('python3')
   if (missing !== undefined) return missing
-  const { code, stdout, stderr } = await runAny(argv, input)
+  const { code, stdout, stderr } = await runUnchecked(argv, input)
   return stdout.trim() || (code === 0 ? undefined : stderr.trim() || `exit ${code}`)
 }

@@ -42,7 +42,7 @@ function statOf(pid: number): Stat | undefined {
 }
 
 /** Identifies a running process. Undefined if it is gone. */
-export function identify(pid: number): ProcessId | undefined {
+export function identifyProcess(pid: number): ProcessId | undefined {
   const stat = statOf(pid)
   return stat === undefined ? undefined : { pid, startTime: stat.startTime }
 }
@@ -87,20 +87,20 @@ export function allPids(): number[] {
 }
 
 /** Identifies the pids that are running, oldest first. The order holds even after pids have wrapped around. */
-export function identifyAll(pids: readonly number[]): ProcessId[] {
-  const running = pids.flatMap((pid) => identify(pid) ?? [])
+export function identifyProcesses(pids: readonly number[]): ProcessId[] {
+  const running = pids.flatMap((pid) => identifyProcess(pid) ?? [])
   return running.sort((a, b) => Number(a.startTime) - Number(b.startTime) || a.pid - b.pid)
 }
 
 /** The children of a process among `candidates` (by default all processes), oldest first. */
 export function childrenOf(pid: number, candidates: readonly number[] = allPids()): ProcessId[] {
-  return identifyAll(candidates.filter((candidate) => statOf(candidate)?.parent === pid))
+  return identifyProcesses(candidates.filter((candidate) => statOf(candidate)?.parent === pid))
 }
 
 /** The processes in a leader's session, and its children that have left it, oldest first. */
 export function sessionOf(leader: number): ProcessId[] {
   const isMember = (stat: Stat | undefined): boolean => stat?.session === leader || stat?.parent === leader
-  return identifyAll(allPids().filter((pid) => isMember(statOf(pid))))
+  return identifyProcesses(allPids().filter((pid) => isMember(statOf(pid))))
 }
 
 /** The pids of a process in its PID namespaces, the innermost last. Empty if it is gone. */

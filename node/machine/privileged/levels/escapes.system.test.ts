@@ -4,17 +4,17 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
-import { runAny } from '../host/command.ts'
+import { unavailableReason } from '../_lab.ts'
+import { runUnchecked } from '../host/command.ts'
 import { LANDLOCK_SINCE } from '../process/broker.ts'
 import { probeProcessHost } from '../process/host.ts'
 import { ESCAPES, OWNER } from './_escapes.ts'
 import { type Level, Provider } from './_provider.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const host = reason === '' ? await probeProcessHost({ owner: 'test', stateDir: '' }) : undefined
 const UNSHARE = ['--reuid=54000', '--regid=54000', '--clear-groups', 'unshare', '-Urnm', 'true']
-const hasUserns = reason === '' && (await runAny(['setpriv', ...UNSHARE])).code === 0
+const hasUserns = reason === '' && (await runUnchecked(['setpriv', ...UNSHARE])).code === 0
 
 const COLUMNS: Array<[string, Level]> = [
   ['full', { sandbox: 'full', isRoot: true }],

@@ -1,6 +1,6 @@
 /**
- * Checks on `host` in the data directory, for data deletion requests. A confined node cannot see that directory, so its
- * monitor runs them.
+ * Checks the `host` folder in the data directory for leftover job files, to fulfil data deletion requests. A confined
+ * node cannot see that folder, so its monitor runs these checks.
  */
 import { statSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'

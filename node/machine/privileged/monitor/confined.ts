@@ -56,13 +56,17 @@ export function handover(): Handover | undefined {
   return cachedHandover
 }
 
-/** Holds a confined node's `tmp`, its `cache`, and the `environments` that it builds. Root runs nothing from there. */
+/**
+ * The folder that holds a confined node's `tmp` and `cache` folders, and the Python environments that it builds. Root
+ * runs nothing from there.
+ */
 export function confinedFolder(dataDir: string): string {
   return join(dataDir, 'confined')
 }
 
 /**
- * The directory under which this process can build `environments`. Those in `shared` are read-only to a confined node.
+ * The directory under which this process can build Python environments. It is `shared`, except for a confined node, to
+ * which that is read-only.
  */
 export function environmentBuildRoot(shared: string): string {
   const dataDir = handover()?.dataDir

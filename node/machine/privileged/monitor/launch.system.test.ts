@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import test, { type ExecutionContext } from 'ava'
 import { tool } from '../host/command.ts'
-import { identify } from '../host/process-table.ts'
+import { identifyProcess } from '../host/process-table.ts'
 import { FIRST_UID } from '../names.ts'
 import { launch } from './launch.ts'
 import { confinementProblem } from './support.ts'
@@ -133,7 +133,7 @@ confinable(`${NEEDS} another node cannot signal a node's daemon, and the cleanup
     [`open("${first.at('data/pid')}")`]: 'ENOENT'
   })
   await killLeftovers(second.uid)
-  t.truthy(identify(pid))
+  t.truthy(identifyProcess(pid))
   await killLeftovers(first.uid)
-  t.is(identify(pid), undefined)
+  t.is(identifyProcess(pid), undefined)
 })

@@ -1,4 +1,7 @@
-/** Starts a confined program through `launch.py`. */
+/**
+ * Starts a confined program through `launch.py`, which enters new namespaces and drops root before it execs the
+ * program.
+ */
 import { type ChildProcess, type IOType, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'

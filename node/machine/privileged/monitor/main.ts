@@ -13,7 +13,7 @@ import { RESTART_CODE } from './confined.ts'
 import { serveGrants } from './grants/server.ts'
 import { launch } from './launch.ts'
 import { copyOutput } from './output.ts'
-import { MONITOR_PLAN_VARIABLE, type Plan } from './plan.ts'
+import { MONITOR_PLAN_VARIABLE, type MonitorConfig } from './plan.ts'
 import { NODE_STDIO, serveVerbs } from './rpc/server.ts'
 import { forwardSignals } from './signals.ts'
 import { killLeftovers } from './user.ts'
@@ -24,21 +24,21 @@ const INTERNAL_ERROR_CODE = 120
 const OUTPUT_DRAIN_MS = 2000
 
 /** Resolves when the node has exited and has been cleaned up. */
-async function runNode({ node, owner, stateDir, policy, copied: pathsToCopy }: Plan) {
-  lock(stateDir)
+async function runNode({ node, owner, stateDir, policy, copied: pathsToCopy }: MonitorConfig) {
+  lockStateDir(stateDir)
   await killLeftovers(node.uid)
   await using cleanup = new AsyncDisposableStack()
   const copy = (path: string): number => cleanup.adopt(liveCopy(path, stateDir), ({ close }) => close()).fd
   const files = Object.fromEntries(pathsToCopy.map((path) => [path, copy(path)]))
   const { child, confined, run } = launch({ ...node, files, env: { ...process.env, ...node.env } }, NODE_STDIO)
-  const verbs = serveVerbs(child, { owner, stateDir, policy })
+  const rpcServer = serveVerbs(child, { owner, stateDir, policy })
   const exited = new Promise((resolve) => child.once('exit', resolve))
   const signals = forwardSignals(child)
   const outputDrained = Promise.allSettled([
     copyOutput(child.stdout, process.stdout),
     copyOutput(child.stderr, process.stderr)
   ])
-  cleanup.defer(async () => await verbs.close())
+  cleanup.defer(async () => await rpcServer.close())
   cleanup.defer(async () => {
     child.kill('SIGKILL')
     await killLeftovers(node.uid)
@@ -62,13 +62,13 @@ async function runNode({ node, owner, stateDir, policy, copied: pathsToCopy }: P
 }
 
 /** A second monitor would kill the first one's node. The lock lasts as long as this program has the file open. */
-function lock(stateDir: string): void {
+function lockStateDir(stateDir: string): void {
   const fd = openSync(join(stateDir, 'monitor.lock'), 'a', 0o600)
   if (spawnSync(tool('flock'), ['--nonblock', '0'], { env: {}, stdio: [fd] }).status !== 0)
     throw new Error(`another node is using ${stateDir}; \`swarm stop\` stops it`)
 }
 
-function restart({ argv, env, logFile }: Plan['restart'], hasLostTerminal: boolean): void {
+function restart({ argv, env, logFile }: MonitorConfig['restart'], hasLostTerminal: boolean): void {
   // The shell would follow a symlink. No process of the node is left that could create one after this check.
   if (lstatSync(logFile, { throwIfNoEntry: false })?.isFile() === false) rmSync(logFile)
   const redirect = hasLostTerminal ? ['-c', 'exec "$@" >>"$0" 2>&1 </dev/null', logFile] : []
@@ -81,7 +81,7 @@ function reasonOf(error: unknown): string {
 }
 
 try {
-  const plan = JSON.parse(process.env[MONITOR_PLAN_VARIABLE] ?? '') as Plan
+  const plan = JSON.parse(process.env[MONITOR_PLAN_VARIABLE] ?? '') as MonitorConfig
   delete process.env[MONITOR_PLAN_VARIABLE]
   const { code, signals } = await runNode(plan)
   if (code === RESTART_CODE && !signals.has('SIGTERM') && !signals.has('SIGUSR1'))

@@ -24,6 +24,7 @@ const SETUID_OR_SETGID = 0o6000
 const CREATE_FLAGS = 0o100 | 0o20000000
 
 interface Rule {
+  /** The system call's number on each architecture. */
   x64: number
   arm64?: number
   /** Bit masks, keyed by argument index. The call fails if every listed argument has a bit of its mask set. */
@@ -31,7 +32,7 @@ interface Rule {
   error?: number
 }
 
-/** mkdir needs no rule, because it ignores both bits. */
+/** The rules, keyed by system call. mkdir needs none, because it ignores the setuid and setgid bits. */
 const RULES: Record<string, Rule> = {
   chmod: { x64: 90, bits: { 1: SETUID_OR_SETGID } },
   fchmod: { x64: 91, arm64: 52, bits: { 1: SETUID_OR_SETGID } },

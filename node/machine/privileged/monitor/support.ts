@@ -22,7 +22,7 @@ export async function confinementProblem(dataDir: string, sandbox = 'full'): Pro
   if (nodeFilter() === undefined) return `it needs x86-64 or arm64, and this is ${process.arch}`
   const [missing] = missingTools('python3', 'flock')
   if (missing !== undefined) return `it needs ${missing}`
-  // Ignore a missing bubblewrap: a relay does not need it.
+  // Ignore a missing bubblewrap: a node that only acts as a relay does not need it.
   const bubblewrapProblem = await bindFdProblem().catch(() => undefined)
   if (bubblewrapProblem !== undefined) return bubblewrapProblem
   let path = dataDir
@@ -31,6 +31,6 @@ export async function confinementProblem(dataDir: string, sandbox = 'full'): Pro
   if (path === dataDir && (uid !== 0 || gid !== 0))
     return `${dataDir} is not root's; run: sudo chown root:root ${dataDir}`
   const view: ViewEntry[] = [{ path: '/proc', kind: 'proc' }]
-  const plan = { ...confinementOf(nodeUidOf(path), view), mapped: realpathSync(path) }
-  return await helperProblem(['python3', ...LAUNCHER_ARGS, '--probe'], JSON.stringify(plan))
+  const probeInput = { ...confinementOf(nodeUidOf(path), view), mapped: realpathSync(path) }
+  return await helperProblem(['python3', ...LAUNCHER_ARGS, '--probe'], JSON.stringify(probeInput))
 }

@@ -77,8 +77,8 @@ export function deviceGroups(view: readonly ViewEntry[]): number[] {
 }
 
 /**
- * Warns if other users can reach the data directory. The node can open it to them, and its mount points do not restrict
- * them, so they could replace `host`.
+ * Warns if other users can reach the data directory. A compromised node could make it writable for them. They are
+ * outside its mount namespace, so they could then replace root's `host` folder in it.
  */
 export function exposureWarning(dataDir: string): string | undefined {
   const parents = parentsOf(realpathSync(dataDir)).map((path) => statSync(path))

@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { attachProblem } from './attach.ts'
 import { leftovers } from '../_leftovers.ts'
@@ -11,7 +11,7 @@ import { allPids, childrenOf } from '../host/process-table.ts'
 import type { BuildSpec } from '../verbs.ts'
 import { until } from '../host/wait.ts'
 
-const reason = await whyNot().then(async (why) => why || ((await attachProblem()) ?? ''))
+const reason = await unavailableReason().then(async (why) => why || ((await attachProblem()) ?? ''))
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, Linux 5.12${reason === '' ? '' : `: ${reason}`}]`
 

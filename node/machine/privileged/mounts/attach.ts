@@ -12,7 +12,10 @@ import { Helper, helperProblem } from '../host/helper.ts'
 import type { ProcessId } from '../host/process-table.ts'
 import { deleteFolder } from '../host/remove-folder.ts'
 
-/** Folders that every sandbox has, and that are empty until something is attached there. */
+/**
+ * Mount points that every sandbox has, and that are empty until something is attached. `/layer` is for the job's cached
+ * Python packages.
+ */
 export const ATTACHABLE: readonly string[] = ['/layer']
 
 /** Uses a file instead of `python3 -c`, so that the helper is recognisable in a process list. */
@@ -36,7 +39,7 @@ type AttachFunction =
 
 /** Where the root folder of an image is in a sandbox. */
 export const IMAGE_ROOT = '/image'
-/** What the job has changed in that folder, read-only: the upper layer of its overlay. */
+/** The job's changes to `IMAGE_ROOT`, read-only: the upper layer of its overlay. */
 export const IMAGE_CHANGES = '/image-changes'
 
 /**

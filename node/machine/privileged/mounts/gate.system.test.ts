@@ -1,13 +1,13 @@
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { gateProblem } from './gate.ts'
 import { childrenOf, commandLine, isAlive, signalProcess } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
 
-const reason = (await whyNot()) || (await gateProblem()) || ''
+const reason = (await unavailableReason()) || (await gateProblem()) || ''
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, fanotify${reason === '' ? '' : `: ${reason}`}]`
 const REFUSED = 'cat: /data/late: Input/output error\n'

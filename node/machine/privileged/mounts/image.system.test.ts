@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { copyPrograms, Sandboxes } from '../_sandboxes.ts'
 import { mountProblem } from './attach.ts'
 
 const sandboxes = new Sandboxes('i')
 const { privileged } = sandboxes
-const reason = (await whyNot()) || ((await mountProblem('image', sandboxes.newFolder())) ?? '')
+const reason = (await unavailableReason()) || ((await mountProblem('image', sandboxes.newFolder())) ?? '')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, overlays with mapped users${reason === '' ? '' : `: ${reason}`}]`
 

@@ -2,7 +2,7 @@
  * Makes TCP use BBR in a job's tunnel, because Reno and CUBIC treat every lost packet as congestion. It is set per
  * route, because routes, unlike a namespace's default, are not limited by the host's `tcp_allowed_congestion_control`.
  */
-import { runAny } from '../host/command.ts'
+import { runUnchecked } from '../host/command.ts'
 import { readText } from '../host/read.ts'
 import { TUNNEL_LINK } from '../names.ts'
 import type { ShellCommand } from './net-shell.ts'
@@ -27,6 +27,6 @@ function routeOf(cidr: string): string[] {
 export async function hasBbr(): Promise<boolean> {
   if (/\bbbr\b/.test(readText('/proc/sys/net/ipv4/tcp_available_congestion_control'))) return true
   if (readText('/proc/sys/kernel/modules_disabled').trim() !== '0') return false
-  const found = await runAny(['modprobe', '--dry-run', 'tcp_bbr']).catch(() => undefined)
+  const found = await runUnchecked(['modprobe', '--dry-run', 'tcp_bbr']).catch(() => undefined)
   return found?.code === 0
 }

@@ -88,7 +88,7 @@ export class Connector {
     this.#child.channel?.unref()
   }
 
-  /** True once the helper has exited, so that a new one is needed. Its sockets keep working. */
+  /** True once the helper has exited, so that a new one is needed. The sockets that it passed back keep working. */
   get isEnded(): boolean {
     return this.#isEnded
   }

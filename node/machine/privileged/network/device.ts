@@ -1,5 +1,5 @@
 /** A job's WireGuard device: the kernel's implementation if available, and wireguard-go otherwise. */
-import { runAny } from '../host/command.ts'
+import { runUnchecked } from '../host/command.ts'
 import { kernelSet, kernelStats } from './kernel-wireguard.ts'
 import type { Names } from '../names.ts'
 import { type UapiLines, uapiSet, uapiStats } from './uapi.ts'
@@ -12,14 +12,14 @@ export type DeviceKind = JobRecord['device']
 /** Finds out whether the kernel can make WireGuard devices, by making one and removing it again. */
 export async function hasKernelWireguard(): Promise<boolean> {
   const probe = `swp${process.pid}`
-  const result = await runAny(['ip', 'link', 'add', probe, 'type', 'wireguard'])
+  const result = await runUnchecked(['ip', 'link', 'add', probe, 'type', 'wireguard'])
   if (result.code !== 0) return false
-  await runAny(['ip', 'link', 'del', probe])
+  await runUnchecked(['ip', 'link', 'del', probe])
   return true
 }
 
 /** Applies lines of WireGuard's userspace API to a device of either kind. */
-export async function configure(kind: DeviceKind, names: Names, lines: UapiLines): Promise<void> {
+export async function configureDevice(kind: DeviceKind, names: Names, lines: UapiLines): Promise<void> {
   if (lines.length === 0 || kind === 'none') return
   await (kind === 'kernel' ? kernelSet(names, lines) : uapiSet(names.uapi, lines))
 }
@@ -32,5 +32,5 @@ export function statsOf(kind: DeviceKind, names: Names): Promise<PeerStats[]> {
 
 /** Removes a device that is still in the node's own namespace. Idempotent. */
 export async function deleteUnmovedDevice(names: Names): Promise<void> {
-  await runAny(['ip', 'link', 'del', names.link])
+  await runUnchecked(['ip', 'link', 'del', names.link])
 }

@@ -1,15 +1,18 @@
 /**
  * The addresses and peers of the tunnel in a job's namespace. It needs no packet filter: WireGuard accepts only packets
  * from a peer's own addresses, and the namespace's only other link, to the internet, has its own rules.
+ *
+ * A peer's path is the real address to which its datagrams go. WireGuard sees only a virtual endpoint, which nftables
+ * rules translate to the path, so that paths can change while the tunnel runs.
  */
 import type { Server } from 'node:net'
 import { useBbr } from './congestion.ts'
-import { configure, type DeviceKind, statsOf } from './device.ts'
+import { configureDevice, type DeviceKind, statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
 import { NetShell } from './net-shell.ts'
 import { setAddresses } from './netns.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
-import { Paths } from './path.ts'
+import { TunnelPaths } from './path.ts'
 import { endpointText, hexKey, peerLines } from './peers.ts'
 import { MTU } from './network.ts'
 import { StreamRoutes } from './stream-routes.ts'
@@ -26,7 +29,7 @@ const BUFFERS_AFTER_MS = 500
 export class JobTunnel {
   readonly #device: DeviceKind
   readonly #names: Names
-  readonly #paths: Paths
+  readonly #paths: TunnelPaths
   #shell: NetShell
   #cidrs: readonly string[] = []
   #peers: TunnelPeer[] = []
@@ -35,7 +38,7 @@ export class JobTunnel {
   #buffersTimer: NodeJS.Timeout | undefined
 
   /** @param shell the shell inside the namespace */
-  constructor(device: DeviceKind, names: Names, paths: Paths, shell: NetShell) {
+  constructor(device: DeviceKind, names: Names, paths: TunnelPaths, shell: NetShell) {
     this.#device = device
     this.#names = names
     this.#paths = paths
@@ -60,7 +63,7 @@ export class JobTunnel {
   async setPeers(peers: readonly TunnelPeer[]): Promise<void> {
     // The handshake starts as soon as the device knows a peer, so set up the peer's path first.
     await this.#applyPaths(peers)
-    await configure(
+    await configureDevice(
       this.#device,
       this.#names,
       peerLines(this.#withVirtualEndpoints(this.#peers), this.#withVirtualEndpoints(peers))
@@ -87,11 +90,11 @@ export class JobTunnel {
     const peers = this.#peers.map((peer) => (peer === current ? { ...peer, path: structuredClone(path) } : peer))
     await this.#applyPaths(peers)
     this.#peers = peers
-    const isSame =
+    const isSameEndpoint =
       current.path !== undefined &&
       this.#paths.endpointOf(key, path).address === this.#paths.endpointOf(key, current.path).address
-    if (!isSame) await this.repeatEndpoint(publicKey)
-    return !isSame
+    if (!isSameEndpoint) await this.repeatEndpoint(publicKey)
+    return !isSameEndpoint
   }
 
   /** Sets a peer's virtual endpoint again, if the peer is still there. */
@@ -100,10 +103,13 @@ export class JobTunnel {
     const path = this.#peers.find((peer) => hexKey(peer.publicKey) === key)?.path
     if (path === undefined) return
     const endpoint = endpointText(this.#paths.endpointOf(key, path))
-    await configure(this.#device, this.#names, [`public_key=${key}`, `endpoint=${endpoint}`])
+    await configureDevice(this.#device, this.#names, [`public_key=${key}`, `endpoint=${endpoint}`])
   }
 
-  /** @param listen opens a listener on the namespace's loopback */
+  /**
+   * Routes TCP connections to these addresses over libp2p streams instead of WireGuard.
+   * @param listen opens a listener on the namespace's loopback
+   */
   async routeStreams(addresses: readonly string[], open: OpenStream, listen: () => Promise<Server>): Promise<void> {
     const meshAddress = this.meshAddress
     if (meshAddress === undefined) throw new PrivilegedError('no-network', `job ${this.#names.name} has no address yet`)

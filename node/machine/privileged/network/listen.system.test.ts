@@ -4,12 +4,12 @@ import type { Server } from 'node:net'
 import test from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
-import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../_lab.ts'
+import { jobName, probeTcp, ownerName, tempFolder, unavailableReason } from '../_lab.ts'
 import { leftovers } from '../_leftovers.ts'
 import { namesOf } from '../names.ts'
 import { createPrivileged } from '../privileged.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -1,9 +1,9 @@
 import test from 'ava'
-import { Underlay, whyNot } from '../_lab.ts'
+import { Underlay, unavailableReason } from '../_lab.ts'
 import { PrivilegedError } from '../error.ts'
 import { NetShell } from './net-shell.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

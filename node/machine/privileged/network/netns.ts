@@ -3,7 +3,7 @@
  */
 import { existsSync } from 'node:fs'
 import { readdir, unlink } from 'node:fs/promises'
-import { runAny } from '../host/command.ts'
+import { runUnchecked } from '../host/command.ts'
 import { type JobName, type Names, namespacePrefix, NETNS_FOLDER, TUNNEL_LINK } from '../names.ts'
 import type { ShellCommand } from './net-shell.ts'
 
@@ -13,7 +13,7 @@ import type { ShellCommand } from './net-shell.ts'
  */
 export async function deleteNamespace(names: Names): Promise<void> {
   if (!existsSync(names.namespacePath)) return
-  const result = await runAny(['ip', 'netns', 'del', names.namespace])
+  const result = await runUnchecked(['ip', 'netns', 'del', names.namespace])
   if (result.code !== 0) await unlink(names.namespacePath).catch(() => {})
 }
 

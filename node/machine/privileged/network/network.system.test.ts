@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import test from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
-import { jobName, probeTcp, ownerName, tempFolder, whyNot } from '../_lab.ts'
+import { jobName, probeTcp, ownerName, tempFolder, unavailableReason } from '../_lab.ts'
 import { run } from '../host/command.ts'
 import { hasBbr } from './congestion.ts'
 import { statsOf } from './device.ts'
@@ -14,7 +14,7 @@ import { createPrivileged } from '../privileged.ts'
 import { peerLines } from './peers.ts'
 import { until } from '../host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

@@ -5,7 +5,7 @@
  */
 import { mkdir } from 'node:fs/promises'
 import { run } from '../host/command.ts'
-import { configure, type DeviceKind } from './device.ts'
+import { configureDevice, type DeviceKind } from './device.ts'
 import { createKernelDevice } from './kernel-wireguard.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
 import { NetShell } from './net-shell.ts'
@@ -21,8 +21,8 @@ import { startDaemon } from './wireguard-go.ts'
 export const MTU = 1280
 
 /**
- * Commands for `ip -batch` that create a blackhole interface. It is a veth pair, because more kernels support those
- * than dummy links.
+ * Commands for `ip -batch` that create a blackhole interface, for jobs without WireGuard. It is a veth pair, because
+ * more kernels support those than dummy links.
  */
 export const BLACKHOLE_LINK_COMMANDS = [
   `link add ${TUNNEL_LINK} type veth peer name void0`,
@@ -51,12 +51,12 @@ export async function buildNetwork(
 /** Brings up the links of a new namespace. Returns a shell that runs inside it. */
 export async function bringLinksUp(kind: DeviceKind, names: Names): Promise<NetShell> {
   const shell = new NetShell(names.namespacePath, names.userNamespaces)
-  const link = {
+  const deviceCommands = {
     kernel: [],
     'wireguard-go': [`link set ${names.link} name ${TUNNEL_LINK}`],
     none: BLACKHOLE_LINK_COMMANDS
   }[kind]
-  const lines = [...link, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
+  const lines = [...deviceCommands, 'link set lo up', `link set ${TUNNEL_LINK} mtu ${MTU} up`]
   try {
     await shell.run([{ argv: ['ip', '-batch', '-'], input: lines.join('\n') }])
   } catch (error) {
@@ -71,7 +71,7 @@ export async function bringLinksUp(kind: DeviceKind, names: Names): Promise<NetS
  * chooses.
  */
 export async function clearNetwork(kind: DeviceKind, names: Names): Promise<void> {
-  await configure(kind, names, [`private_key=${'0'.repeat(64)}`, 'listen_port=0'])
+  await configureDevice(kind, names, [`private_key=${'0'.repeat(64)}`, 'listen_port=0'])
 }
 
 /**
@@ -80,5 +80,5 @@ export async function clearNetwork(kind: DeviceKind, names: Names): Promise<void
  */
 export async function assignNetwork(kind: DeviceKind, names: Names, spec: NetworkSpec): Promise<void> {
   await mkdir(names.folder, { recursive: true, mode: 0o700 })
-  await configure(kind, names, [`private_key=${hexKey(spec.privateKey)}`, `listen_port=${spec.listenPort}`])
+  await configureDevice(kind, names, [`private_key=${hexKey(spec.privateKey)}`, `listen_port=${spec.listenPort}`])
 }

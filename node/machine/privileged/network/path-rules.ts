@@ -1,6 +1,7 @@
 /**
- * Generates the nft scripts that steer a tunnel's datagrams onto the network paths that the node chooses (see
- * `path.ts`).
+ * Generates the nft scripts that steer a tunnel's datagrams onto the network paths that the node chooses. WireGuard
+ * knows each peer by a fixed virtual endpoint, which the rules translate to the real address (see `path.ts`). The node
+ * tests paths with probe datagrams, which share the tunnel's port.
  */
 import { isIPv4 } from 'node:net'
 import type { Names } from '../names.ts'
@@ -29,12 +30,14 @@ export interface PathRules {
 }
 
 /** A peer's path in one address family. */
-export interface PathEnd {
+export interface PeerPath {
   /** The virtual address by which WireGuard knows the peer. */
   virtual: string
+  /** The real endpoint to which datagrams are sent. */
   to: Endpoint
   /** The local source address for this destination, if there is a route. */
   source: string | undefined
+  /** Other endpoints from which the peer's datagrams are accepted. */
   candidates: Endpoint[]
 }
 
@@ -108,7 +111,7 @@ ${perFamily(
  * WireGuard's socket picks its source address from the route to the virtual address, or from the interface of the last
  * received packet. So the rules set the right source for the path.
  */
-export function elementsOf(ends: readonly PathEnd[]): Map<string, string[]> {
+export function elementsOf(ends: readonly PeerPath[]): Map<string, string[]> {
   const elements = new Map<string, string[]>()
   const add = (name: string, address: string, element: string): void => {
     const key = `${name}${familyOf(address)}`

@@ -4,14 +4,14 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
-import { jobName, Member, openDatagrams, ownerName, probeTcp, tempFolder, whyNot } from '../_lab.ts'
-import { run, runAny, runIn } from '../host/command.ts'
+import { jobName, Member, openDatagrams, ownerName, probeTcp, tempFolder, unavailableReason } from '../_lab.ts'
+import { run, runUnchecked, runIn } from '../host/command.ts'
 import { leftovers } from '../_leftovers.ts'
 import { namesOf, NETNS_FOLDER, TUNNEL_LINK } from '../names.ts'
 import type { TunnelPath, TunnelPeer } from '../verbs.ts'
 import { until } from '../host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 
@@ -59,7 +59,7 @@ async function twoLinks(hasDefaultRoute: boolean) {
     return Number(/TX:.*?\\\s+([0-9]+)/.exec(text)?.[1])
   }
   const remove = async () => {
-    for (const host of hosts) await runAny(['ip', 'netns', 'del', host])
+    for (const host of hosts) await runUnchecked(['ip', 'netns', 'del', host])
   }
   return { paths, sent, remove }
 }

@@ -19,7 +19,7 @@ import {
   FAMILIES,
   type Family,
   familyOf,
-  type PathEnd,
+  type PeerPath,
   type PathRules,
   deleteTableScript,
   pathTableScript,
@@ -46,8 +46,11 @@ export interface JobPaths {
   isStrict: boolean
 }
 
-/** The paths of one job. The rules match the job's own UDP port, so two jobs can use the same virtual addresses. */
-export class Paths {
+/**
+ * Manages the nftables rules for one job's paths. They match the job's own UDP port, so two jobs can use the same
+ * virtual addresses.
+ */
+export class TunnelPaths {
   readonly #names: Names
   readonly #port: number
   readonly #nft: (script: string) => Promise<void>
@@ -140,7 +143,7 @@ export function virtualAddress(range: string, peerIndex: number): string {
  * A peer's path in one address family. If the active path uses the other family, this is the first candidate: a
  * datagram cannot change its family, and WireGuard replies in the family of the peer's last packet.
  */
-async function pathEnd(path: TunnelPath, family: Family, virtual: string | undefined): Promise<PathEnd | undefined> {
+async function pathEnd(path: TunnelPath, family: Family, virtual: string | undefined): Promise<PeerPath | undefined> {
   const endpoints = [path.to, ...path.candidates].filter(({ address }) => familyOf(address) === family)
   const [to, ...candidates] = endpoints
   if (to === undefined || virtual === undefined) return undefined

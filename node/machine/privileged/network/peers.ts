@@ -24,7 +24,7 @@ export function peerLines(before: TunnelPeer[], after: TunnelPeer[]): UapiLines 
   }
   for (const peer of after) {
     const oldPeer = oldPeers.get(hexKey(peer.publicKey))
-    if (oldPeer !== undefined && isSame(oldPeer, peer)) continue
+    if (oldPeer !== undefined && isSamePeer(oldPeer, peer)) continue
     if (oldPeer !== undefined && needsHandshake(oldPeer, peer))
       lines.push(`public_key=${hexKey(peer.publicKey)}`, 'remove=true')
     lines.push(...linesOf(peer))
@@ -42,7 +42,8 @@ function linesOf(peer: TunnelPeer): UapiLines {
 }
 
 /**
- * Whether an existing peer needs a new handshake. With a path, its endpoint is virtual and can change during a session.
+ * Whether an existing peer needs a new handshake. If the node chooses the peer's network `path`, the endpoint is
+ * virtual and can change during a session, so only a new `handshake` value counts.
  */
 function needsHandshake(before: TunnelPeer, after: TunnelPeer): boolean {
   return after.path === undefined ? !isSameEndpoint(before, after) : before.handshake !== after.handshake
@@ -58,7 +59,7 @@ export function endpointText({ address, port }: { address: string; port: number 
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
 }
 
-function isSame(a: TunnelPeer, b: TunnelPeer): boolean {
+function isSamePeer(a: TunnelPeer, b: TunnelPeer): boolean {
   const psk = (peer: TunnelPeer): string => (peer.presharedKey === undefined ? '' : hexKey(peer.presharedKey))
   return (
     isSameEndpoint(a, b) &&

@@ -1,8 +1,8 @@
 /**
- * A warm pool of job networks, so that a job does not have to wait for one. They are named after the owner
- * (`swarm-<owner>-w…`), recorded before they are created, and swept like all others. A network that a job takes is
- * replaced shortly after. If the job never uses it, it returns to the pool, because removing a namespace keeps the
- * kernel busy for 200 ms.
+ * A warm pool of job networks, so that a job does not have to wait for one. Like all other networks, they are named
+ * after the node that owns them (`swarm-<owner>-w…`), recorded on disk before they are created, and cleaned up after a
+ * crash. A network that a job takes is replaced shortly after. If the job never uses it, it returns to the pool,
+ * because removing a namespace keeps the kernel busy for 200 ms.
  */
 import { randomBytes } from 'node:crypto'
 import type { DeviceKind } from './device.ts'

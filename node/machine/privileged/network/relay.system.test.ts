@@ -1,11 +1,11 @@
 import test from 'ava'
-import { type Datagrams, Member, openDatagrams, ownerName, tempFolder, Underlay, whyNot } from '../_lab.ts'
+import { type Datagrams, Member, openDatagrams, ownerName, tempFolder, Underlay, unavailableReason } from '../_lab.ts'
 import { runIn } from '../host/command.ts'
 import { RELAY_BIND } from './relay.ts'
 import type { RelayPair } from '../verbs.ts'
 import { until } from '../host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

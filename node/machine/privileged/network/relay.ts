@@ -3,7 +3,7 @@
  * firewall, and sent out at once. So this host forwards nothing else, `net.ipv4.ip_forward` can stay off, and
  * connection tracking is not involved.
  */
-import { findTool, run, runAny } from '../host/command.ts'
+import { findTool, run, runUnchecked } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { HostShell } from './host-shell.ts'
 import type { RelayPair, RelaySide } from '../verbs.ts'
@@ -16,10 +16,10 @@ import { Queue } from '../queues.ts'
 export const RELAY_BIND = 0x53575201
 
 /**
- * Rate limit for non-relayed datagrams, which reach the relay's own sockets. A flood would keep the node busy, and
- * members rarely bind.
+ * Rate limit for datagrams that are not forwarded, and so reach the relay's own sockets. A flood would keep the node
+ * busy, and members rarely send bind datagrams.
  */
-const MAX_OTHERS_PER_SECOND = 1_000
+const MAX_UNRELAYED_PER_SECOND = 1_000
 
 /** This host's route to an address. */
 interface Hop {
@@ -89,7 +89,7 @@ export class Relays {
 
   async #readCounters(): Promise<Array<{ id: string; bytes: number }>> {
     if (!this.#hasTable) return []
-    const { stdout } = await runAny(['nft', 'list', 'counters', 'table', 'netdev', this.#table])
+    const { stdout } = await runUnchecked(['nft', 'list', 'counters', 'table', 'netdev', this.#table])
     const counters = [...stdout.matchAll(/counter count_([0-9a-z]+) \{\s*packets [0-9]+ bytes ([0-9]+)/g)]
     return counters.map(([, id = '', bytes]) => ({ id, bytes: Number(bytes) }))
   }
@@ -97,7 +97,7 @@ export class Relays {
   /** Removes the table that an earlier process of this node left behind. */
   async sweep(): Promise<void> {
     if (this.#relays.size > 0 || findTool('nft') === undefined) return
-    await runAny(['nft', 'delete', 'table', 'netdev', this.#table])
+    await runUnchecked(['nft', 'delete', 'table', 'netdev', this.#table])
   }
 
   #load(): Promise<void> {
@@ -157,7 +157,7 @@ function tableText(
     (device, index) => `  chain arriving_${index} {
     type filter hook ingress device "${device}" priority 0; policy accept;
     @th,64,32 != ${RELAY_BIND} ip saddr . udp sport . udp dport vmap @sides
-    udp dport { ${ports.join(', ')} } limit rate over ${MAX_OTHERS_PER_SECOND}/second drop
+    udp dport { ${ports.join(', ')} } limit rate over ${MAX_UNRELAYED_PER_SECOND}/second drop
   }
 `
   )

@@ -1,4 +1,4 @@
-/** Splices a job's TCP connection to a stream. */
+/** Splices a job's TCP connection to a stream that leads to another member. */
 import { readSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { type Duplex, finished } from 'node:stream'

@@ -5,10 +5,10 @@ import { PassThrough } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import test from 'ava'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
-import { jobName, ownerName, tempFolder, whyNot } from '../_lab.ts'
+import { jobName, ownerName, tempFolder, unavailableReason } from '../_lab.ts'
 import { createPrivileged } from '../privileged.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const OWN = '100.64.0.1'
 const OTHER = '100.64.0.2'

@@ -24,7 +24,7 @@ const Mark = { accept: 1, refuse: 2 } as const
 const ACCEPT_TIMEOUT_MS = 10_000
 
 /** A connection attempt, tracked from its first SYN. */
-interface Attempt {
+interface ConnectionAttempt {
   sequence: number
   /** Set while the open stream waits for the connection. */
   accept?: (socket: Socket) => void
@@ -45,7 +45,7 @@ export class StreamRoutes {
   readonly #port: number
   readonly #ready = Promise.withResolvers<void>()
   readonly #ended = Promise.withResolvers<void>()
-  readonly #attempts = new Map<string, Attempt>()
+  readonly #attempts = new Map<string, ConnectionAttempt>()
   #addresses: readonly string[] = []
   #openStream: OpenStream | undefined
 
@@ -75,7 +75,7 @@ export class StreamRoutes {
     })
   }
 
-  /** Replaces the addresses. Returns the commands that put this into effect in the namespace. */
+  /** Replaces the set of intercepted addresses. Returns the commands that put this into effect in the namespace. */
   async change(meshAddress: string, addresses: readonly string[], openStream: OpenStream): Promise<ShellCommand[]> {
     using _ = new AwakeTimer(() => this.#fail('no answer'), HELPER_TIMEOUT_MS)
     await this.#ready.promise
@@ -112,7 +112,7 @@ export class StreamRoutes {
     const resend = (mark: number): void => void this.#helper.stdin?.write(`${mark} ${hex}\n`)
     const existing = this.#attempts.get(key)
     if (existing?.sequence === sequence) return existing.accept && resend(Mark.accept)
-    const attempt: Attempt = { sequence }
+    const attempt: ConnectionAttempt = { sequence }
     this.#attempts.set(key, attempt)
     const forget = (): void => void (this.#attempts.get(key) === attempt && this.#attempts.delete(key))
     const stream = await this.#openStream?.(address, port).catch(() => undefined)
@@ -130,7 +130,7 @@ export class StreamRoutes {
   }
 }
 
-function awaitConnection(attempt: Attempt, stream: Duplex, forget: () => void): void {
+function awaitConnection(attempt: ConnectionAttempt, stream: Duplex, forget: () => void): void {
   stream.on('error', () => {})
   const timer = setTimeout(() => {
     stream.destroy()

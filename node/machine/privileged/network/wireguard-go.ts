@@ -9,10 +9,10 @@ import { existsSync, statSync } from 'node:fs'
 import { unlink } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { HELPER_TIMEOUT_MS } from '../host/awake.ts'
-import { findTool, runAny, tool } from '../host/command.ts'
+import { findTool, runUnchecked, tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import type { Names } from '../names.ts'
-import { allPids, commandLine, identify, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { allPids, commandLine, identifyProcess, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { isUapiResponding } from './uapi.ts'
 import { until } from '../host/wait.ts'
 
@@ -43,7 +43,7 @@ export async function startDaemon(names: Names, onSpawn: (id: ProcessId) => Prom
   })
   earlyExit.catch(() => {})
   child.unref()
-  const id = child.pid === undefined ? undefined : identify(child.pid)
+  const id = child.pid === undefined ? undefined : identifyProcess(child.pid)
   const recorded = id === undefined ? undefined : onSpawn(id)
   const isResponding = async (): Promise<boolean> => existsSync(names.uapi) && (await isUapiResponding(names.uapi))
   if (!(await until(async () => await Promise.race([earlyExit, isResponding()]), HELPER_TIMEOUT_MS))) {
@@ -57,7 +57,8 @@ export async function startDaemon(names: Names, onSpawn: (id: ProcessId) => Prom
  * port changes. The tunnel works without this, so failures are ignored.
  */
 export async function enlargeBuffers({ uapi }: Names): Promise<void> {
-  if (findTool('python3') !== undefined) await runAny(['python3', '-I', '-S', BUFFERS_PROGRAM, uapi]).catch(() => {})
+  if (findTool('python3') !== undefined)
+    await runUnchecked(['python3', '-I', '-S', BUFFERS_PROGRAM, uapi]).catch(() => {})
 }
 
 /**
@@ -77,7 +78,7 @@ function daemonsOf(names: Names, recorded: ProcessId | undefined): ProcessId[] {
   if (recorded !== undefined) return isAlive(recorded) ? [recorded] : []
   return allPids()
     .filter((pid) => isDaemonOf(names, pid))
-    .map(identify)
+    .map(identifyProcess)
     .filter((id) => id !== undefined)
 }
 

@@ -1,4 +1,7 @@
-/** A second seccomp filter, which passes system calls that Landlock does not cover to `supervisor/broker.py`. */
+/**
+ * The process sandbox's second seccomp filter. It passes system calls that Landlock does not cover to the broker
+ * (`supervisor/broker.py`), which checks them in user space.
+ */
 import { ALLOW, ARG0, encode, errno, type Instruction, JEQ, JSET, LOAD, NR, RETURN } from '../sandbox/seccomp.ts'
 import type { ProcessHost } from './host.ts'
 
@@ -6,7 +9,7 @@ import type { ProcessHost } from './host.ts'
 type SyscallNumbers = [x64: number, arm64?: number]
 type Syscall = [handler: string, ...SyscallNumbers]
 
-const METADATA: Syscall[] = [
+const METADATA_SYSCALLS: Syscall[] = [
   ['chmod', 90],
   ['fchmod', 91, 52],
   ['fchmodat', 268, 53],
@@ -18,7 +21,7 @@ const METADATA: Syscall[] = [
   ['utimes', 235],
   ['utimensat', 280, 88]
 ]
-const MOVES: Syscall[] = [
+const MOVE_SYSCALLS: Syscall[] = [
   ['rename', 82],
   ['renameat', 264, 38],
   ['renameat2', 316, 276],
@@ -60,15 +63,19 @@ export interface Broker {
   calls: Record<number, string>
 }
 
-/** Builds the broker's filter for this host. It needs no architecture check, because the first filter has one. */
+/**
+ * Builds the broker's filter for this host. `landlock` is the host's Landlock ABI version, `uids` is set if jobs run
+ * with their own uid, and `broker` lists what the broker can access in a job. The filter needs no architecture check,
+ * because the first filter has one.
+ */
 export function brokerFor({ uids, landlock, broker }: ProcessHost): Broker | undefined {
   if (landlock === 0 || !broker.includes('listener')) return undefined
-  const moves = landlock < LANDLOCK_SINCE.moves && broker.includes('memory') ? MOVES : []
+  const moves = landlock < LANDLOCK_SINCE.moves && broker.includes('memory') ? MOVE_SYSCALLS : []
   if (uids !== undefined) return moves.length === 0 ? undefined : buildBroker(moves, [])
   const mustGuardTruncate = landlock < LANDLOCK_SINCE.truncate
   const intercepted = [
     ...moves,
-    ...(broker.includes('memory') ? [...METADATA, ...(mustGuardTruncate ? [TRUNCATE] : [])] : []),
+    ...(broker.includes('memory') ? [...METADATA_SYSCALLS, ...(mustGuardTruncate ? [TRUNCATE] : [])] : []),
     ...(landlock < LANDLOCK_SINCE.signals ? [KILL] : []),
     ...(landlock < LANDLOCK_SINCE.sockets && broker.includes('descriptors') ? [CONNECT] : [])
   ]

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { PrivilegedError } from '../error.ts'
 import { lastLines } from '../host/command.ts'
-import { isPublic, SUPERVISOR_ARGS } from './host.ts'
+import { isWorldTraversable, SUPERVISOR_ARGS } from './host.ts'
 import { spareName, type Traces } from './traces.ts'
 import { pythonParts } from './rules.ts'
 
@@ -34,7 +34,7 @@ export class PythonClones {
   readonly #traces: Traces
   readonly #clones = new Map<string, Promise<string>>()
   #abortController = new AbortController()
-  /** The names under which the clones are recorded in `Traces`. */
+  /** The names under which the clones are recorded in `Traces`, the on-disk records for cleanup after a crash. */
   readonly names = new Set<string>()
 
   constructor(traces: Traces) {
@@ -47,10 +47,11 @@ export class PythonClones {
    */
   async find(python: string, path: string): Promise<string | undefined> {
     const parts = pythonParts(path)
-    if (parts.length > 0) return isPublic(path) ? path : await this.#getOrClone(python, 'clone_python', path, parts)
+    if (parts.length > 0)
+      return isWorldTraversable(path) ? path : await this.#getOrClone(python, 'clone_python', path, parts)
     if (!existsSync(join(path, 'pyvenv.cfg'))) return undefined
     const interpreter = join(path, 'bin', 'python')
-    if (isPublic(interpreter)) return path
+    if (isWorldTraversable(interpreter)) return path
     const base = dirname(dirname(realpathSync(interpreter)))
     return await this.#getOrClone(python, 'clone_venv', path, [base, (await this.find(python, base)) ?? base])
   }

@@ -10,7 +10,7 @@ import { readText } from '../host/read.ts'
 import type { PrivilegedOptions } from '../jobs.ts'
 import { type UidRange, uidRange } from './users.ts'
 
-/** Python arguments that run the supervisor. */
+/** Python arguments that run the supervisor, the program that starts and monitors a sandbox's processes. */
 export const SUPERVISOR_ARGS = ['-I', '-S', '-B', '-X', 'utf8', fileURLToPath(new URL('./supervisor', import.meta.url))]
 
 /**
@@ -51,7 +51,7 @@ export function isBelow(path: string, folder: string): boolean {
 }
 
 /** Whether every user can traverse all directories on a path. */
-export function isPublic(path: string): boolean {
+export function isWorldTraversable(path: string): boolean {
   const isTraversable = (current: string): boolean => {
     const stats = statSync(current)
     return (!stats.isDirectory() || (stats.mode & 0o001) !== 0) && (current === '/' || isTraversable(dirname(current)))
@@ -67,7 +67,7 @@ export function findScratch(): string | undefined {
       accessSync(path, constants.W_OK)
       const { mode } = statSync(path)
       // Without the sticky bit, a job's user could swap the folders in which the node works.
-      const isSafeForJobUsers = uidRange() === undefined || (isPublic(path) && (mode & 0o1002) !== 0o002)
+      const isSafeForJobUsers = uidRange() === undefined || (isWorldTraversable(path) && (mode & 0o1002) !== 0o002)
       const isUsable = candidate.startsWith('/') && SHORT_PATH.test(path) && !isBelow(path, '/dev') && !isNoexec(path)
       return isUsable && isSafeForJobUsers ? [path] : []
     } catch {

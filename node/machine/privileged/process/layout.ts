@@ -1,26 +1,27 @@
 /**
- * The root folder of a process sandbox. It mirrors the full sandbox's `/`, using folders, symlinks and clones instead
- * of mounts.
+ * The root folder of a process sandbox. It mirrors the full sandbox's `/`, using folders, symlinks and clones (hard
+ * links or copies) instead of mounts.
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
-import { run, runAny } from '../host/command.ts'
+import { run, runUnchecked } from '../host/command.ts'
 import type { JobName } from '../names.ts'
-import { isBelow, isPublic, type ProcessHost } from './host.ts'
+import { isBelow, isWorldTraversable, type ProcessHost } from './host.ts'
 import { type PythonClones, runClone } from './clones.ts'
 import { isWritable } from '../host/read.ts'
 import { shmOf, type Traces } from './traces.ts'
 import { findFilesOf, freeUid } from './users.ts'
 
 /** What the sandboxes of a node share. */
-export interface Shared extends ProcessHost {
+export interface ProcessSandboxContext extends ProcessHost {
+  /** On-disk records of the sandboxes' resources, for cleanup after a crash. */
   traces: Traces
   pythons: PythonClones
 }
 
-export class Layout {
+export class SandboxLayout {
   readonly root: string
   /** Undefined if the job runs as the node's user. */
   readonly uid: number | undefined
@@ -28,15 +29,15 @@ export class Layout {
   readonly writable: string[] = []
   /** The original host path of a build's folder, while the folder is moved here. */
   borrowed: string | undefined
-  readonly #shared: Shared
+  readonly #shared: ProcessSandboxContext
   readonly #name: JobName
   /** Source folders on the host, keyed by the names of their clones. */
-  readonly #cloned = new Map<string, string>()
+  readonly #cloneSources = new Map<string, string>()
   /** Maps host paths that the job cannot reach to their clones. */
-  readonly #moved = new Map<string, string>()
+  readonly #relocatedPaths = new Map<string, string>()
   readonly #abortController = new AbortController()
 
-  constructor(shared: Shared, name: JobName) {
+  constructor(shared: ProcessSandboxContext, name: JobName) {
     this.#shared = shared
     this.#name = name
     this.root = shared.traces.rootOf(name)
@@ -78,8 +79,8 @@ export class Layout {
   }
 
   /**
-   * Creates the folder into which a layer is later cloned, since Landlock rules cannot be extended. The node's own disk
-   * is the likeliest to allow hard links.
+   * Creates the folder into which the job's Python packages (its layer) are later cloned. It must exist now, since
+   * Landlock rules cannot be extended later. The node's own disk is the likeliest to allow hard links.
    */
   makeLayerFolder(): void {
     if (this.uid !== undefined) return void this.folder('layer')
@@ -98,12 +99,12 @@ export class Layout {
       this.readable.push(hostDir)
     } else {
       this.folder(name)
-      this.#cloned.set(name, hostDir)
+      this.#cloneSources.set(name, hostDir)
     }
   }
 
   async refresh(name: string): Promise<void> {
-    const hostDir = this.#cloned.get(name)
+    const hostDir = this.#cloneSources.get(name)
     if (hostDir !== undefined) await this.clone(hostDir, this.path(name))
   }
 
@@ -122,27 +123,29 @@ export class Layout {
         await this.clone(path, jobPath)
       }
       this.readable.push(jobPath ?? path)
-      if (jobPath !== undefined && jobPath !== path) this.#moved.set(path, jobPath)
+      if (jobPath !== undefined && jobPath !== path) this.#relocatedPaths.set(path, jobPath)
     }
   }
 
   /** Rewrites the paths that `allow` has cloned, wherever they occur in a text. */
   relocate(text: string): string {
-    if (this.#moved.size === 0) return text
-    const paths = [...this.#moved.keys()].sort((a, b) => b.length - a.length)
+    if (this.#relocatedPaths.size === 0) return text
+    const paths = [...this.#relocatedPaths.keys()].sort((a, b) => b.length - a.length)
     const alternatives = paths.map((path) => path.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('|')
     return text.replaceAll(
       new RegExp(`(?<![\\w.-])(?:${alternatives})(?![\\w.-])`, 'g'),
-      (path) => this.#moved.get(path) ?? path
+      (path) => this.#relocatedPaths.get(path) ?? path
     )
   }
 
   /**
-   * Environment variables for the job. A clone needs `SSL_CERT_FILE`, because Conda's OpenSSL has its certificate path
-   * compiled in.
+   * Environment variables for the job. A cloned Python needs `SSL_CERT_FILE`, because Conda's OpenSSL has its
+   * certificate path compiled in.
    */
   get variables(): Record<string, string> {
-    const bundle = [...this.#moved.values()].map((place) => join(place, 'ssl', 'cert.pem')).find(existsSync)
+    const bundle = [...this.#relocatedPaths.values()]
+      .map((clonePath) => join(clonePath, 'ssl', 'cert.pem'))
+      .find(existsSync)
     return { SWARM_ROOT: this.root, ...(bundle === undefined ? {} : { SSL_CERT_FILE: bundle }) }
   }
 
@@ -174,9 +177,9 @@ export class Layout {
 
   async diskUsageMib(): Promise<number> {
     const ownedFolders = this.writable.filter((path) => isBelow(path, this.root))
-    const outputs = [await runAny(['du', '-skx0', '--', this.path('tmp'), ...ownedFolders])]
+    const outputs = [await runUnchecked(['du', '-skx0', '--', this.path('tmp'), ...ownedFolders])]
     if (this.uid !== undefined)
-      outputs.push(await runAny([...findFilesOf(this.uid), '-exec', 'du', '-skx0', '{}', '+']))
+      outputs.push(await runUnchecked([...findFilesOf(this.uid), '-exec', 'du', '-skx0', '{}', '+']))
     const lines = outputs.flatMap(({ stdout }) => stdout.split('\0'))
     return Math.ceil(lines.reduce((kib, line) => kib + (Number.parseInt(line, 10) || 0), 0) / 1024)
   }
@@ -187,7 +190,7 @@ export class Layout {
   }
 
   #isReachable(path: string): boolean {
-    return this.uid === undefined || isPublic(path)
+    return this.uid === undefined || isWorldTraversable(path)
   }
 }
 

@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { jobName, sandboxSpec } from '../_lab.ts'
-import { identify, isAlive, type ProcessId } from '../host/process-table.ts'
+import { identifyProcess, isAlive, type ProcessId } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
 import { type Level, Provider, type Ran, type TestJob } from '../levels/_provider.ts'
 import type { JobUsage } from '../usage.ts'
@@ -43,7 +43,7 @@ for _ in range(5):
 
 async function daemonOf(job: TestJob): Promise<ProcessId> {
   const { output } = await job.sh('setsid sleep 600 > /dev/null 2>&1 & echo $!')
-  return identify(Number(output)) as ProcessId
+  return identifyProcess(Number(output)) as ProcessId
 }
 
 for (const [label, level] of Object.entries(LEVELS)) {

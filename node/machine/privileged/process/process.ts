@@ -75,6 +75,7 @@ export function createProcessSandboxes(options: ProcessOptions): PrivilegedAt<'p
 }
 
 class ProcessSandboxes {
+  /** On-disk records of the sandboxes' resources, for cleanup after a crash. */
   readonly traces: Traces
   readonly guard = new MemoryGuard({
     usedMib: (name) => this.#sandboxes.get(name)?.recentMemoryMib() ?? 0,
@@ -107,7 +108,7 @@ class ProcessSandboxes {
   }
 
   enqueue<T>(name: JobName, work: (sandbox: ProcessSandbox) => Promise<T>): Promise<T> {
-    return this.#queues.run(name, async () => await work(this.get(name)).catch(rethrow))
+    return this.#queues.run(name, async () => await work(this.get(name)).catch(rethrowAsPrivilegedError))
   }
 
   /** Like `enqueue`, but creates the sandbox's folder first, and removes it if `work` fails. */
@@ -119,7 +120,7 @@ class ProcessSandboxes {
         return await work(this.get(name))
       } catch (error) {
         await this.#remove(name)
-        return rethrow(error)
+        return rethrowAsPrivilegedError(error)
       }
     })
   }
@@ -183,7 +184,7 @@ function throwNoNetwork(name: JobName): never {
   throw new PrivilegedError('no-network', `job ${name} has no network here: it was not made, or is destroyed`)
 }
 
-function rethrow(error: unknown): never {
+function rethrowAsPrivilegedError(error: unknown): never {
   throw error instanceof PrivilegedError
     ? error
     : new PrivilegedError('sandbox-failed', (error as Error).message, error)

@@ -5,7 +5,11 @@ import { isWritable } from '../host/read.ts'
 import { ETC_ENTRIES, SYSTEM_FOLDERS } from '../system-files.ts'
 import { isBelow } from './host.ts'
 
-/** Paths, keyed by kind of access. See `ACCESS` in `confine.py`. */
+/**
+ * Paths, keyed by kind of access. `read`: read and execute. `list`: only list. `use`: read and write existing files.
+ * `unlisted`: everything but listing and connecting to sockets. `shared`: everything but connecting to sockets. `own`:
+ * everything. See `ACCESS` in `confine.py`.
+ */
 export type Rules = Record<'read' | 'list' | 'use' | 'unlisted' | 'shared' | 'own', string[]>
 
 /** Not all of /etc, since containers get their secrets there. */
@@ -43,8 +47,8 @@ export function rulesFor(root: string, paths: Pick<Rules, 'read' | 'use' | 'own'
     read: [...SYSTEM_PATHS, ...globSync(ETC_PATTERNS.map((name) => `/etc/${name}`)), '/proc', '/sys', ...read],
     list: ['/etc', '/dev/dri', ...(hasOwnUser ? ['/dev'] : [])],
     use: [...DEVICES, ...proc, ...(hasOwnUser ? ['/dev/pts'] : []), ...paths.use],
-    // Semaphores and shared memory must be here. The directory cannot be listed and the names are random, so the
-    // owner's stay hidden.
+    // Semaphores and shared memory must be in /dev/shm. The job cannot list it and the names are random, so the machine
+    // owner's files there stay hidden.
     unlisted: ['/dev/shm'],
     // Skip the directory that holds the sandbox roots: writing to another member's sandbox path must fail, not create
     // that path here.

@@ -1,11 +1,14 @@
-/** One job or build in a process sandbox. */
+/**
+ * One job or build in a process sandbox. In its folder, `sent` holds the uploaded working directory, `work` the job's
+ * writable copy of it, and `layer` the job's additional Python packages.
+ */
 import { appendFileSync, chmodSync, closeSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { driverLibraries } from '../gpu/gpu-libraries.ts'
-import { areAllGpus, prepareNodes } from '../gpu/gpu-nodes.ts'
+import { includesAllGpus, prepareDeviceNodes } from '../gpu/gpu-nodes.ts'
 import { lastLines } from '../host/command.ts'
 import type { JobName } from '../names.ts'
 import { openLog } from '../sandbox/child.ts'
@@ -14,14 +17,14 @@ import type { SharedNetwork } from '../shared-network/shared-network.ts'
 import type { JobUsage } from '../usage.ts'
 import type { BuildSpec, ExecSpec, GpuDevice, Limits, SandboxProcess, SandboxSpec, VenvLayer } from '../verbs.ts'
 import { brokerFor } from './broker.ts'
-import { Layout, type Shared } from './layout.ts'
+import { SandboxLayout, type ProcessSandboxContext } from './layout.ts'
 import { rulesFor } from './rules.ts'
 import { type Program, Supervisor } from './supervisor.ts'
 import { shmOf } from './traces.ts'
 
 /**
- * The mode of `work` until the job's files arrive. The sticky bit signals that to programs that start early, such as
- * Ray.
+ * The mode of `work` until the job's files arrive. The sticky bit tells programs that start early, such as Ray, that
+ * the files are not there yet.
  */
 const NOT_READY_MODE = 0o1755
 
@@ -35,9 +38,9 @@ const LINKED_VENV = new URL('./supervisor/linked_venv.py', import.meta.url)
 const SAMPLE_INTERVAL_MS = 500
 
 export class ProcessSandbox {
-  readonly layout: Layout
+  readonly layout: SandboxLayout
   network: SharedNetwork | undefined
-  readonly #shared: Shared
+  readonly #shared: ProcessSandboxContext
   readonly #name: JobName
   readonly #attached = new Set<string>()
   #supervisor: Supervisor | undefined
@@ -52,10 +55,10 @@ export class ProcessSandbox {
   #memoryMib = 0
   #nextSampleMs = 0
 
-  constructor(shared: Shared, name: JobName) {
+  constructor(shared: ProcessSandboxContext, name: JobName) {
     this.#shared = shared
     this.#name = name
-    this.layout = new Layout(shared, name)
+    this.layout = new SandboxLayout(shared, name)
   }
 
   get supervisor(): Supervisor {
@@ -169,7 +172,7 @@ export class ProcessSandbox {
   async #confine({ memoryMib, pids }: Limits, gpus: readonly GpuDevice[]): Promise<void> {
     const { python, landlock, traces } = this.#shared
     const { root, uid, readable, writable: own } = this.layout
-    const { paths: use, groups } = await prepareNodes(gpus)
+    const { paths: use, groups } = await prepareDeviceNodes(gpus)
     // Some systems have no linker cache to list.
     const nvidia = gpus.some(({ driver }) => driver !== 'amd')
       ? await driverLibraries().catch(() => undefined)
@@ -235,7 +238,7 @@ export class ProcessSandbox {
  */
 function gpuVariables(gpus: readonly GpuDevice[]): Record<string, string> {
   const nvidia = gpus.filter(({ driver }) => driver !== 'amd')
-  return nvidia.length === 0 || areAllGpus(nvidia)
+  return nvidia.length === 0 || includesAllGpus(nvidia)
     ? {}
     : { CUDA_VISIBLE_DEVICES: nvidia.map(({ uuid }) => uuid).join() }
 }

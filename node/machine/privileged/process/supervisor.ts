@@ -8,9 +8,9 @@ import { PassThrough, type Readable } from 'node:stream'
 import { PrivilegedError } from '../error.ts'
 import { AwakeTimer, HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { lastLines } from '../host/command.ts'
-import { identify, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { identifyProcess, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
-import { decodeExitCode, openLog, variableBlock } from '../sandbox/child.ts'
+import { decodeExitCode, openLog, encodeEnvironment } from '../sandbox/child.ts'
 import { copyToLog } from '../sandbox/log-pipe.ts'
 import { spawnClosed } from '../sandbox/spawn-closed.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
@@ -26,6 +26,7 @@ interface Message {
   error?: string
   /** The id of the spawn request whose program has exited. */
   exited?: number
+  /** The exit code, or the negated number of the signal that killed the program. */
   code?: number
   oomKilled?: boolean
 }
@@ -44,7 +45,7 @@ export class Supervisor {
   constructor(python: string, name: string) {
     const child = spawnClosed(python, [...SUPERVISOR_ARGS, 'supervise', name], ['pipe', 'pipe', 'pipe'])
     this.#child = child
-    this.id = identify(child.pid ?? -1)
+    this.id = identifyProcess(child.pid ?? -1)
     let stderrTail = ''
     child.on('error', (error) => (stderrTail = error.message))
     child.stdin?.on('error', () => {})
@@ -88,7 +89,7 @@ export class Supervisor {
   }
 
   async spawn({ stdin, stdout, stderr, ...program }: Program): Promise<SandboxProcess> {
-    variableBlock(program.env)
+    encodeEnvironment(program.env)
     // Outputs with the same log share a pipe, which keeps their order.
     const streams = [stdin ?? 'stdin', stdout, stderr ?? (stdout === 'pipe' ? 'ignore' : stdout)]
     const piped = [...new Set(streams)].filter((stream) => stream !== 'ignore')
@@ -122,7 +123,7 @@ export class Supervisor {
       })
       const stdio = streams.map((stream) => pipes[piped.indexOf(stream)] ?? null)
       const { pid } = await this.ask<{ pid: number }>({ ...program, verb: 'spawn', stdio }, id)
-      const started = identify(pid)
+      const started = identifyProcess(pid)
       const kill = (signal: NodeJS.Signals): void => void (started !== undefined && signalProcess(started, signal))
       // With a PassThrough in between, the pipe closes at EOF even if nobody reads the last output.
       const readable = output?.pipe(new PassThrough()).once('close', () => output.destroy())

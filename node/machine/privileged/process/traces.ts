@@ -9,8 +9,15 @@ import { existsSync, lstatSync, mkdirSync, renameSync, writeFileSync } from 'nod
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PrivilegedError } from '../error.ts'
-import { runAny, TOOL_ENVIRONMENT } from '../host/command.ts'
-import { allPids, childrenOf, identifyAll, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { runUnchecked, TOOL_ENVIRONMENT } from '../host/command.ts'
+import {
+  allPids,
+  childrenOf,
+  identifyProcesses,
+  isAlive,
+  type ProcessId,
+  signalProcess
+} from '../host/process-table.ts'
 import { namesIn, readText } from '../host/read.ts'
 import { until } from '../host/wait.ts'
 import { type JobName, NAME_PATTERN } from '../names.ts'
@@ -21,7 +28,10 @@ const KILL_TIMEOUT_MS = 30_000
 const MAX_DELETE_WAIT_MS = 100
 const RM_FLAGS = ['-rf', '--one-file-system', '--']
 
-/** Changes the modes of folders only, since files can be hard links into the node's caches. */
+/**
+ * Deletes folders, making subfolders writable if necessary. It never changes the modes of files, since they can be hard
+ * links into the node's caches.
+ */
 const DELETE_SCRIPT = `for folder; do
   rm ${RM_FLAGS.join(' ')} "$folder" && continue
   find "$folder" -type d ! -perm -700 -execdir chmod u+rwx {} ';'
@@ -87,7 +97,7 @@ export class Traces {
         : `\0${readText(`/proc/${pid}/environ`)}`.includes(`\0SWARM_ROOT=${root}\0`)
     const killRemaining = (): boolean => {
       const children = signalProcess(supervisor, 'SIGCONT') ? childrenOf(supervisor.pid) : []
-      const remaining = [...children, ...identifyAll(allPids().filter(belongsToJob))]
+      const remaining = [...children, ...identifyProcesses(allPids().filter(belongsToJob))]
       for (const id of remaining) signalProcess(id, 'SIGKILL')
       return remaining.length === 0 && !isAlive(supervisor)
     }
@@ -99,7 +109,7 @@ export class Traces {
     if (!existsSync(this.folderOf(name))) return
     const { root, uid } = this.#read(name)
     await this.endProcesses(name)
-    if (holdsUid(root, uid)) await runAny([...findFilesOf(uid), '-exec', 'rm', ...RM_FLAGS, '{}', '+'])
+    if (holdsUid(root, uid)) await runUnchecked([...findFilesOf(uid), '-exec', 'rm', ...RM_FLAGS, '{}', '+'])
     // Deleting many files can take minutes, so rename them and delete in the background. The job's name is free at
     // once.
     const trashName = isSpare(name) ? name : spareName()
@@ -127,7 +137,7 @@ export function hasTrace(stateDir: string, name: JobName): boolean {
   )
 }
 
-/** A name for a folder that belongs to no job. */
+/** A random name for a folder that belongs to no job, such as one that is being deleted. */
 export function spareName(): string {
   return `w${randomBytes(5).toString('hex').slice(1)}`
 }
@@ -141,7 +151,10 @@ function validateName(name: JobName): JobName {
   throw new PrivilegedError('bad-argument', `job name ${JSON.stringify(name)} is not 10 lower-case hex characters`)
 }
 
-/** Whether the sandbox's folder still reserves this uid. Once the folder is gone, the uid may be another job's. */
+/**
+ * Whether the sandbox's folder still reserves this uid, by having it as its group. Once the folder is gone, the uid may
+ * be another job's.
+ */
 function holdsUid(root: string, uid: number | undefined): uid is number {
   return uid !== undefined && lstatSync(root, { throwIfNoEntry: false })?.gid === uid
 }

@@ -1,10 +1,10 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { jobName, ownerName, tempFolder, whyNot } from '../_lab.ts'
+import { jobName, ownerName, tempFolder, unavailableReason } from '../_lab.ts'
 import { run } from '../host/command.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const it = reason === '' ? test : test.skip
 const NEEDS = `[needs root, cgroups, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

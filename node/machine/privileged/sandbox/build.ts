@@ -17,7 +17,7 @@ import {
   folderArguments,
   systemArguments
 } from '../system-files.ts'
-import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
+import { bwrapSupportsSize, tmpfs } from './tmpfs.ts'
 import type { BuildSpec, SandboxProcess } from '../verbs.ts'
 
 /** Where a build finds its own folder. */
@@ -41,7 +41,7 @@ export async function startBuild(
   giveToJob(openPaths.directory('build', spec.folder), uid)
   cgroups.create(names.cgroup, spec.limits, [])
   const { argv, env } = spec
-  const args = bwrapArguments({ ...spec, readOnly }, await bwrapTakesSize(), await openPaths.binder())
+  const args = bwrapArguments({ ...spec, readOnly }, await bwrapSupportsSize(), await openPaths.binder())
   const firstProgram = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
   const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...nsenterRootArgs(names), '--']
   return (await launch(cgroups, names, { before, args, logFile, bound: openPaths.bound }, firstProgram)).process

@@ -77,7 +77,8 @@ export function enter(
   const { argv, env, cwd, task = 'run', uid, groups = [], root = '/', stdin, stdout, stderr } = program
   const [python = '', ...args] = task === 'serve' ? argv : [tool('python3'), ...argv]
   const enterArgs = [task, String(init.pid), init.startTime, root, String(uid), groups.join(), cwd]
-  // Only Swarm's own modules ('serve') need site packages. Without them, Python starts in half the time.
+  // Only the task 'serve', which runs Swarm's own shell or SSH server, needs site packages. Without them, Python starts
+  // in half the time.
   const flags = task === 'serve' ? ['-I'] : ['-I', '-S']
   const nsenter = [tool('nsenter'), ...nsenterRootArgs(names), '-t', String(init.pid), '-p', '--no-fork', '--']
   const innerFd = names.userNamespaces?.innerFd
@@ -92,7 +93,7 @@ export function enter(
       ...enterArgs,
       ...args
     ],
-    env: variableBlock(env),
+    env: encodeEnvironment(env),
     stdin,
     stdout,
     stderr,
@@ -102,7 +103,7 @@ export function enter(
 }
 
 /** Encodes an environment for `enter.py`. Throws `bad-argument` for variables that `execve` cannot pass. */
-export function variableBlock(env: Record<string, string>): string {
+export function encodeEnvironment(env: Record<string, string>): string {
   const variables = Object.entries(env)
   for (const [name, value] of variables) {
     if (!/^[^=]+$/.test(name) || name.includes('\0')) {
@@ -134,7 +135,7 @@ export function openLog(path: string): number {
 /** A program to start in the cgroups of a job. */
 export interface StartSpec {
   argv: string[]
-  /** The encoded environment (see `variableBlock`), which is sent over `ENV_FD`. */
+  /** The encoded environment (see `encodeEnvironment`), which is sent over `ENV_FD`. */
   env: string
   stdin?: 'ignore' | undefined
   /** Path of a host file, a descriptor that the caller still owns, 'pipe' (for stdout only) or 'ignore'. */
@@ -195,8 +196,8 @@ export async function start(cgroups: ProcessGroups, cgroupPath: string, spec: St
     const ended = new Promise<ExitStatus>((resolve) => {
       child.once('exit', (code, signal) => resolve(signal === null ? decodeExitCode(code) : { code, signal }))
     })
-    const pipes = extraPipes.map((text, index) => feed(child.stdio[ENV_FD + 1 + index] as Duplex, text))
-    const envPipe = feed(child.stdio[ENV_FD] as Duplex, spec.env)
+    const pipes = extraPipes.map((text, index) => writeToPipe(child.stdio[ENV_FD + 1 + index] as Duplex, text))
+    const envPipe = writeToPipe(child.stdio[ENV_FD] as Duplex, spec.env)
     await waitForStart(child, envPipe)
     return {
       child,
@@ -210,7 +211,7 @@ export async function start(cgroups: ProcessGroups, cgroupPath: string, spec: St
   }
 }
 
-function feed(pipe: Duplex, text: string | Buffer | undefined): Duplex {
+function writeToPipe(pipe: Duplex, text: string | Buffer | undefined): Duplex {
   pipe.on('error', () => {})
   if (text !== undefined) pipe.end(text)
   return pipe

@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import test from 'ava'
-import { jobName, whyNot } from '../_lab.ts'
+import { jobName, unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { Cgroups } from '../cgroup.ts'
 import { leftovers } from '../_leftovers.ts'
-import { allPids, childrenOf, identify, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
+import { allPids, childrenOf, identifyProcess, isAlive, type ProcessId, signalProcess } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 
@@ -160,7 +160,7 @@ real(`${NEEDS} if its sandbox kills a program, its end is reported after that of
     program.exited.then(({ signal }) => told.push(`program ${signal}`)),
     process.exited.then(() => told.push('sandbox'))
   ]
-  const [bwrap, waiter] = [process, program].map(({ pid }) => identify(pid) as ProcessId)
+  const [bwrap, waiter] = [process, program].map(({ pid }) => identifyProcess(pid) as ProcessId)
   const [init] = childrenOf(process.pid)
   t.true(signalProcess(bwrap as ProcessId, 'SIGSTOP'))
   t.true(signalProcess(init as ProcessId, 'SIGKILL'))

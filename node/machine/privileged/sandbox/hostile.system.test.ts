@@ -2,12 +2,12 @@ import { chmodSync, existsSync } from 'node:fs'
 import test from 'ava'
 import { generateWireguardKeys } from '../../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../../network/wireguard/ports.ts'
-import { jobName, ownerName, sandboxSpec, tempFolder, whyNot } from '../_lab.ts'
+import { jobName, ownerName, sandboxSpec, tempFolder, unavailableReason } from '../_lab.ts'
 import { leftovers } from '../_leftovers.ts'
 import { namesOf } from '../names.ts'
 import { createPrivileged } from '../privileged.ts'
 
-const real = (await whyNot()) === '' && existsSync('/usr/bin/python3') ? test.serial : test.serial.skip
+const real = (await unavailableReason()) === '' && existsSync('/usr/bin/python3') ? test.serial : test.serial.skip
 
 /**
  * Nests folders until the path of the last one is too long, and puts a hidden file into that one and a link to /etc

@@ -9,7 +9,7 @@ import type { ProcessGroups } from '../cgroup.ts'
 import { enter, type Program, sandboxProcess, start, type StartedProgram } from './child.ts'
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
-import { identify, type ProcessId } from '../host/process-table.ts'
+import { identifyProcess, type ProcessId } from '../host/process-table.ts'
 import type { Names } from '../names.ts'
 import { seccompProgram } from './seccomp.ts'
 import type { SandboxProcess } from '../verbs.ts'
@@ -25,7 +25,7 @@ const INFO_FD = 6
 /**
  * The shell script that holds the sandbox open. It confirms that the mounts are ready, and exits when its stdin closes.
  */
-const KEEP_OPEN = 'echo started >&3; read _'
+const KEEP_OPEN_SCRIPT = 'echo started >&3; read _'
 
 /** A sandbox whose first program runs. */
 export interface Launched {
@@ -54,20 +54,20 @@ export async function launch(
   bwrap: Bubblewrap,
   firstProgram: Program
 ): Promise<Launched> {
-  const holder = await startBwrap(cgroups, names, bwrap)
+  const bwrapProcess = await startBwrap(cgroups, names, bwrap)
   const close = async (): Promise<void> => {
-    holder.child.stdin?.end()
-    await holder.ended
+    bwrapProcess.child.stdin?.end()
+    await bwrapProcess.ended
   }
   try {
-    const init = await readInit(holder.pipes[INFO_FD - ARGS_FD] as Duplex)
+    const init = await readInit(bwrapProcess.pipes[INFO_FD - ARGS_FD] as Duplex)
     const started = await enter(cgroups, names, init, firstProgram)
     const program = started.program()
     const running = sandboxProcess(started, program, init)
     const exited = Promise.allSettled([running.exited])
       .then(close)
       .then(() => running.exited)
-    return { init, program, process: { ...running, pid: holder.child.pid ?? -1, exited } }
+    return { init, program, process: { ...running, pid: bwrapProcess.child.pid ?? -1, exited } }
   } catch (error) {
     await close()
     throw error
@@ -85,7 +85,7 @@ function startBwrap(
   if (names.userNamespaces !== undefined) allArgs.push('--remount-ro', '/dev', '--remount-ro', '/')
   if (filter !== undefined) allArgs.push('--seccomp', String(SECCOMP_FD))
   return start(cgroups, names.cgroup, {
-    argv: [...before, tool('bwrap'), '--args', String(ARGS_FD), '--', '/bin/sh', '-c', KEEP_OPEN],
+    argv: [...before, tool('bwrap'), '--args', String(ARGS_FD), '--', '/bin/sh', '-c', KEEP_OPEN_SCRIPT],
     env: '',
     stdout: 'ignore',
     stderr: logFile,
@@ -97,7 +97,7 @@ function startBwrap(
 /** Finds the sandbox's first process. bwrap writes `{"child-pid": N, …}`. */
 async function readInit(pipe: Duplex): Promise<ProcessId> {
   const match = /"child-pid"\s*:\s*([0-9]+)\s*[,}]/.exec(await text(pipe))
-  const init = match === null ? undefined : identify(Number(match[1]))
+  const init = match === null ? undefined : identifyProcess(Number(match[1]))
   if (init === undefined) throw new PrivilegedError('sandbox-failed', 'bubblewrap has no first process')
   return init
 }

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { FIRST_UID } from '../names.ts'
-import { bwrapTakesSize } from './tmpfs.ts'
+import { bwrapSupportsSize } from './tmpfs.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 
@@ -143,7 +143,7 @@ real(`${NEEDS} memory, processes, /tmp and /dev/shm are limited, and an OOM kill
   await destroy()
 
   const other = await sandboxes.create()
-  const isSized = await bwrapTakesSize()
+  const isSized = await bwrapSupportsSize()
   for (const folder of ['/tmp', '/dev/shm']) {
     const { output } = await sandboxes.sh(
       other.name,

@@ -1,7 +1,7 @@
 /**
  * Creates a job's sandbox. Root runs bubblewrap inside the job's network namespace and cgroups, so that it can mount
  * any Python, even one in a private home folder. The job's programs run there as the lease's own user, without any
- * capability.
+ * capability. The uploaded working directory is mounted read-only at `/sent`, and `/work` is its writable copy.
  */
 import { ATTACHABLE, IMAGE_CHANGES, IMAGE_ROOT } from '../mounts/attach.ts'
 import type { ProcessGroups } from '../cgroup.ts'
@@ -20,7 +20,7 @@ import {
   systemArguments
 } from '../system-files.ts'
 import { timeNamespaceWrapper, antiFingerprintArguments } from './unnamed.ts'
-import { bwrapTakesSize, tmpfs } from './tmpfs.ts'
+import { bwrapSupportsSize, tmpfs } from './tmpfs.ts'
 import type { SandboxSpec } from '../verbs.ts'
 import { workArguments } from './work-folder.ts'
 
@@ -48,8 +48,17 @@ export async function createSandbox(
   const gpu = await gpuAccess(spec.gpus, names.folder)
   cgroups.create(names.cgroup, spec.limits, gpu.devices)
   const sysArgs = [...gpu.args, ...cgroupArguments(cgroups, names)]
-  const args = bwrapArguments(names, uid, spec, sysArgs, await bwrapTakesSize(), await openPaths.binder(), nameServer)
+  const args = bwrapArguments(
+    names,
+    uid,
+    spec,
+    sysArgs,
+    await bwrapSupportsSize(),
+    await openPaths.binder(),
+    nameServer
+  )
   const { argv, env } = spec
+  // Wrappers that enter the job's namespaces, then exec bwrap.
   const before = [tool('nsenter'), ...nsenterNetworkArgs(names), ...timeNamespaceWrapper()]
   const firstProgram = { argv, env, cwd: '/ray', uid, groups: gpu.groups, stdout: logFile, stderr: logFile }
   return {

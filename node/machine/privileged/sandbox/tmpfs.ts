@@ -1,11 +1,11 @@
 /** bwrap arguments for a sandbox's tmpfs mounts. */
-import { runAny } from '../host/command.ts'
+import { runUnchecked } from '../host/command.ts'
 
 /**
  * Whether bubblewrap supports `--size`, which 0.7 added. Ubuntu 22.04 has 0.6.1.
  * @param text the output of `bwrap --version`
  */
-export function takesSize(text: string): boolean {
+export function versionSupportsSize(text: string): boolean {
   const [, major = 0, minor = 0] = (/ (\d+)\.(\d+)/.exec(text) ?? []).map(Number)
   return major > 0 || minor >= 7
 }
@@ -13,8 +13,8 @@ export function takesSize(text: string): boolean {
 let cachedSizeSupport: Promise<boolean> | undefined
 
 /** Whether this host's bubblewrap supports `--size`. The result is cached. */
-export function bwrapTakesSize(): Promise<boolean> {
-  cachedSizeSupport ??= runAny(['bwrap', '--version']).then(({ stdout }) => takesSize(stdout))
+export function bwrapSupportsSize(): Promise<boolean> {
+  cachedSizeSupport ??= runUnchecked(['bwrap', '--version']).then(({ stdout }) => versionSupportsSize(stdout))
   return cachedSizeSupport
 }
 

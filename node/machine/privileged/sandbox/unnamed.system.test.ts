@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { hostname, uptime } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap${reason === '' ? '' : `: ${reason}`}]`
 

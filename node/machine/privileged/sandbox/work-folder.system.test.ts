@@ -1,13 +1,13 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { whyNot } from '../_lab.ts'
+import { unavailableReason } from '../_lab.ts'
 import { Sandboxes } from '../_sandboxes.ts'
 import { mountProblem } from '../mounts/attach.ts'
 import { run } from '../host/command.ts'
 import { leftovers } from '../_leftovers.ts'
 
-const reason = (await whyNot()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')
+const reason = (await unavailableReason()) || (existsSync('/usr/bin/python3') ? '' : 'no /usr/bin/python3')
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, wireguard, bubblewrap, python3${reason === '' ? '' : `: ${reason}`}]`
 

@@ -15,8 +15,8 @@ import type { ProcessId } from '../host/process-table.ts'
 import type { ExecSpec, SandboxProcess } from '../verbs.ts'
 
 /**
- * The mode of `/work` until the job's files arrive. The sticky bit signals that to programs that start early, such as
- * Ray.
+ * The mode of `/work` until the job's files arrive. The sticky bit tells programs that start early, such as Ray, that
+ * the files are not there yet.
  */
 const NOT_READY_MODE = 0o1755
 

@@ -1,8 +1,8 @@
 /**
- * Maps a job's virtual socket addresses to real ones on the host. A lease reserves one TCP port of the host, and all
- * its listeners use that port, at addresses of the form 127.KIND.x.y, where x.y encodes the port that the program
- * requested. So a job has all 65,535 ports, whatever other jobs or the host's servers listen on, and any process can
- * translate a socket that it has inherited.
+ * Maps a job's virtual socket addresses to real ones on the host, for jobs without a network namespace. A lease
+ * reserves one TCP port of the host, and all its listeners use that port, at addresses of the form 127.KIND.x.y, where
+ * x.y encodes the port that the program requested. So a job has all 65,535 ports, whatever other jobs or the host's
+ * servers listen on, and any process can translate a socket that it has inherited.
  */
 
 /** The second byte of a real address, as in `native/lease.h`, which also has kinds for IPv6. */
@@ -18,7 +18,10 @@ export const Kind = {
   /** Clients, by the address that they dialed. x.y is the last two bytes of their own mesh address. */
   clientOfOwn: 206,
   clientOfHead: 207,
-  /** The node's end of a stream. x.y is the index of its target in the state file. */
+  /**
+   * The node's end of a stream to another member. x.y is the index of the remote address in the state file
+   * (`state-file.ts`).
+   */
   stream: 209,
   /** The listener at which the job's network library requests streams. It also reserves the lease's port. */
   control: 210

@@ -1,6 +1,6 @@
 /**
- * Compiles and loads the C code in `native/`. The npm package ships it prebuilt; a git checkout compiles it on first
- * use.
+ * Compiles and loads the C code in `native/`: the network library that is preloaded into jobs, and a Node.js addon that
+ * checks who owns a socket. The npm package ships them prebuilt; a git checkout compiles them on first use.
  */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'

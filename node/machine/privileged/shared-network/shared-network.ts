@@ -62,6 +62,7 @@ export class SharedNetwork {
     using resources = new DisposableStack()
     const create = (file: string): number =>
       resources.adopt(fs.openSync(join(folder, file), 'wx+', 0o600), fs.closeSync)
+    // A file in which the job's own connections are registered, to tell them from those of other users.
     const ledger = create('ledger')
     if (uid !== process.geteuid?.()) fs.fchownSync(ledger, uid, -1)
     this.#state = new StateFile(create('state'), `swarm-${name}`)

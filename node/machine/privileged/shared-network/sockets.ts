@@ -25,21 +25,22 @@ function descriptorOf(socket: Socket): number {
 
 /** A server that emits 'connection' only for sockets that `admit` accepts. */
 class GuardedServer extends Server {
-  readonly #admit: (socket: Socket) => boolean
+  readonly #acceptsSocket: (socket: Socket) => boolean
 
-  constructor(options: ServerOpts, admit: (socket: Socket) => boolean) {
+  constructor(options: ServerOpts, acceptsSocket: (socket: Socket) => boolean) {
     super(options)
-    this.#admit = admit
+    this.#acceptsSocket = acceptsSocket
   }
 
   override emit(event: string, ...args: unknown[]): boolean {
-    return (event !== 'connection' || this.#admit(args[0] as Socket)) && super.emit(event, ...args)
+    return (event !== 'connection' || this.#acceptsSocket(args[0] as Socket)) && super.emit(event, ...args)
   }
 }
 
 export class JobSockets {
   readonly #addon: Addon
   readonly #uids: [job: number, node: number]
+  /** The file in which the job's own connections are registered, to tell them from those of other users. */
   readonly #ledgerFd: number
   readonly #openHandles = new Set<Duplex | Server>()
   #isClosed = false

@@ -1,6 +1,7 @@
 /**
- * Writes the `State` struct of `native/lease.h`. Programs mmap the file, so they see changes at once. The node keeps it
- * open and never reads it, because a job with the node's uid can replace it.
+ * Writes the state of a job's preloaded network library: the `State` struct of `native/lease.h`. Programs mmap the
+ * file, so they see changes at once. The node keeps it open and never reads it, because a job with the node's uid can
+ * replace it.
  */
 import { fchmodSync, ftruncateSync, writeSync } from 'node:fs'
 import { isIPv4 } from 'node:net'

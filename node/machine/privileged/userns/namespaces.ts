@@ -1,6 +1,9 @@
 /**
  * The user and network namespaces of one job. The node stays outside and holds them open by descriptors, so they need
  * neither a process nor a mount, and cannot outlive the node.
+ *
+ * There are two nested user namespaces. In the outer one, the node's user is root, and tools create the sandbox. In the
+ * inner one, it has the job's uid and no privileges over the sandbox.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -18,8 +21,8 @@ const TOOL_THREADS = 32
 export const ROOT_PROBLEM = 'a user other than root, whose uid jobs would have: start the node as another user'
 
 /**
- * Whether this process is the host's root. A user namespace can map root to another uid, which the owner of
- * /proc/version reveals.
+ * Whether this process is the host's root. A user namespace can map the host's root to another uid. Root always owns
+ * /proc/version, so that file's owner reveals the uid.
  */
 export function hasRootUid(): boolean {
   const root = statSync('/proc/version', { throwIfNoEntry: false })?.uid

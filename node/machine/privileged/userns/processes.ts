@@ -10,8 +10,8 @@ import { Helper } from '../host/helper.ts'
 import {
   allPids,
   childrenOf,
-  identify,
-  identifyAll,
+  identifyProcess,
+  identifyProcesses,
   isAlive,
   type ProcessId,
   signalProcess
@@ -28,6 +28,7 @@ const KILL_MS = 10_000
 export class JobProcesses implements ProcessGroups {
   readonly #namespaces: ReadonlySet<string>
   #meter: Helper | undefined
+  /** The process that was last killed for exceeding the memory limit. */
   #victim: ProcessId | undefined
   #kills = 0
   #lastCpuMs = 0
@@ -77,7 +78,7 @@ export class JobProcesses implements ProcessGroups {
   /** Kills all of the job's processes, and waits until they have exited. A PID namespace's init exits last. */
   async end(): Promise<void> {
     const killOnce = (): boolean => {
-      const all = identifyAll(this.pids())
+      const all = identifyProcesses(this.pids())
       for (const id of all) signalProcess(id, 'SIGKILL')
       return all.length === 0
     }
@@ -110,7 +111,7 @@ export class JobProcesses implements ProcessGroups {
     this.#lastCpuMs = cpuMs
     if (this.#usage.memoryMib <= limitMib || isVictimExiting || largestPid === null || !this.#belongsToJob(largestPid))
       return
-    this.#victim = identify(largestPid)
+    this.#victim = identifyProcess(largestPid)
     if (this.#victim !== undefined && signalProcess(this.#victim, 'SIGKILL')) this.#kills++
   }
 }

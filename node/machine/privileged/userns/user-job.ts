@@ -1,6 +1,6 @@
 /**
- * A job or build on a rootless node: wraps the `Job` that root uses, with the namespaces and the network that it runs
- * in.
+ * A job or build on a rootless node. It wraps the `Job` class that nodes with root use, and adds the namespaces and the
+ * network that the job runs in.
  */
 import { mkdir } from 'node:fs/promises'
 import type { Server, Socket } from 'node:net'
@@ -45,7 +45,10 @@ export class UserJob {
     return this.#job
   }
 
-  /** A crash can leave only the job's folder behind, so no record is written. */
+  /**
+   * Creates the outer user namespace and the job's folder. A crash can leave only that folder behind, so no cleanup
+   * record is written.
+   */
   async open(): Promise<void> {
     await this.#namespaces.makeOuter()
     await mkdir(this.names.folder, { recursive: true, mode: 0o700 })
@@ -123,7 +126,8 @@ export class UserJob {
   }
 
   async attachImage(image: ImageSpec): Promise<void> {
-    // An image's programs may be unable to preload the network library, and would then listen on the host's ports.
+    // On the host's network, a preloaded library gives the job its own localhost. An image's programs may be unable to
+    // load it, and would then listen on the host's ports.
     if (this.#sharedNetwork !== undefined)
       throw new PrivilegedError(
         'attach-failed',

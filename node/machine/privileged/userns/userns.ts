@@ -8,7 +8,7 @@ import type { PrivilegedAt } from '../abilities.ts'
 import { checkCidr, checkHost, checkPort } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { gpuProblem } from '../gpu/gpu.ts'
-import { runAny } from '../host/command.ts'
+import { runUnchecked } from '../host/command.ts'
 import { namesIn } from '../host/read.ts'
 import { emptyTrash } from '../host/remove-folder.ts'
 import type { PrivilegedOptions } from '../jobs.ts'
@@ -148,5 +148,5 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
 }
 
 async function canBeOffline(): Promise<boolean> {
-  return (await runAny(['unshare', '--user', '--net', 'true'])).code === 0
+  return (await runUnchecked(['unshare', '--user', '--net', 'true'])).code === 0
 }

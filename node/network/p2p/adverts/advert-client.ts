@@ -1,4 +1,7 @@
-/** Sends put and get requests to advert holders, the DHT nodes that store adverts. */
+/**
+ * Sends put and get requests to advert holders, the DHT nodes that store adverts. An advert is a provider's signed
+ * description of its resources.
+ */
 import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'

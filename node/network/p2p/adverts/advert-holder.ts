@@ -1,4 +1,7 @@
-/** The server side of the advert protocol: validates and stores providers' adverts, and responds to queries. */
+/**
+ * The server side of the advert protocol: validates and stores adverts (providers' signed descriptions of their
+ * resources), and responds to queries. A node in this role is called a holder.
+ */
 import type { Stream } from '@libp2p/interface'
 import { type AdvertStore, advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
 import { openEnvelope, peekEnvelope, type Verify } from '../../../../protocol/messages/envelope.ts'

@@ -1,4 +1,7 @@
-/** The format of `/swarm/advert/1.0.0`. Requests and replies from other nodes are checked field by field. */
+/**
+ * The wire format of `/swarm/advert/1.0.0`, which stores and finds adverts (providers' signed descriptions of their
+ * resources). Requests and replies from other nodes are checked field by field.
+ */
 import { isCapabilityKey } from '../../../../protocol/advert/keys.ts'
 import { MAX_PAGE_SIZE } from '../../../../protocol/advert/store.ts'
 import type { Requirements } from '../../../../protocol/messages/messages.ts'

@@ -1,6 +1,6 @@
 /**
- * Publishes and republishes this node's advert at the DHT nodes closest to its keys (its holders), and looks up other
- * providers' adverts.
+ * Publishes and republishes this node's advert (the signed description of its resources) at the DHT nodes closest to
+ * its keys, called holders. Also looks up other providers' adverts.
  */
 import { advertKeys, lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
@@ -18,7 +18,7 @@ export const HOLDERS_PER_KEY = 5
 /** Timeout for one request, including the dial. */
 const REQUEST_TIMEOUT_MS = 3000
 /** Republish interval, so that nodes that joined in the meantime get the advert too. */
-const REPAIR_MS = 60_000
+const REPUBLISH_MS = 60_000
 
 export interface AdvertsOptions extends LookupOptions {
   self: PeerId
@@ -42,7 +42,7 @@ export function createAdverts(options: AdvertsOptions) {
   let timer: NodeJS.Timeout | undefined
   let dueAt = Infinity
   let lastHolderCount = 0
-  /** Keys under which every holder was full. The next advert tries them again; repairs do not. */
+  /** Keys under which every holder was full. A new advert tries them again; republishing does not. */
   let fullKeys = new Set<string>()
   let running: Promise<unknown> = Promise.resolve()
 
@@ -91,7 +91,8 @@ export function createAdverts(options: AdvertsOptions) {
     const bytes = signed.bytes as Uint8Array
     // This node always holds its own advert, since nodes that remember this provider ask it directly.
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
-    // A tombstone goes to all nodes that a lookup would query, since others may hold the advert by now.
+    // A tombstone (an advert with a TTL of 0) goes to all nodes that a lookup would query, since others may hold the
+    // advert by now.
     const replicaCount = signed.body.ttlMs === 0 ? HOLDERS_QUERIED_PER_KEY : HOLDERS_PER_KEY
     const replications = await Promise.all(
       keys
@@ -121,7 +122,7 @@ export function createAdverts(options: AdvertsOptions) {
       dueAt = Infinity
       if (current === undefined || advertEndsAt(current) <= wallMs()) return
       running = republish(current).catch(() => 0)
-      schedule(REPAIR_MS)
+      schedule(REPUBLISH_MS)
     }, afterMs)
     timer.unref()
   }
@@ -132,8 +133,7 @@ export function createAdverts(options: AdvertsOptions) {
     const previous = current?.body
     fullKeys = new Set()
     current = opened.advert
-    // A tombstone (an advert with a TTL of 0) may have no units, but must reach the holders of the advert that it
-    // withdraws.
+    // A tombstone may have no units, but must reach the holders of the advert that it withdraws.
     const isTombstone = current.body.ttlMs === 0 && previous !== undefined
     const signed = isTombstone
       ? { ...current, body: { ...current.body, units: previous.units, region: previous.region } }
@@ -142,7 +142,7 @@ export function createAdverts(options: AdvertsOptions) {
     dueAt = Infinity
     const put = putAll(signed, fullKeys)
     running = put.catch(() => 0)
-    if (current.body.ttlMs > 0) schedule(REPAIR_MS)
+    if (current.body.ttlMs > 0) schedule(REPUBLISH_MS)
     return await put
   }
 

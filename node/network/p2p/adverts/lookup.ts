@@ -1,4 +1,7 @@
-/** Looks up providers that fit a job, by querying the DHT nodes that hold their adverts (holders). */
+/**
+ * Looks up providers that fit a job, by querying holders: the DHT nodes that store providers' adverts (signed
+ * descriptions of their resources).
+ */
 import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { shuffled } from '../../../core/shuffled.ts'

@@ -24,7 +24,7 @@ export function coalescingTcp(options: TCPOptions): TransportFactory {
 
 /**
  * Makes a listener use the socket that root has bound for a confined node, if any. libp2p passes a listener's options
- * on to `server.listen`, but takes them before the address is known, so they are patched here.
+ * on to `server.listen`, but they are set before the address is known, so they are patched here.
  */
 function withInheritedSocket(listener: Listener): Listener {
   const { listen, context } = listener as Listener & { context: object }

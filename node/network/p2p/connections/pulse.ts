@@ -78,6 +78,7 @@ interface Circuit {
 }
 
 /**
+ * Creates the connection liveness monitor.
  * @param protocols connections with a stream of one of these protocols are always watched
  * @param onSlow called every second for a peer whose messages are overdue, if it still responds or its relay is down
  */

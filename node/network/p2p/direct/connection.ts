@@ -1,4 +1,7 @@
-/** Adapts a udx stream to a raw libp2p connection, which is then upgraded with Noise and yamux. */
+/**
+ * Adapts a udx stream (a reliable stream over UDP) to a raw libp2p connection, which is then upgraded with Noise and
+ * yamux.
+ */
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import type { AbortOptions, Logger, MessageStreamDirection } from '@libp2p/interface'

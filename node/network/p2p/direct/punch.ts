@@ -56,8 +56,8 @@ export class Punch {
     const probeAll = (ttl?: number): void => {
       for (const candidate of candidates) socket.send(probe, candidate, ttl)
     }
-    // The initiator starts slightly later. If a probe reached its NAT before then, some NATs would map it to another
-    // port. So the responder's first probes have a low TTL, and only open its own NAT.
+    // The initiator starts slightly later. If a probe reached the initiator's NAT before then, some NATs would map the
+    // initiator's socket to another port. So the responder's first probes have a low TTL, and only open its own NAT.
     probeAll(isInitiator ? undefined : LOW_TTL)
     this.#timers = PROBE_SCHEDULE_MS.slice(1).map((ms) => setTimeout(probeAll, ms))
     this.#timers.push(setTimeout(() => this.end(), PUNCH_MS))

@@ -21,7 +21,7 @@ export interface GossipRepairNode {
  * DHT, so it is retried here.
  *
  * One oversized frame permanently ends a peer's gossip stream, and only a new connection opens another. Such a
- * connection is closed, and the joiner redials.
+ * connection is closed, and `joiner.ts`, which keeps the node connected, redials.
  */
 export function createGossipRepair(node: GossipRepairNode, gossip: Pick<Gossip, 'hasStreamFrom'>, profile: Profile) {
   let timer: NodeJS.Timeout | undefined

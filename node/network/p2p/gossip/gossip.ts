@@ -26,7 +26,7 @@ const SEEN_MS = 120_000
 /** Subscription limit per peer. A node needs at most one topic per GPU class and region that it serves. */
 const MAX_TOPICS = 256
 
-/** Creates GossipSub's metrics register. `isOurs` tests whether this node subscribes to a topic. */
+/** Creates GossipSub's metrics register. `isSubscribed` tests whether this node subscribes to a topic. */
 export type GossipMetrics = (isSubscribed: (topic: string) => boolean) => MetricsRegister
 
 /**

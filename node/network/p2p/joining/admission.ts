@@ -4,7 +4,7 @@
  */
 import { type Connection, type IdentifyResult, KEEP_ALIVE, type Stream } from '@libp2p/interface'
 import {
-  drawPeers,
+  samplePeers,
   isBusy,
   MAX_REFERRED_PEERS,
   mayStay,
@@ -49,7 +49,7 @@ export function createAdmission(node: SwarmLibp2p, options: AdmissionOptions) {
   const referralsFor = (newcomer: PeerId): string[] => {
     const otherPeers = publicPeers.list().filter(({ peer }) => peer !== newcomer)
     const candidates = otherPeers.map(addressOf).map((address) => ({ address, network: candidateOf(address).network }))
-    return drawPeers(candidates, rng).map(({ address }) => address.toString())
+    return samplePeers(candidates, rng).map(({ address }) => address.toString())
   }
   const refer = async (connection: Connection): Promise<void> => {
     const { remotePeer } = connection

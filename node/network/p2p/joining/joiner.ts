@@ -97,7 +97,8 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       const isDnsaddr = isPinned === true && dnsaddrDomain(multiaddr(key)) !== undefined
       const { remotePeer } = await (isDnsaddr ? connectAny(multiaddr(key), timeoutMs) : connect(key, timeoutMs))
       step({ type: 'reached', key, peer: remotePeer.toString() })
-      // Keeps the bootstrap connected. libp2p's own bootstrap tag neither reconnects nor lasts.
+      // Keeps bootstrap nodes (the `isPinned` candidates) connected. libp2p's own bootstrap tag neither reconnects nor
+      // lasts.
       if (isPinned)
         await node.peerStore
           .merge(remotePeer, { tags: { [KEEP_TAG]: { value: 50 } } })
@@ -106,6 +107,8 @@ export function createJoiner(node: SwarmLibp2p, options: JoinerOptions) {
       step({ type: 'failed', key, reason: dialProblem(error) })
     }
   }
+  // Runs an effect. `doubt` and `keep` update the remembered peers, `ask` queries a discovery source, and the remaining
+  // type dials a candidate.
   const run = (effect: JoiningEffect): void => {
     if (effect.type === 'doubt') return memory.doubted(effect.peer)
     if (effect.type === 'keep') return memory.met(effect.peer)

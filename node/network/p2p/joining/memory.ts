@@ -13,7 +13,7 @@ import type { SwarmLibp2p } from '../swarm-libp2p.ts'
 
 /** Tags a reliable peer with its score, so that libp2p prunes its connections last. */
 const GOOD_TAG = 'swarm-good'
-/** How many of the best-scored peers are dialed first. */
+/** How many of the best-scored peers are dialed first. They are called anchors. */
 const ANCHORS = 2
 /** Limit on stored peers without a Swarm or keep-alive tag. libp2p can only evict by age, not by count. */
 const MAX_STORED = 500
@@ -26,7 +26,7 @@ export type JoinerMemory = ReturnType<typeof createJoinerMemory>
 
 export interface JoinerMemoryOptions {
   bans: Pick<Bans, 'isBanned' | 'lift'>
-  /** Peers that come right after the anchors. */
+  /** Peers that are dialed right after the anchors. */
   preferred: () => PeerId[]
 }
 

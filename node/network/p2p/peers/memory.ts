@@ -14,7 +14,7 @@ const PROVIDER_TTL_MS = 7 * 86_400_000
 const MAX_ADDRESSES = 16
 /**
  * Unchanged addresses are not rewritten within this time. Nearly every job message carries them, and storing them each
- * time took a seventh of the time from grant to tunnel.
+ * time took a seventh of the time between granting a lease and opening its tunnel.
  */
 const REMEMBER_ADDRESSES_MS = 60_000
 const MAX_REMEMBERED = 1024
@@ -29,6 +29,7 @@ export function createPeerMemory(node: SwarmLibp2p, rules: AddressRules) {
   // Identify replaces the stored addresses by those that it receives.
   node.addEventListener('peer:identify', ({ detail }) => stored.delete(detail.peerId.toString()))
 
+  // Whether these addresses were stored recently. If not, it records that they are being stored now.
   const isStored = (peer: PeerId, addrs: string): boolean => {
     const last = stored.get(peer)
     const atMs = performance.now()

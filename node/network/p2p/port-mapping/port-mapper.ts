@@ -33,7 +33,7 @@ const STOP_MS = 1500
 export type PortMappingView = z.infer<typeof PortMappingSchema>
 
 export interface PortMapperOptions {
-  /** Records the requested mappings until they are deleted. */
+  /** The file that records the requested mappings until they are deleted. */
   file: string
   /** For tests. */
   gateway?: () => Promise<string | undefined>

@@ -100,8 +100,8 @@ export async function listen(client: DHT, address?: string): Promise<void> {
 const hostOf = (node: string): string => node.slice(0, node.lastIndexOf(':'))
 
 /**
- * Resolves the bootstrap nodes to `IP:PORT`. If Internet access is disabled, host names are skipped, because resolving
- * them would contact a DNS server.
+ * Resolves the bootstrap nodes to `IP:PORT`. If access to third-party hosts is disabled (`closed`), host names are
+ * skipped, because resolving them would contact a DNS server.
  */
 async function resolveNames({ dhtNodes, closed }: Outside, host: DhtHost): Promise<string[]> {
   const found = dhtNodes.filter((node) => isIPv4(hostOf(node)))

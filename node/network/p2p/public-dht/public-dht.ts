@@ -42,7 +42,7 @@ export type PublicDht = ReturnType<typeof createPublicDht>
 export interface PublicDhtOptions {
   /** The network's rendezvous key, from `rendezvousKeyOf`. */
   key: Uint8Array
-  /** The policy for contacting hosts outside the network, and the DHT's bootstrap nodes. */
+  /** The policy for contacting third-party hosts, and the DHT's bootstrap nodes. */
   outside: Outside
   /** For tests. */
   host?: DhtHost

@@ -26,7 +26,7 @@ export function createPublicAddresses() {
     closed: ({ id }: Connection) => void reports.delete(id),
     /**
      * Public IPv4 addresses.
-     * @param own addresses that libp2p knows for this node
+     * @param libp2pAddresses addresses that libp2p knows for this node
      */
     list: (libp2pAddresses: readonly Multiaddr[]) => [
       ...new Set([

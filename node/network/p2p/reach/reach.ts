@@ -72,7 +72,7 @@ export interface ReachOptions {
 
 export function createReach(node: SwarmLibp2p, options: ReachOptions) {
   const { profile, profileName, announced, listen, publicPeers, reservations, udp, relayMbps, isTunneled } = options
-  // Whether only outbound WebSockets work.
+  // Whether only outbound WebSockets work, as behind a proxy. Unrelated to confined (rootless) nodes.
   const isConfined = (): boolean => !listen.some(isWebSocket) && isWebSocketOnly(node.getConnections())
   const evidence = createReachability({
     localNetworks: options.localNetworks,

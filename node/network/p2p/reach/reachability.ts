@@ -20,7 +20,10 @@ export interface ReachabilityOptions {
   /** Configured addresses, forwarded ports, and public addresses of this host's own interfaces. */
   announced: () => readonly Multiaddr[]
   isListening: boolean
-  /** Whether only WebSockets work outbound. The observed address is then a proxy's. */
+  /**
+   * Whether only WebSockets work outbound. The observed address is then a proxy's. Unrelated to confined (rootless)
+   * nodes.
+   */
   isConfined?: () => boolean
   /**
    * Whether outbound traffic goes through a login node. Connections from the cluster's other subnets then prove

@@ -11,7 +11,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import test, { type ExecutionContext } from 'ava'
 import { WebSocket } from 'ws'
 import { freePort } from '../../../core/_free-port.ts'
-import { readNetworkText, writeNetworkText } from '../../../core/networks/invitation.ts'
+import { decodeNetworkInvitation, encodeNetworkInvitation } from '../../../core/networks/invitation.ts'
 import { SECRET_BYTES } from '../../../core/disk/secrets-file.ts'
 import { connected, makeNode, until } from '../_net.ts'
 import { createAddressRules } from '../addresses.ts'
@@ -125,8 +125,8 @@ test('the address rules hold for WebSockets, and a short list keeps one', (t) =>
   const web = '/dns/a-rather-long-name.of-some-department.example.test/tcp/443/tls/ws'
   const addresses = [...Array.from({ length: 9 }, (_, at) => `/dns/a.test/tcp/${at + 1}`), web]
   t.is(String(rules.announce(addresses.map((address) => multiaddr(address)))[1]), web)
-  const read = readNetworkText(
-    writeNetworkText({ name: 'lab', secret: randomBytes(SECRET_BYTES), addresses })
+  const read = decodeNetworkInvitation(
+    encodeNetworkInvitation({ name: 'lab', secret: randomBytes(SECRET_BYTES), addresses })
   ).addresses
   t.deepEqual([read[0], read.at(-1)], [addresses[0], web])
 })

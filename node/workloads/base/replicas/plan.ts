@@ -1,6 +1,6 @@
 /**
- * The configuration and state of a replica set. Fields that end in `At` are wall clock times, and those in `Ms` are
- * durations.
+ * The configuration and state of a replica set, which is all replicas of one service. Fields that end in `At` are wall
+ * clock times, and those that end in `Ms` are durations.
  */
 import type * as z from 'zod'
 import type { ProgramJob } from '../program-job.ts'
@@ -33,7 +33,7 @@ export interface ReplicaSetPlan {
   mayPause?: boolean | undefined
 }
 
-/** A plan, plus the state that persists across node restarts. */
+/** The configuration, plus the state that persists across node restarts. */
 export interface ReplicaSetSetup extends ReplicaSetPlan {
   name: string
   openedAt: number

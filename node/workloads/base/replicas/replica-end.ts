@@ -1,6 +1,9 @@
-/** Explains why a replica ended. */
+/**
+ * Explains why a replica ended. A job's `funnel` summarizes its search for providers: how many matched, and why they
+ * refused. `restrictedBy` lists the restrictions, such as `--only`, that limited the providers it could use.
+ */
 import { EndCause, RefusalCode } from '../../../../protocol/messages/messages.ts'
-import { mismatchWords, refusalLabel } from '../../../../protocol/market/refusal-words.ts'
+import { rewordMismatch, refusalLabel } from '../../../../protocol/market/refusal-words.ts'
 import { obstacleText, priceDetail } from '../../../core/text/price-detail.ts'
 import { endDetail, namedEndDetail } from '../../../jobs/job-end.ts'
 import type { ReplicaEnd } from './replica.ts'
@@ -28,7 +31,7 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
   if (outcome.cause === EndCause.noProvider && funnel?.shortfall !== undefined) return outcome.detail
   if (outcome.cause === EndCause.noProvider && priceProblemText(funnel, job) !== '')
     return priceProblemText(funnel, job)
-  // The outcome of a restricted job already names its restrictions.
+  // If the job had such restrictions, its outcome already names them.
   if (outcome.cause !== EndCause.noProvider || restrictedBy !== undefined) return namedEndDetail(outcome, members)
   const { matched, answered, refusals = [] } = funnel ?? {}
   if (refusals.length === 0)
@@ -39,7 +42,7 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
     const detail =
       code === RefusalCode.price
         ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit))
-        : mismatchWords(example)
+        : rewordMismatch(example)
     return `${count} × ${refusalLabel(code)}${detail === '' ? '' : ` (${detail})`}`
   })
   return `no provider accepts it: ${refusalTexts.join(', ')}`

@@ -1,4 +1,7 @@
-/** Describes to the user what a replica is doing while it is not serving requests, and since when. */
+/**
+ * Describes to the user what a replica is doing while it is not serving requests, and since when. A job's `funnel`
+ * summarizes its search for providers: how many matched, and why they refused.
+ */
 import { RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
@@ -7,7 +10,7 @@ import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
-import { excessIn, obstacleText } from '../../../core/text/price-detail.ts'
+import { parsePriceExcess, obstacleText } from '../../../core/text/price-detail.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
 
@@ -17,7 +20,7 @@ export const WAITING_FOR_PROVIDER_TEXT = 'waiting for a free provider'
 
 export class ReplicaProgress {
   readonly #plan: Pick<ReplicaPlan, 'job' | 'port'>
-  #step = ''
+  #phase = ''
   #statusText = ''
   #sinceAt = 0
 
@@ -36,11 +39,11 @@ export class ReplicaProgress {
    */
   note(state: ReplicaState, job: JobView, jobs: () => readonly JobView[] = () => []): boolean {
     const isPreparing = isPlaced(job) && (state === ReplicaState.placing || state === ReplicaState.waiting)
-    const step = isPreparing ? 'preparing' : state === ReplicaState.waiting ? ReplicaState.placing : state
+    const phase = isPreparing ? 'preparing' : state === ReplicaState.waiting ? ReplicaState.placing : state
     const doing = isPreparing ? preparationStatus(job) : this.#textOf(state, job, jobs)
-    if (step === this.#step && doing === this.#statusText) return false
-    if (step !== this.#step) this.#sinceAt = stepStartedAt(state, job, this.#step === '')
-    this.#step = step
+    if (phase === this.#phase && doing === this.#statusText) return false
+    if (phase !== this.#phase) this.#sinceAt = phaseStartedAt(state, job, this.#phase === '')
+    this.#phase = phase
     this.#statusText = doing
     return true
   }
@@ -87,7 +90,7 @@ export function priceProblemText(
 ): string {
   const obstacle = unpayableText(funnel)
   const [refusal] = priceRefusals(funnel)
-  const excess = excessIn(refusal?.example ?? '')
+  const excess = parsePriceExcess(refusal?.example ?? '')
   if (obstacle !== '' || excess === undefined) return obstacle
   const { priceMicro, allowedMicro } = excess
   const currency = refusal?.limitUnit === CREDITS ? undefined : refusal?.limitUnit
@@ -135,11 +138,11 @@ function preparationStatus({ preparing }: JobView): string {
 }
 
 /**
- * When the current step began.
+ * When the replica's current phase began.
  * @param isFirst whether this is the replica's first known status, in which case it may have started before this node
  * restarted
  */
-function stepStartedAt(state: ReplicaState, { submittedAt, startedAt }: JobView, isFirst: boolean): number {
+function phaseStartedAt(state: ReplicaState, { submittedAt, startedAt }: JobView, isFirst: boolean): number {
   if (state === ReplicaState.loading && startedAt !== undefined) return startedAt
   return isFirst ? submittedAt : Date.now()
 }

@@ -42,6 +42,7 @@ export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
    * its submission time.
    */
   results: string
+  /** Returns the service's current configuration and persisted state. */
   setup: () => ReplicaSetSetup
   /** The desired number of replicas. */
   wanted: () => number
@@ -102,6 +103,7 @@ export class ReplicaSet {
     return mayBeStricter(this.#options.setup().job, replica.job)
   }
 
+  /** The reason for the most recent unexpected end of a replica. Empty if there is none. */
   get trouble(): string {
     return this.#lastError
   }
@@ -174,20 +176,20 @@ export class ReplicaSet {
     const retained = busyFirst(this.all.filter(({ state }) => state !== ReplicaState.leaving))
     const isOld = (replica: Replica): boolean => replica.generation !== generation || replica.isExpiring
     const old = retained.filter(isOld)
-    const fresh = retained.filter((replica) => !isOld(replica) && !replica.isUnreachable)
+    const current = retained.filter((replica) => !isOld(replica) && !replica.isUnreachable)
     // Old replicas serve until new ones take over. But one that never became ready is dropped now, because it may hold
     // the only GPU that a new one can get.
-    const needed = wanted - fresh.filter(isReady).length
-    if (this.#freeCapacity(old, fresh)) return
+    const needed = wanted - current.filter(isReady).length
+    if (this.#freeCapacity(old, current)) return
     const replaced = old.filter((replica, index) => index >= needed || replica.wasNeverReady)
     // With autoscaling, the desired count changes often, so only idle replicas are removed and long requests are not
     // cut off.
-    const surplus = fresh.slice(wanted).filter(({ load }) => typeof replicas === 'number' || load.inFlightCount === 0)
+    const surplus = current.slice(wanted).filter(({ load }) => typeof replicas === 'number' || load.inFlightCount === 0)
     for (const replica of [...surplus, ...replaced]) void replica.leave()
     // An update replaces one replica at a time, so that a broken program causes no downtime and few extra GPUs are
     // needed.
-    const mustWait = old.length > 0 && !fresh.every(isReady)
-    if (fresh.length >= wanted || mustWait || this.#starting !== undefined) return
+    const mustWait = old.length > 0 && !current.every(isReady)
+    if (current.length >= wanted || mustWait || this.#starting !== undefined) return
     const limit = priceLimit(budgetMicroPerHour, this.costs, job.needs)
     if (limit !== undefined) this.#starting = this.#startOne(limit)
     // The budget does not cover a new replica in addition to all the old ones.
@@ -199,18 +201,18 @@ export class ReplicaSet {
    * waiting new replica is stopped too, because by now it retries busy providers only once a minute.
    * @returns whether the next replica must wait until they have stopped
    */
-  #freeCapacity(old: readonly Replica[], fresh: readonly Replica[]): boolean {
+  #freeCapacity(old: readonly Replica[], current: readonly Replica[]): boolean {
     const { setup, now, onChange } = this.#options
     const { generation, mayPause = false } = setup()
     const servingOld = old.filter((replica) => replica.generation !== generation && isReady(replica))
-    const startingNew = fresh.filter((replica) => !isReady(replica))
+    const startingNew = current.filter((replica) => !isReady(replica))
     const isAnyDraining = this.all.some(({ state }) => state === ReplicaState.leaving)
     const lackedCapacity = this.#lacksCapacity
     const isWaitOver = servingOld.length === 0 || startingNew.some(({ isPlaced }) => isPlaced)
     this.#lacksCapacity =
-      !isWaitOver && (lackedCapacity || startingNew.some(({ isWaitingForCapacity: isCrowdedOut }) => isCrowdedOut))
+      !isWaitOver && (lackedCapacity || startingNew.some(({ isWaitingForCapacity: isWaiting }) => isWaiting))
     if (this.#lacksCapacity !== lackedCapacity) onChange()
-    if (!isAnyDraining && startingNew.length === 0 && fresh.length > 0) this.#isPaused = false
+    if (!isAnyDraining && startingNew.length === 0 && current.length > 0) this.#isPaused = false
     const last = servingOld.at(-1)
     if (this.#lacksCapacity && mayPause && last !== undefined) {
       this.#lacksCapacity = false
@@ -235,7 +237,8 @@ export class ReplicaSet {
       const plan = setup()
       const { name, job, generation, port, openedAt } = plan
       const env = { ...(await folder.env()) }
-      // A map's worker uses PORT itself, and passes the user's value on to the pieces.
+      // The workers of a map also run as replicas. A worker uses PORT itself, and passes the user's value on to the
+      // pieces.
       if (env['PORT'] !== undefined) env['SWARM_GIVEN_PORT'] = env['PORT']
       env['PORT'] = String(port)
       signal.throwIfAborted()
@@ -266,6 +269,7 @@ export class ReplicaSet {
     if (!signal.aborted) this.#options.onChange()
   }
 
+  /** For a model that is split over providers: an earlier layer assignment whose providers are unused now. */
   #vacantStages(): Stage[] | undefined {
     const { node, results } = this.#options
     const jobs = node.jobs().filter(({ output }) => dirname(output) === results)

@@ -40,7 +40,7 @@ const MAX_UNRESPONSIVE_MS = 120_000
 const MAX_DRAIN_MS = 600_000
 const STABLE_AFTER_MS = 600_000
 /**
- * A replacement is started at most this long before a provider's available hours end. Providers accept jobs until an
+ * A replacement is started at most this long before a provider's scheduled hours end. Providers accept jobs until an
  * hour before the end.
  */
 const MAX_REPLACEMENT_LEAD_MS = 30 * 60_000
@@ -213,12 +213,14 @@ export class Replica {
     }
   }
 
+  /** Sends a request, and resolves once the response headers arrive. */
   async ask(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
     const response = await this.#connections.ask(replicaRequest)
     this.#responseCount += 1
     return response
   }
 
+  /** Whether its job is still running and its server accepts connections. */
   async isThere(): Promise<boolean> {
     return !this.#ended.signal.aborted && (await this.#connections.isThere())
   }

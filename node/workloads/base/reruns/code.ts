@@ -1,4 +1,7 @@
-/** Computes the code's share of a run's identity, which decides whether earlier results can be reused. */
+/**
+ * Computes a digest of a program's code. It is part of a run's identity (`identity.ts`), which decides whether earlier
+ * results can be reused.
+ */
 import { readFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'

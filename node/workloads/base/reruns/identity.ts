@@ -19,7 +19,7 @@ export interface Contents {
 
 /** These fields only control when and where a job runs and who is notified. They do not affect results. */
 const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times', 'prices']
-/** These fields are represented by `Contents`, or by the digests of the code and inputs. */
+/** These fields are left out, because `Contents` or the digests of the code and inputs already cover them. */
 const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared']
 
 function contentsOf({ requirementsText = '', data = [] }: ProgramJob): Contents {

@@ -38,7 +38,8 @@ export function messagesOf(value: unknown, key: string, tools: readonly unknown[
     try {
       if (!isObject(turn)) throw new ExamplesError('it is not a JSON object')
       const message = isEmpty(turn['role']) && !isEmpty(turn['from']) ? fromShareGpt(turn) : turn
-      // Arrow pads objects with nulls, but not JSON that is stored in a string.
+      // Arrow tables give every object in a column the same keys, and fill the missing ones with null. JSON that is
+      // stored in a string is not affected.
       const hasNoPaddedNulls = typeof value === 'string' || message !== turn
       return checkedMessage(
         withArguments(withNormalizedRole(message), (args, name) => {
@@ -56,8 +57,8 @@ export function messagesOf(value: unknown, key: string, tools: readonly unknown[
 }
 
 /**
- * Wraps bare function schemas, as ShareGPT has them, in the tool format that inference requests use. @throws
- * ExamplesError
+ * Wraps bare function schemas, as ShareGPT has them, in the tool format that inference requests use.
+ * @throws ExamplesError
  */
 export function toolsOf(value: unknown): Fields[] {
   const list = schemasIn(value, 'tools')

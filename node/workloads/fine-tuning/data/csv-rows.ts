@@ -18,15 +18,15 @@ interface RawRecord {
 
 /** @param start the beginning of the text @throws ExamplesError */
 export async function* csvRows(chunks: AsyncIterable<string>, start: string): AsyncGenerator<Row> {
-  const declared = SEP_LINE.exec(start)?.[1]
+  const declaredDelimiter = SEP_LINE.exec(start)?.[1]
   const firstRow = (/^.*\S.*$/m.exec(start)?.[0] ?? '').replaceAll(/"[^"]*"/g, '')
-  const delimiter = declared ?? delimiterOf(firstRow)
+  const delimiter = declaredDelimiter ?? delimiterOf(firstRow)
   const parser = parse({
     delimiter,
     // Leading spaces are kept, unless the header has a space after a delimiter.
     ltrim: delimiter !== '\t' && firstRow.includes(`${delimiter} `),
     record_delimiter: ['\r\n', '\n', '\r'],
-    from_line: declared === undefined ? 1 : 2,
+    from_line: declaredDelimiter === undefined ? 1 : 2,
     relax_column_count: true,
     // TSV and single-column files are typically written by scripts, without quoting.
     relax_quotes: delimiter === '\t' || delimiter === NO_DELIMITER,

@@ -1,5 +1,6 @@
 /**
- * Converts a row in any known layout into a training example, and rejects rows that the training program cannot use.
+ * Converts a row in any known layout (a set of columns, such as Alpaca's or ShareGPT's) into a training example, and
+ * rejects rows that the training program cannot use.
  */
 import { someNames } from '../../../core/text/some-names.ts'
 import type { Columns } from './columns.ts'
@@ -94,7 +95,10 @@ function unknownLayout(columns: Columns, hasCells: boolean): ExamplesError {
   )
 }
 
-/** By default, pandas writes one object, in which each column maps row numbers to values. */
+/**
+ * Rejects a row that is really a whole table. By default, pandas writes one object, in which each column maps row
+ * numbers to values.
+ */
 function refuseWholeTable(columns: Columns): void {
   const isColumn = (value: unknown): boolean => isObject(value) && /^\d+$/.test(keyText(Object.keys(value)[0] ?? ''))
   const entries = columns.entries()

@@ -22,6 +22,7 @@ const PROGRAM_KEYS = ['messages', 'tools', 'functions', 'chat_template_kwargs']
 const IGNORED_KEY = 'parallel_tool_calls'
 
 type Files = Iterable<ExamplesFile> | AsyncIterable<ExamplesFile>
+/** One line of the training program's JSONL. `isUnchanged` is true if the original row needs no conversion. */
 interface Line {
   line: string
   isUnchanged: boolean
@@ -84,7 +85,7 @@ export class Findings {
   }
 }
 
-/** Checks that a file has rows, in whatever layout. @throws ExamplesError */
+/** Checks that a file has a readable format and at least one row, whatever its columns are. @throws ExamplesError */
 export async function checkContainer(file: ExamplesFile): Promise<void> {
   if (await isParquet(file)) {
     const { parquetRowCount } = await import('./parquet-rows.ts')

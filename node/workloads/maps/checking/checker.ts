@@ -16,7 +16,7 @@ export interface CheckerOptions {
   plan: CheckPlan | undefined
   collector: Collector
   dispatcher: Dispatcher
-  /** The providers that are currently running pieces. */
+  /** The providers that are currently running pieces, each with its GPU `model` and its network prefix (`place`). */
   origins: () => Origin[]
   /** Called when a provider's results are found to be wrong. */
   onWrong: (provider: string) => void
@@ -26,11 +26,14 @@ export class Checker {
   readonly #options: CheckerOptions
   readonly #checks: Checks
   /**
-   * The check results so far for each piece on which providers do not agree yet. They are compared after the map's
-   * stored result.
+   * The check results so far for each piece on which providers do not agree yet. In a comparison, the map's stored
+   * result has index 0, and these follow.
    */
   readonly #checkResults = new Map<number, PieceFiles[]>()
-  /** For each piece, the stored files that belong to the worker rather than the piece, and so are not compared. */
+  /**
+   * For each piece, the stored files that belong to the worker (the job that runs pieces on a provider) rather than the
+   * piece, and so are not compared.
+   */
   readonly #workerFiles = new Map<number, string[]>()
   /** Pieces whose stored result another provider has contradicted, and none has confirmed. */
   readonly #disputed = new Set<number>()
@@ -115,13 +118,14 @@ export class Checker {
       const checkFiles = await filesOf(checkResult, piece, join(collector.arriving, `check-${check}`))
       const allChecks = [...earlierChecks, checkFiles]
       this.#checkResults.set(piece, allChecks)
-      const first = await collector.filesOf(piece)
-      priorResults = first === undefined ? [] : [withoutFiles(first, this.#workerFiles.get(piece)), ...earlierChecks]
+      const storedResult = await collector.filesOf(piece)
+      priorResults =
+        storedResult === undefined ? [] : [withoutFiles(storedResult, this.#workerFiles.get(piece)), ...earlierChecks]
       for (const [index, result] of priorResults.entries())
         if (await areSame(result, checkFiles, plan)) matchingIndexes.push(index)
       // The stored result's stdout is a temporary copy, unlike its other files, so delete it.
-      const copy = first?.get('')
-      if (copy !== undefined) await rm(copy, { force: true })
+      const stdoutCopy = storedResult?.get('')
+      if (stdoutCopy !== undefined) await rm(stdoutCopy, { force: true })
       // The piece is being redone, so this comparison is obsolete.
       if (this.#checkResults.get(piece) !== allChecks) return
     } catch {
@@ -171,8 +175,8 @@ export class Checker {
   }
 
   /**
-   * The providers that should not check this one. They are on the same network or, if results are compared byte for
-   * byte, have a different GPU model.
+   * The providers that should not check this one. They have a different GPU model while results are compared byte for
+   * byte, or they share its network prefix and there is an alternative.
    */
   #unsuitableCheckers(provider: string): string[] {
     const { origins, plan } = this.#options
@@ -194,7 +198,10 @@ function withoutFiles(files: PieceFiles, names: readonly string[] = []): PieceFi
   return rest
 }
 
-/** The files of a result, with its stdout written to a file too. Files that belong to the worker are deleted. */
+/**
+ * The files of a result, with its stdout written to a file too, under the key ''. Files that belong to the worker are
+ * deleted.
+ */
 async function filesOf(
   { output, outputFile, arrivedFiles }: DownloadedResult,
   piece: number,

@@ -16,7 +16,10 @@ export const SLASH_OUTSIDE_BRACES = /\/+(?![^{]*\})/
 export interface PatternContext {
   /** The absolute path of the directory that the inputs are relative to. */
   from: string
-  /** Whether that directory is an earlier step's result. It came from a provider, so nothing in it is excluded. */
+  /**
+   * Whether that directory is an earlier step's result. It has already been on a provider, so nothing in it is
+   * excluded.
+   */
   isResult?: boolean | undefined
   /**
    * The absolute paths that the map or pipeline writes to. They are excluded, or a re-run would treat results as

@@ -114,7 +114,7 @@ function keyOf(content: string | Uint8Array): bigint {
   return hash('sha1', content, 'buffer').readBigUInt64LE(0)
 }
 
-/** Reads the file once, and records each piece's offset and key. */
+/** Splits a file into pieces of `each` lines. Reads the file once, and records each piece's offset and key. */
 async function linesPart({ file, each, header }: Extract<Source, { type: 'lines' }>): Promise<Part> {
   await checkUnchanged(file, await stat(file.path))
   const headerLines = header === true ? 1 : 0
@@ -188,8 +188,8 @@ class LineReader {
   }
 
   /**
-   * Reads a piece, and appends a newline if the file's last line has none, because programs expect one. @throws
-   * WorkloadError INPUT
+   * Reads a piece, and appends a newline if the file's last line has none, because programs expect one.
+   * @throws WorkloadError INPUT
    */
   read(headerBytes: Buffer, start: number, bytes: number): Buffer {
     // A worker can request its next piece while the map is ending. A file opened then would never be closed.
@@ -219,8 +219,9 @@ class LineReader {
 }
 
 /**
- * Accepts a new modification time if the content is the same, as after `touch` or `git checkout`. @throws WorkloadError
- * INPUT
+ * Checks that an input file is unchanged. Accepts a new modification time if the content is the same, as after `touch`
+ * or `git checkout`.
+ * @throws WorkloadError INPUT
  */
 export async function checkUnchanged(file: InputFile, { size, mtimeMs }: Stats): Promise<void> {
   if (size !== file.bytes) throw fileChangedError(file)

@@ -26,7 +26,7 @@ export interface InputFile {
   content?: { digest: string; stamp: string }
 }
 
-/** A source of pieces. */
+/** A source of pieces. `words` are arguments that the program receives as plain strings. */
 export type Source =
   /** Each piece is a number, zero-padded to `width`. */
   | { type: 'numbers'; first: number; last: number; width: number }
@@ -62,7 +62,7 @@ export interface SourceOptions extends PatternContext {
   header?: boolean | undefined
 }
 
-/** @throws WorkloadError INPUT */
+/** Resolves the input arguments, relative to the directory `options.from`. @throws WorkloadError INPUT */
 export async function findSources(words: readonly string[], options: SourceOptions): Promise<Source[]> {
   if (options.header === true && options.chunk === undefined)
     throw mapInputError('--header repeats the first line of a file in each chunk: add --chunk, or omit --header')

@@ -36,13 +36,14 @@ interface Inputs {
  * still exist.
  */
 export function hasDifferentInputs(previous: Inputs, next: Inputs): boolean {
-  const old = namesIn(previous.sources)
-  const current = namesIn(next.sources)
-  const isDisjoint = ![...current].some((name) => old.has(name)) && !haveCommonNumbers(previous.sources, next.sources)
+  const previousNames = namesIn(previous.sources)
+  const nextNames = namesIn(next.sources)
+  const isDisjoint =
+    ![...nextNames].some((name) => previousNames.has(name)) && !haveCommonNumbers(previous.sources, next.sources)
   // The same pattern is a re-run, even if all of its files were replaced.
   if (isDisjoint && JSON.stringify(previous.inputs) !== JSON.stringify(next.inputs)) return true
-  const isReplaced = ({ path }: InputFile): boolean => !current.has(originalPath(path)) && existsSync(path)
-  return [...current].some((name) => !old.has(name)) && inputFiles(previous.sources).some(isReplaced)
+  const isReplaced = ({ path }: InputFile): boolean => !nextNames.has(originalPath(path)) && existsSync(path)
+  return [...nextNames].some((name) => !previousNames.has(name)) && inputFiles(previous.sources).some(isReplaced)
 }
 
 /** Whether a command has different arguments or datasets, such as `--month february` after `--month january`. */
@@ -60,8 +61,8 @@ function namesIn(sources: readonly Source[]): Set<string> {
   return new Set([...words, ...inputFiles(sources).map(({ path }) => originalPath(path))])
 }
 
-function haveCommonNumbers(some: readonly Source[], others: readonly Source[]): boolean {
-  return some.some(
+function haveCommonNumbers(sources: readonly Source[], others: readonly Source[]): boolean {
+  return sources.some(
     (a) => a.type === 'numbers' && others.some((b) => b.type === 'numbers' && a.first <= b.last && b.first <= a.last)
   )
 }

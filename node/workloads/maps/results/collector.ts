@@ -1,4 +1,8 @@
-/** Stores the workers' results: stdout, files and failure logs. A full disk delays storing, but loses nothing. */
+/**
+ * Stores the workers' results: stdout, files and failure logs. A full disk delays storing, but loses nothing. `written`
+ * is the manifest of the files that the map has written, and a file's `owner` is the ID of the result that it belongs
+ * to. The `at` of a downloaded file is its temporary local path.
+ */
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { chmod, rm, writeFile } from 'node:fs/promises'
@@ -6,7 +10,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { PiecePhase } from '../../../../protocol/map/pieces.ts'
 import { makeFolder } from '../../../core/disk/folder.ts'
-import { reasonIn } from '../../../core/text/last-words.ts'
+import { failureReasonIn } from '../../../core/text/last-words.ts'
 import { Queue } from '../../../core/queues.ts'
 import type { PieceList } from '../inputs/piece-list.ts'
 import type { MapSetup, MapView } from '../setup.ts'
@@ -31,6 +35,7 @@ export type PieceFiles = ReadonlyMap<string, string>
 export interface FinalResult {
   provider: string
   tries: number
+  /** The result as the worker returned it. */
   answer: Pick<
     DownloadedResult,
     'piece' | 'exit' | 'tookMs' | 'log' | 'output' | 'outputFile' | 'arrivedFiles' | 'hasSetup'
@@ -45,7 +50,7 @@ export class Collector {
   readonly #folder: string
   readonly #outputs: Outputs
   readonly #storing = new Queue()
-  readonly #waiting: FinalResult[] = []
+  readonly #pendingResults: FinalResult[] = []
   readonly #closed = new AbortController()
   readonly #results: ResultFolder
   #storeError = ''
@@ -97,13 +102,13 @@ export class Collector {
   /** Resolves once all results are on disk, or after `close`. */
   async store(finalResults: readonly FinalResult[]): Promise<void> {
     if (finalResults.length === 0) return
-    this.#waiting.push(...finalResults)
+    this.#pendingResults.push(...finalResults)
     await this.#storing.run(async () => {
       // Batch all results that have arrived meanwhile, from any worker, into one disk sync.
-      const all = this.#waiting.splice(0)
-      if (all.length === 0) return
+      const batch = this.#pendingResults.splice(0)
+      if (batch.length === 0) return
       const outcomes: Outcome[] = []
-      for (const finalResult of all) {
+      for (const finalResult of batch) {
         const owner = randomUUID()
         const placed = new Map<string, string>()
         await this.#retryUntilStored(
@@ -236,7 +241,7 @@ export class Collector {
     await writeFile(file, log)
     await this.#results.placeLog({ piece, owner }, file)
     if (this.failures.length >= MAX_FAILURES) return
-    const detail = reasonIn(log.trimEnd().split('\n')) ?? (exit === SIGKILL_EXIT_CODE ? OOM_REASON : '')
+    const detail = failureReasonIn(log.trimEnd().split('\n')) ?? (exit === SIGKILL_EXIT_CODE ? OOM_REASON : '')
     const reason = `exit code ${exit}${detail === '' ? '' : `: ${detail}`}`
     this.failures.push({ piece: piece + 1, input: this.#list.nameOf(piece), reason })
   }

@@ -1,6 +1,7 @@
 /**
  * The outcome of each piece. Outcomes are stored in the map's journal, so that a restart or a re-run can resume from
- * them.
+ * them. A piece's phase is `open` while it has to be run, `done` if it succeeded, and `aside` if it failed. An `owner`
+ * is the ID of a result that has files.
  */
 import { join } from 'node:path'
 import { MAX_RESULTS_PER_PIECE } from '../../../../protocol/map/checks.ts'
@@ -103,7 +104,7 @@ export class Outcomes {
     this.#journal.replay('map', (line) => this.#replay(JSON.parse(line) as Entry[] | ControlEntry, at++, index))
   }
 
-  /** Whether all pieces and checks have finished, and their outcomes are on disk. */
+  /** Whether all pieces and checks (re-runs that verify a result) have finished, and their outcomes are on disk. */
   get isComplete(): boolean {
     return this.#savedCount === this.pieces.count && this.pieces.total(PiecePhase.open) === 0
   }
@@ -154,8 +155,8 @@ export class Outcomes {
   }
 
   /**
-   * Files written before the program's loop belong to the piece that returned them. If that piece's input was removed,
-   * this redoes the first piece to get them again.
+   * Files that the program writes before its loop over `swarm.pieces()` belong to the piece that returned them. If that
+   * piece's input was removed, this redoes the first piece to get them again.
    */
   redoForSetup(): void {
     const [key] = this.#keys

@@ -45,13 +45,16 @@ export function resultPaths(folder: string, steps?: ReadonlyArray<{ name: string
 }
 
 export class ResultFolder {
-  /** The manifest of the files that the map has written. */
+  /**
+   * The manifest of the files that the map has written. A file with `keep` is backed up instead of deleted. `once`: it
+   * belongs to a different run. `always`: it may have been edited before it was recorded.
+   */
   readonly written: WrittenFiles
   readonly #dir: string
   readonly #folder: string
   /** The file names of each result, keyed by its ID. */
   readonly #names = new Map<string, string[]>()
-  /** Files that are being renamed, keyed by their temporary path. */
+  /** Files that are being renamed, keyed by their temporary path (`at`). */
   readonly #moving = new Map<string, Owner & { path: string; at: string; keep: 'once' | 'always' | undefined }>()
   readonly #conflictingFiles = new Set<string>()
   /** A file name that several pieces wrote. The file looks like a combined result, but is only the first piece's. */
@@ -66,13 +69,13 @@ export class ResultFolder {
 
   /** Warnings about existing files that conflicted with results. */
   get warnings(): string[] {
-    const blocked = [...this.#conflictingFiles].map(
+    const conflictWarnings = [...this.#conflictingFiles].map(
       (name) =>
         `${this.written.pathOf(name)} was not written by this map and was left in place; ${TABLE_FILE} lists where the new file is`
     )
-    if (this.#contestedName === undefined) return [...this.written.warnings, ...blocked]
+    if (this.#contestedName === undefined) return [...this.written.warnings, ...conflictWarnings]
     const contestedWarning = `several pieces wrote ${this.#contestedName}: files/ has the first piece's, and files/piece-N/ has the others`
-    return [...this.written.warnings, ...blocked, contestedWarning]
+    return [...this.written.warnings, ...conflictWarnings, contestedWarning]
   }
 
   /** Whether all results are unmodified since the map wrote them. */
@@ -135,13 +138,13 @@ export class ResultFolder {
   /** Removes all piece files except those of the given results. */
   async retain(owners: readonly Owner[]): Promise<void> {
     const { written } = this
-    const kept = new Set(owners.flatMap(({ owner }) => [owner, logOwner(owner)]))
+    const retainedOwners = new Set(owners.flatMap(({ owner }) => [owner, logOwner(owner)]))
     for (const [name, file] of written.files) {
       if (SUMMARY_FILES.includes(name)) continue
-      if (!kept.has(file.owner ?? '')) await written.discard(name)
+      if (!retainedOwners.has(file.owner ?? '')) await written.discard(name)
       else if (file.keep === 'once') file.keep = undefined
     }
-    for (const owner of this.#names.keys()) if (!kept.has(owner)) this.#names.delete(owner)
+    for (const owner of this.#names.keys()) if (!retainedOwners.has(owner)) this.#names.delete(owner)
     await written.save()
   }
 
@@ -165,18 +168,21 @@ export class ResultFolder {
    */
   async arrange(owners: readonly Owner[], tempDir: string): Promise<void> {
     const { written } = this
-    const all = owners.flatMap((one) =>
+    const resultFiles = owners.flatMap((one) =>
       this.namesOf(one.owner).map((name) => ({ ...one, name, path: written.files.get(name)?.path ?? '' }))
     )
     const paths = new Set<string>()
-    for (const { path } of all) {
+    for (const { path } of resultFiles) {
       if (paths.has(path)) this.#contestedName ??= path
       paths.add(path)
     }
     const topOf = (path: string): string => path.split('/', 1)[0] ?? ''
-    const contested = new Set(all.flatMap(({ name, path }) => (name === join('files', path) ? [] : topOf(path))))
-    for (const [at, { name, ...file }] of contested.size === 0 ? [] : all.entries()) {
-      if (!(contested.has(topOf(file.path)) || file.path.startsWith('piece-')) || !written.isIntact(name)) continue
+    const contestedTopNames = new Set(
+      resultFiles.flatMap(({ name, path }) => (name === join('files', path) ? [] : topOf(path)))
+    )
+    for (const [at, { name, ...file }] of contestedTopNames.size === 0 ? [] : resultFiles.entries()) {
+      if (!(contestedTopNames.has(topOf(file.path)) || file.path.startsWith('piece-')) || !written.isIntact(name))
+        continue
       const moving = {
         ...file,
         at: join(tempDir, `moving-${this.#moving.size}-${at}`),

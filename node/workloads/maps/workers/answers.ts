@@ -1,9 +1,12 @@
-/** Parses a worker's responses. The worker runs on someone else's machine, so everything is validated. */
+/**
+ * Parses the responses of a worker, the job that runs a map's pieces. It runs on someone else's machine, so everything
+ * is validated.
+ */
 import type { IncomingMessage } from 'node:http'
-import { plainPath } from '../../../files/archive/byte-names.ts'
+import { percentEncodePath } from '../../../files/archive/byte-names.ts'
 import { pathProblem } from '../../../files/archive/names.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'
-import { reasonIn } from '../../../core/text/last-words.ts'
+import { failureReasonIn } from '../../../core/text/last-words.ts'
 
 /**
  * The response size limit. A worker sends at most 2 MiB of outputs at a time, plus one more result, which can list
@@ -22,8 +25,8 @@ export interface WrittenFile {
   /** Whether the file is executable. */
   isProgram: boolean
   /**
-   * A file written before the program's loop, or part of an open log. Its content depends on which pieces the worker
-   * ran earlier.
+   * Whether the file belongs to the worker rather than the piece: it was written before the program's loop over
+   * `swarm.pieces()`, or is part of an open log. Its content depends on which pieces the worker ran earlier.
    */
   isOfWorker?: boolean
 }
@@ -52,6 +55,7 @@ export interface WorkerState {
   worker: string
   /** The pieces that are assigned to the worker and not yet stored by this node, starting with the running one. */
   has: number[]
+  /** The results in this response. */
   answers: PieceResult[]
   /** Warnings for the user about how the program ran. */
   warnings: string[]
@@ -91,7 +95,7 @@ function problemAfterLoop({ late, files, exit, log }: Record<string, unknown>): 
     return `the program wrote ${names.join(', ')} after its loop over swarm.pieces(), which belongs to no piece and is not returned: write files inside the loop`
   // Exit codes from 128 up mean a signal. They are ignored, because libraries crash harmlessly while Python shuts down.
   if (typeof exit !== 'number' || exit === 0 || exit >= 128) return undefined
-  const reason = reasonIn(String(log).trimEnd().split('\n'))
+  const reason = failureReasonIn(String(log).trimEnd().split('\n'))
   return `the program failed with exit code ${exit} after its loop over swarm.pieces()${reason === undefined ? '' : `: ${reason}`}`
 }
 
@@ -142,7 +146,7 @@ export function parseWorkerState(body: Buffer, pieceCount: number): WorkerState 
 
 function fileIn({ path, bytes, mode, ofWorker }: Record<string, unknown>): WrittenFile {
   // Escape a name that is not valid UTF-8, or it would lose bytes and could overwrite another file.
-  const name = String(path).isWellFormed() ? String(path) : plainPath(String(path))
+  const name = String(path).isWellFormed() ? String(path) : percentEncodePath(String(path))
   const problem = pathProblem(name)
   if (problem !== undefined) throw new Error(`the worker sent a file with an invalid name: ${problem}`)
   const file = { path: name, bytes: numberIn(bytes), isProgram: (numberIn(mode) & 0o100) !== 0 }

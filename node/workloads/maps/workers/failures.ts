@@ -1,4 +1,7 @@
-/** Decides when to abandon a worker because requests to it keep failing. */
+/**
+ * Decides when to abandon a map's worker because requests to it keep failing. `isThere` says whether it still accepts
+ * connections.
+ */
 import type { Replica } from '../../base/replicas/replica.ts'
 
 /** With the delays between requests, this many failures take at least five seconds. */

@@ -40,10 +40,12 @@ const LOOP_UNVERIFIED_WARNING =
 export interface DownloadedResult extends PieceResult {
   /** The file with its stdout, if that is too large to keep in memory. */
   outputFile: string | undefined
+  /** Its files, each with its local path in `at`. */
   arrivedFiles: Array<WrittenFile & { at: string }>
 }
 
 export interface WorkerLinkOptions {
+  /** The worker's job. `ask` sends it an HTTP request, and `isThere` says whether it still accepts connections. */
   replica: Pick<Replica, 'id' | 'ask' | 'isThere'>
   list: Pick<PieceList, 'count' | 'read'>
   /** The command, with `{}` as the placeholder for a piece. */
@@ -113,16 +115,16 @@ export class WorkerLink {
         this.#usesLoop ||= state.loops
         for (const warning of state.warnings) onWarning(warning)
         const downloaded: DownloadedResult[] = []
-        let last = after
+        let lastResultNumber = after
         try {
           for (const answer of state.answers) {
             if (isWanted(answer.piece)) downloaded.push(await this.#fetchAll(answer))
-            last = answer.number
+            lastResultNumber = answer.number
           }
         } finally {
           // Store the results so far, even if a later one could not be downloaded.
           await onAnswers(downloaded)
-          after = last
+          after = lastResultNumber
         }
         this.#downloadFailures.clear()
         const remainingMs = polledAt + MIN_POLL_INTERVAL_MS - performance.now()
@@ -168,7 +170,7 @@ export class WorkerLink {
   }
 
   async #sendPieces(pieces: readonly number[]): Promise<void> {
-    // A check re-runs a piece under a higher number, so the input is that of `piece % count`.
+    // A check verifies a result by re-running the piece under a higher number, so the input is that of `piece % count`.
     const { count } = this.#options.list
     let batch: Buffer[] = []
     let bytes = 0
@@ -217,14 +219,14 @@ export class WorkerLink {
     const { id, output, outputBytes, files } = answer
     const outputFile = output === undefined ? await this.#fetch(id, 'out', outputBytes) : undefined
     const arrivedFiles: DownloadedResult['arrivedFiles'] = []
-    const waiting = files.entries()
-    const fetchSome = async (): Promise<void> => {
-      for (const [index, file] of waiting)
+    const pendingFiles = files.entries()
+    const fetchPendingFiles = async (): Promise<void> => {
+      for (const [index, file] of pendingFiles)
         arrivedFiles[index] = { ...file, at: await this.#fetch(id, index, file.bytes) }
     }
     // Wait for all downloads to settle, because a retry would write the same files.
-    for (const ended of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, fetchSome)))
-      if (ended.status === 'rejected') throw ended.reason
+    for (const settled of await Promise.allSettled(Array.from({ length: PARALLEL_FILES }, fetchPendingFiles)))
+      if (settled.status === 'rejected') throw settled.reason
     return { ...answer, outputFile, arrivedFiles }
   }
 
@@ -299,6 +301,7 @@ interface PieceRequest {
   text: Buffer
   /** The input file to use as its stdin. */
   stdin?: string
+  /** The name of the file to which the worker writes `text`. */
   as?: string
 }
 

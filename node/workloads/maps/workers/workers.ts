@@ -64,6 +64,7 @@ export interface WorkersOptions
   /** Called when a piece is marked as failed because its worker was lost while running it. */
   onLost: (piece: number, provider: string, reason: string) => void
   onChange: () => void
+  /** Fails the whole map. */
   giveUp: (reason: string) => Promise<void>
   /** A monotonic clock, in ms. */
   now: () => number
@@ -119,6 +120,7 @@ export class Workers {
     return [...this.#linked.values()].find(({ link }) => link.trouble !== '')?.link.trouble ?? ''
   }
 
+  /** The number of workers that have a provider. */
   get placed(): number {
     return this.#replicas.all.filter(({ isPlaced, state }) => isPlaced || state === ReplicaState.ready).length
   }
@@ -130,7 +132,7 @@ export class Workers {
 
   /** Whether a worker is waiting because all providers are busy. */
   get isCrowded(): boolean {
-    return this.#replicas.all.some(({ isWaitingForCapacity: isCrowdedOut }) => isCrowdedOut)
+    return this.#replicas.all.some(({ isWaitingForCapacity: isWaiting }) => isWaiting)
   }
 
   /** What the map waits for while no worker has a provider, or ''. */
@@ -192,7 +194,8 @@ export class Workers {
   }
 
   /**
-   * Ends the programs' loops over `swarm.pieces()`. A worker that stops earlier has its loop ended just before its job.
+   * Ends the programs' loops over `swarm.pieces()`. If a worker is stopped before the map ends, its loop is ended just
+   * before its job.
    */
   async endLoops(): Promise<void> {
     await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
@@ -204,7 +207,7 @@ export class Workers {
 
   /** Stops managing the jobs, which keep running. */
   async leave(): Promise<void> {
-    for (const { disconnect: over } of this.#linked.values()) over.abort()
+    for (const { disconnect: disconnectController } of this.#linked.values()) disconnectController.abort()
     await this.#replicas.leave()
   }
 
@@ -236,15 +239,15 @@ export class Workers {
       onWarning: this.#options.onWarning,
       onLoopProblem: this.#options.onLoopProblem,
       onBroken: (reason) => this.#dropWorker(linked, reason),
-      onHello: (has) => {
+      onHello: (reportedPieces) => {
         // Trust the reported list only from a resumed worker. Any other can hold only what it was assigned, and might
         // falsely claim every piece.
-        const allowedPieces = this.#resumedJobs.delete(replica.id) ? has : dispatcher.has(replica.id)
+        const allowedPieces = this.#resumedJobs.delete(replica.id) ? reportedPieces : dispatcher.has(replica.id)
         dispatcher.leave(replica.id)
         dispatcher.join(
           replica.id,
           provider,
-          has.filter((piece) => allowedPieces.includes(piece)),
+          reportedPieces.filter((piece) => allowedPieces.includes(piece)),
           now()
         )
         onChange()
@@ -288,9 +291,12 @@ export class Workers {
   }
 
   /** @param fault set if the worker's current piece may have caused the failure, with the reason */
-  #unlink({ link, replica, provider, disconnect: over, inFlight }: ConnectedWorker, fault?: string): void {
+  #unlink(
+    { link, replica, provider, disconnect: disconnectController, inFlight }: ConnectedWorker,
+    fault?: string
+  ): void {
     link.noteLoss()
-    over.abort()
+    disconnectController.abort()
     inFlight?.end()
     this.#linked.delete(replica.id)
     const { node, dispatcher, onLost } = this.#options

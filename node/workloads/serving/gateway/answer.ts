@@ -146,13 +146,13 @@ function headersForClient(
   { path, prefix }: RelayContext,
   res: ServerResponse
 ): Record<string, string | string[]> {
-  const kept = omitHeaders(headers, DROPPED_RESPONSE_HEADERS)
-  for (const name of Object.keys(kept)) if (CORS_HEADER.test(name)) delete kept[name]
+  const clientHeaders = omitHeaders(headers, DROPPED_RESPONSE_HEADERS)
+  for (const name of Object.keys(clientHeaders)) if (CORS_HEADER.test(name)) delete clientHeaders[name]
   const { location, vary } = headers
-  if (vary !== undefined && res.hasHeader('vary')) kept['vary'] = `${vary}, Origin`
+  if (vary !== undefined && res.hasHeader('vary')) clientHeaders['vary'] = `${vary}, Origin`
   const target = location === undefined ? null : URL.parse(location, `http://localhost${path}`)
-  if (target?.hostname !== 'localhost') return kept
-  return { ...kept, location: `${prefix}${target.pathname}${target.search}${target.hash}` }
+  if (target?.hostname !== 'localhost') return clientHeaders
+  return { ...clientHeaders, location: `${prefix}${target.pathname}${target.search}${target.hash}` }
 }
 
 function isEventStream({ headers }: IncomingMessage): boolean {

@@ -1,6 +1,7 @@
 /**
  * Classifies the paths of OpenAI-compatible servers. Some run inference, and others are for administration, such as
- * `unload_lora_adapter`. Engines add paths with each release, so guests are limited to an allowlist.
+ * `unload_lora_adapter`. Engines add paths with each release, so guests (clients other than the service's owner) are
+ * limited to an allowlist.
  */
 
 /** OpenAI's inference paths, and their equivalents in vLLM, SGLang, llama.cpp, Anthropic, Cohere and Ollama. */

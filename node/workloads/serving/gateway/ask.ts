@@ -17,7 +17,7 @@ export interface AuthorizedRequest {
   req: IncomingMessage
   body: Buffer
   res: ServerResponse
-  /** Undefined for the owner's requests. */
+  /** The caller's API key, if the caller is not the owner of the services. Undefined for the owner's requests. */
   guest: Guest | undefined
   /** The services that the caller may use. */
   services: readonly Served[]
@@ -58,6 +58,7 @@ export async function routeServiceRequest({
   const upstreamBody = isUsageInjected ? withUsage(body) : body
   const bodyFor = ({ models: replicaModels }: Backend): Buffer => {
     const [firstModel] = replicaModels
+    // `isNamed` means that the request uses the service's name as its model, which the replica may not recognize.
     const keepsModelName = !isNamed || firstModel === undefined || replicaModels.includes(name)
     return keepsModelName ? upstreamBody : withModel(req, upstreamBody, firstModel)
   }

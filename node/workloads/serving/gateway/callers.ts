@@ -8,7 +8,7 @@ import type { Keys } from '../keys.ts'
 /** The listener that received a request. `node` is a connection from an invited node. */
 export type ListenerKind = 'loopback' | 'network' | 'node'
 
-/** `guest` is absent for the owner. */
+/** A guest is someone other than the node's owner, with an API key of their own. `guest` is absent for the owner. */
 export interface Caller {
   guest?: Guest
 }

@@ -23,8 +23,8 @@ export class FairQueue {
   enter(key: string): () => void {
     this.#requestCounts.set(key, (this.#requestCounts.get(key) ?? 0) + 1)
     return () => {
-      const left = (this.#requestCounts.get(key) ?? 0) - 1
-      if (left > 0) this.#requestCounts.set(key, left)
+      const remainingCount = (this.#requestCounts.get(key) ?? 0) - 1
+      if (remainingCount > 0) this.#requestCounts.set(key, remainingCount)
       else this.#requestCounts.delete(key)
     }
   }
@@ -36,8 +36,8 @@ export class FairQueue {
 
   /** Whether to reject a key's request instead of queueing it: both `capacity` and the key's fair share are exceeded. */
   isOver(key: string, capacity: number): boolean {
-    const all = [...this.#requestCounts.values()].reduce((sum, count) => sum + count, 0)
-    return all > capacity && (this.#requestCounts.get(key) ?? 0) > this.shareOf(capacity)
+    const totalRequests = [...this.#requestCounts.values()].reduce((sum, count) => sum + count, 0)
+    return totalRequests > capacity && (this.#requestCounts.get(key) ?? 0) > this.shareOf(capacity)
   }
 
   /**
@@ -92,8 +92,8 @@ export class FairQueue {
   }
 
   #remove(key: string, request: QueuedRequest): void {
-    const left = (this.#queued.get(key) ?? []).filter((other) => other !== request)
-    if (left.length > 0) this.#queued.set(key, left)
+    const remainingRequests = (this.#queued.get(key) ?? []).filter((other) => other !== request)
+    if (remainingRequests.length > 0) this.#queued.set(key, remainingRequests)
     else this.#queued.delete(key)
   }
 }

@@ -12,6 +12,7 @@ import type { FairQueue } from './fair-queue.ts'
 /** The replicas of one service. */
 export interface Backends {
   ready: () => readonly Backend[]
+  /** Remembers which replica last served each prompt prefix. */
   prefixes: Prefixes
   queue: FairQueue
   /** Runs batches on the replicas' spare capacity. It is notified when a request starts (`came`) and ends (`went`). */
@@ -64,7 +65,7 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
     const backend = pickFastestReplica(untried, prefixReplica, Math.min(maxRequests, parallelRequests))
     return backend && { backend, inFlight: backend.load.begin(), hasOthers: untried.length > 1 }
   }
-  const leave = queue.enter(key)
+  const leaveQueue = queue.enter(key)
   try {
     for (;;) {
       const slot = tryAcquire() ?? (await waitForSlot(tryAcquire, backends, request))
@@ -113,7 +114,7 @@ export async function forward(backends: Backends, request: ClientRequest, res: S
       }
     }
   } finally {
-    leave()
+    leaveQueue()
   }
 }
 

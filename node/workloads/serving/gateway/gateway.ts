@@ -1,7 +1,8 @@
 /**
  * The HTTP gateway for services. `/v1/…` is OpenAI-compatible, and the request's model selects the service. `/NAME/…`
  * forwards any path to that service. Local clients connect over loopback. Remote clients connect over the local network
- * if the owner enables it, or through their own node if they are invited.
+ * if the owner enables it, or through their own node if they are invited. A guest is a client with its own API key,
+ * rather than the owner's.
  */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -133,11 +134,13 @@ export class Gateway {
     for (const [name, value] of Object.entries(guest?.limits ?? {})) res.setHeader(name, value)
     if (refusal !== undefined) return refuse(res, refusal)
     try {
-      const held = await this.#bodies.read(req, guest?.bodies, controller.signal)
-      if ('status' in held) return refuse(res, held)
+      const bufferedBody = await this.#bodies.read(req, guest?.bodies, controller.signal)
+      if ('status' in bufferedBody) return refuse(res, bufferedBody)
       const { metrics } = this.#options
       const { signal } = controller
-      await routeServiceRequest({ req, body: held.body, res, guest, services, metrics, signal }).finally(held.release)
+      await routeServiceRequest({ req, body: bufferedBody.body, res, guest, services, metrics, signal }).finally(
+        bufferedBody.release
+      )
     } finally {
       guest?.end(controller)
     }

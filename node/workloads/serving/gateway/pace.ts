@@ -16,12 +16,14 @@ const MAX_SLOWDOWN = 1.1
  */
 const DECAY_FACTOR = 0.995
 
+/** The decayed totals of the responses at one concurrency level. `answers` is their count. */
 interface Level {
   answers: number
   tookMs: number
   tokens: number
 }
 
+/** The latency profile of one replica. */
 export class Pace {
   readonly #levels: Level[] = Array.from({ length: LEVELS }, () => ({ answers: 0, tookMs: 0, tokens: 0 }))
 
@@ -43,10 +45,11 @@ export class Pace {
   /** The concurrency with the best throughput. */
   get bestConcurrency(): number {
     for (let levelIndex = START_LEVEL; levelIndex < LEVELS; levelIndex++) {
-      const lowerLevelMs = this.#msPerToken(levelIndex - 1)
-      const tookMs = this.#msPerToken(levelIndex)
-      if (tookMs === undefined) return 2 ** levelIndex
-      if (lowerLevelMs !== undefined && 2 * lowerLevelMs < MIN_THROUGHPUT_GAIN * tookMs) return 2 ** (levelIndex - 1)
+      const lowerLevelMsPerToken = this.#msPerToken(levelIndex - 1)
+      const msPerToken = this.#msPerToken(levelIndex)
+      if (msPerToken === undefined) return 2 ** levelIndex
+      if (lowerLevelMsPerToken !== undefined && 2 * lowerLevelMsPerToken < MIN_THROUGHPUT_GAIN * msPerToken)
+        return 2 ** (levelIndex - 1)
     }
     return 2 ** (LEVELS - 1)
   }
@@ -56,15 +59,15 @@ export class Pace {
     const measuredLevels = this.#levels.flatMap((_, levelIndex) =>
       this.#msPerToken(levelIndex) === undefined ? [] : [levelIndex]
     )
-    const base =
+    const baseLevel =
       measuredLevels.findLast((levelIndex) => levelIndex <= levelOf(interactiveCount)) ??
       measuredLevels.find((levelIndex) => levelIndex <= levelOf(interactiveCount + 1))
-    if (base === undefined) return interactiveCount + 1
-    const maxMsPerToken = MAX_SLOWDOWN * (this.#msPerToken(base) as number)
-    for (let levelIndex = base + 1; levelIndex < LEVELS; levelIndex++) {
-      const tookMs = this.#msPerToken(levelIndex)
-      if (tookMs === undefined) return 2 ** levelIndex
-      if (tookMs > maxMsPerToken) return 2 ** (levelIndex - 1)
+    if (baseLevel === undefined) return interactiveCount + 1
+    const maxMsPerToken = MAX_SLOWDOWN * (this.#msPerToken(baseLevel) as number)
+    for (let levelIndex = baseLevel + 1; levelIndex < LEVELS; levelIndex++) {
+      const msPerToken = this.#msPerToken(levelIndex)
+      if (msPerToken === undefined) return 2 ** levelIndex
+      if (msPerToken > maxMsPerToken) return 2 ** (levelIndex - 1)
     }
     return 2 ** (LEVELS - 1)
   }

@@ -1,6 +1,7 @@
 /**
  * Schedules batch requests on a service's spare capacity. They get slots on replicas as long as they barely delay
  * interactive requests, which preempt them. A preempted request is retried, so no result is lost.
+ * In a replica's `load`, `lines` counts its batch requests, and `outstanding` its interactive ones.
  */
 import type { BatchView } from '../setup.ts'
 import { BatchRegistry } from '../shown-batches.ts'
@@ -9,19 +10,25 @@ import { Pace } from './pace.ts'
 
 /** How often to check for free slots while batch requests wait and nothing else happens. */
 const TICK_MS = 1000
-/** A replica is quiet once it has had no interactive request for the longest of the next three times. */
+/**
+ * A replica is quiet once it has had no interactive request for the longest of `QUIET_MS`, `QUIET_DURATIONS` and
+ * `QUIET_PAUSES`.
+ */
 const QUIET_MS = 2_000
-/** In multiples of the mean duration of a batch line. */
+/** In multiples of the mean duration of a batch request. */
 const QUIET_DURATIONS = 5
 /** In multiples of the usual pause between two interactive requests. */
 const QUIET_PAUSES = 2
-/** Longer pauses count as this. */
+/** Longer pauses are capped at this value. */
 const MAX_PAUSE_MS = 10_000
 /** The smoothing weight of a pause that is shorter than the current estimate. A longer pause replaces the estimate. */
 const PAUSE_WEIGHT = 0.1
-/** A batch line runs without spare capacity once it has waited for the longer of the next two times. */
+/**
+ * A batch request is starved, and runs even without spare capacity, once it has waited for the longer of `STARVED_MS`
+ * and `STARVED_DURATIONS`.
+ */
 const STARVED_MS = 60_000
-/** In multiples of the mean duration of a batch line. */
+/** In multiples of the mean duration of a batch request. */
 const STARVED_DURATIONS = 10
 /** The weight of the latest batch request in the moving averages of durations. */
 const DURATION_WEIGHT = 0.1
@@ -54,6 +61,7 @@ interface Waiter {
 
 /** Per-replica statistics. */
 interface ReplicaStats {
+  /** Its measured latency by concurrency. */
   pace: Pace
   /** When an interactive request last started or ended on it. */
   askedAt: number
@@ -108,8 +116,9 @@ export class Spare {
     const justifiedReplicas = Math.floor(
       (remaining * this.#amortizedDurationMs) / (MIN_WORK_TO_STARTUP_RATIO * startMs)
     )
-    const kept = Math.min(running, this.#replicas)
-    this.#replicas = remaining === 0 ? 0 : Math.max(1, justifiedReplicas, kept, this.#isStarved ? running + 1 : 0)
+    const retainedReplicas = Math.min(running, this.#replicas)
+    this.#replicas =
+      remaining === 0 ? 0 : Math.max(1, justifiedReplicas, retainedReplicas, this.#isStarved ? running + 1 : 0)
     return this.#replicas
   }
 
@@ -215,7 +224,7 @@ export class Spare {
 
   /** How many more batch requests a replica can take. Negative if it has too many. */
   #freeSlots(backend: Backend): number {
-    const { outstanding: interactiveCount, inFlightCount: underWay } = backend.load
+    const { outstanding: interactiveCount, inFlightCount: totalInFlight } = backend.load
     const { maxRequests, parallelRequests } = this.#limits()
     const { pace, askedAt, pauseMs } = this.#statsOf(backend)
     const quietMs = Math.max(QUIET_MS, QUIET_DURATIONS * this.#meanDurationMs, QUIET_PAUSES * pauseMs)
@@ -225,7 +234,7 @@ export class Spare {
         maxRequests,
         parallelRequests,
         isQuiet ? pace.bestConcurrency : pace.concurrencyAlongside(interactiveCount)
-      ) - underWay
+      ) - totalInFlight
     )
   }
 

@@ -26,8 +26,8 @@ export interface Target {
 }
 
 /**
- * The services that a caller may use. The owner may use all. A guest may use only this node's own services that their
- * key allows.
+ * The services that a caller may use. The owner may use all. A guest (a caller with their own API key) may use only
+ * this node's own services that their key allows.
  */
 export function servicesFor(guest: Pick<Guest, 'mayUse'> | undefined, services: readonly Served[]): readonly Served[] {
   return guest === undefined

@@ -12,13 +12,13 @@ export interface ScalerOptions {
   held: () => number
   /** A replica's startup time. */
   startMs: () => number
-  /** How many replicas the batches need. */
+  /** How many replicas the service's batches (from OpenAI's Batch API) need. */
   forBatches: () => number
   /** The most replicas that the budget allows. */
   affordable: () => number
   /** A monotonic clock, in ms. */
   now: () => number
-  /** Called after every decision, at least once a second. `before` is the previous target replica count. */
+  /** Called after every decision, at least once a second. `previousWanted` is the previous target replica count. */
   onDecision: (decision: Decision, previousWanted: number) => void
 }
 
@@ -78,8 +78,8 @@ export class Scaler {
     const { plan, held, startMs, forBatches, affordable, now, onDecision } = this.#options
     const { targetRequests = DEFAULT_TARGET_REQUESTS, maxRequests, idleMs = DEFAULT_IDLE_MS, hasAnswered } = plan()
     const { min, max } = rangeOf(plan())
-    // Keep one replica until the service first responds: the first start installs all packages, and can outlast the
-    // idle timeout.
+    // Keep one replica until the service first responds (`hasAnswered`): the first start installs all packages, and can
+    // outlast the idle timeout.
     const effectiveMin = hasAnswered === true ? min : Math.min(max, Math.max(1, min))
     const previousWanted = this.#lastDecision.wanted
     this.#lastDecision = decideReplicas(

@@ -1,8 +1,8 @@
 /**
- * How many training steps one synchronization round of `--sync local` takes while the script keeps the GPU busy. It
- * runs on the CUDA mock, over loopback.
+ * How many training steps one synchronization round of `--sync local` (local SGD) takes while the script keeps the GPU
+ * busy. It runs on the CUDA mock, over loopback.
  */
-import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../../node/machine/privileged/_lab.ts'
 import { whyNoMockCuda } from '../../../../testnet/gpu/cuda/mock.ts'
 import { Ranks } from '../../../../testnet/sync/ranks.ts'
 import type { Bench } from '../../bench.ts'
@@ -29,7 +29,7 @@ model.eval()
 
 export const bench: Bench = {
   measurements: [{ name: 'local_round_steps_busy_gpu', unit: 'steps', goal: 5, better: 'less' }],
-  missing: async () => (await whyNot()) || (await whyNoMockCuda()) || undefined,
+  missing: async () => (await unavailableReason()) || (await whyNoMockCuda()) || undefined,
   run: async () => {
     using lab = await Ranks.open([], { mockCuda: true })
     const { ranks } = lab.start({ mode: 'local', script, env: { SWARM_SYNC_STEPS: '1..20' } })

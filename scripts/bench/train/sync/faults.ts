@@ -2,7 +2,7 @@
  * The longest training step on the surviving ranks when one of three ranks on loopback is killed, suspended or
  * replaced.
  */
-import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../../node/machine/privileged/_lab.ts'
 import { Ranks, resultsOf } from '../../../../testnet/sync/ranks.ts'
 import type { Bench } from '../../bench.ts'
 
@@ -39,7 +39,7 @@ export const bench: Bench = {
     { name: 'local_step_after_hang_s', unit: 's', goal: 12, better: 'less' },
     { name: 'local_step_with_join_s', unit: 's', goal: 2, better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async () => {
     using lab = await Ranks.open()
     return {

@@ -1,5 +1,5 @@
 /** The wall time to reach the same held-out loss in the `slow-links` example, whose README defines the method. */
-import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../../node/machine/privileged/_lab.ts'
 import { FOLDER, fineTuningArgs, pretrain } from '../../../../testnet/examples/slow-links/example.ts'
 import type { Bench } from '../../bench.ts'
 import { plot, type Run, TrainingTestnet } from './runs.ts'
@@ -22,22 +22,22 @@ export const bench: Bench = {
     { name: 'tuning_time_to_loss_two_over_one', unit: 'ratio', better: 'less' },
     { name: 'tuning_time_to_loss_four_over_one', unit: 'ratio', better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     await pretrain(report)
     await using testnet = await TrainingTestnet.start(FOLDER, report)
-    const one = await testnet.train(1, 'ddp', fineTuningArgs(BASELINE_STEPS))
-    const two = await testnet.train(2, 'local', fineTuningArgs(LOCAL_STEPS))
-    const four = await testnet.train(4, 'local', fineTuningArgs(LOCAL_STEPS))
-    plot(PLOT, 'Fine-tuning on links of 40 Mbit/s', [one, two, four])
+    const oneNodeRun = await testnet.train(1, 'ddp', fineTuningArgs(BASELINE_STEPS))
+    const twoNodeRun = await testnet.train(2, 'local', fineTuningArgs(LOCAL_STEPS))
+    const fourNodeRun = await testnet.train(4, 'local', fineTuningArgs(LOCAL_STEPS))
+    plot(PLOT, 'Fine-tuning on links of 40 Mbit/s', [oneNodeRun, twoNodeRun, fourNodeRun])
     report(`wrote ${PLOT}`)
-    const target = Math.min(...one.curve.map(([, loss]) => loss))
+    const target = Math.min(...oneNodeRun.curve.map(([, loss]) => loss))
     const seconds = (run: Run): number => secondsToLoss(run, target)
-    for (const run of [one, two, four])
+    for (const run of [oneNodeRun, twoNodeRun, fourNodeRun])
       report(`${run.name}: held-out loss of ${target.toFixed(3)} after ${seconds(run).toFixed(1)} s`)
     return {
-      tuning_time_to_loss_two_over_one: [seconds(two) / seconds(one)],
-      tuning_time_to_loss_four_over_one: [seconds(four) / seconds(one)]
+      tuning_time_to_loss_two_over_one: [seconds(twoNodeRun) / seconds(oneNodeRun)],
+      tuning_time_to_loss_four_over_one: [seconds(fourNodeRun) / seconds(oneNodeRun)]
     }
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Measures what fraction of DDP's improvement in held-out loss a sync mode retains. The improvement is relative to a
- * single worker that runs the same number of steps, and so takes the same time. Sync rounds have exactly five steps and
- * are applied one round late, so timing does not affect the result.
+ * Measures what fraction of DDP's improvement in held-out loss a `--sync` mode retains. The improvement is relative to
+ * a single worker that runs the same number of steps, and so takes the same time. Sync rounds have exactly five steps
+ * and are applied one round late, so timing does not affect the result.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { whyNot } from '../../../../node/machine/privileged/_lab.ts'
+import { unavailableReason } from '../../../../node/machine/privileged/_lab.ts'
 import { type Mode, Ranks } from '../../../../testnet/sync/ranks.ts'
 import type { Bench } from '../../bench.ts'
 
@@ -31,18 +31,18 @@ function createTask(
 }
 
 /**
- * Returns the loss of a single worker (`one`), the loss of `mode` on four workers (`own`), and the fraction of DDP's
- * improvement that `mode` retains (`kept`).
+ * Returns `{ one, own, kept }`: the loss of a single worker, the loss of `mode` on four workers, and the fraction of
+ * DDP's improvement that `mode` retains.
  */
 async function compare(
-  loss: TrainForLoss,
+  trainForLoss: TrainForLoss,
   mode: Mode,
   steps: number
 ): Promise<{ one: number; own: number; kept: number }> {
-  const one = await loss('ddp', 1, steps)
-  const ddp = await loss('ddp', 4, steps)
-  const own = await loss(mode, 4, steps)
-  return { one, own, kept: (one - own) / (one - ddp) }
+  const baselineLoss = await trainForLoss('ddp', 1, steps)
+  const ddpLoss = await trainForLoss('ddp', 4, steps)
+  const modeLoss = await trainForLoss(mode, 4, steps)
+  return { one: baselineLoss, own: modeLoss, kept: (baselineLoss - modeLoss) / (baselineLoss - ddpLoss) }
 }
 
 /**
@@ -61,7 +61,7 @@ export const bench: Bench = {
     { name: 'local_steps_to_loss_two_over_one', unit: 'ratio', better: 'less' },
     { name: 'local_steps_to_loss_four_over_one', unit: 'ratio', better: 'less' }
   ],
-  missing: async () => (await whyNot()) || undefined,
+  missing: async () => (await unavailableReason()) || undefined,
   run: async (report) => {
     using lab = await Ranks.open(['peft'])
     const taskFor = (name: string, seed: number): TrainForLoss =>
@@ -71,15 +71,15 @@ export const bench: Bench = {
     const add = (name: string, value: number): number => (runs[name] ??= []).push(value)
     for (const seed of SEEDS) {
       const tuning = taskFor('tuning', seed)
-      const { one, own, kept } = await compare(tuning, 'local', 160)
+      const { one: baselineLoss, own: modeLoss, kept: retainedGain } = await compare(tuning, 'local', 160)
       const singleWorkerLosses: [number, number, number] = [
-        one,
+        baselineLoss,
         await tuning('ddp', 1, 320),
         await tuning('ddp', 1, 640)
       ]
-      add('local_gain_kept_tuning', kept)
+      add('local_gain_kept_tuning', retainedGain)
       add('local_steps_to_loss_two_over_one', 1 / stepsFactor(await tuning('local', 2, 160), singleWorkerLosses))
-      add('local_steps_to_loss_four_over_one', 1 / stepsFactor(own, singleWorkerLosses))
+      add('local_steps_to_loss_four_over_one', 1 / stepsFactor(modeLoss, singleWorkerLosses))
       add('local_gain_kept_lora', (await compare(taskFor('lora', seed), 'local', 160)).kept)
       add('compressed_gain_kept_scratch', (await compare(taskFor('scratch', seed), 'compressed', 600)).kept)
     }
@@ -93,7 +93,11 @@ export const pretrainedBench: Bench = {
     pretrainedModel === undefined ? 'SWARM_BENCH_MODEL, a directory with a model such as distilgpt2' : undefined,
   run: async (report) => {
     using lab = await Ranks.open(['peft'])
-    const { kept } = await compare(createTask(lab, 'pretrained', 1, pretrainedModel ?? '', report), 'local', 60)
-    return { local_gain_kept_pretrained: [kept] }
+    const { kept: retainedGain } = await compare(
+      createTask(lab, 'pretrained', 1, pretrainedModel ?? '', report),
+      'local',
+      60
+    )
+    return { local_gain_kept_pretrained: [retainedGain] }
   }
 }

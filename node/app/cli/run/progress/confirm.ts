@@ -23,7 +23,7 @@ const START_AFTER_JOBS_PROMPT = 'Start the job after that, without confirming it
 
 const ACCEPT_ALL = { accept: true, inAdvance: true }
 
-/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `over` cancels the prompt. */
+/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `signal` cancels the prompt. */
 export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) => Promise<void>
 
 /** @param ask prompts the user; replaced in tests */
@@ -77,8 +77,8 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
 }
 
 /**
- * Members always need confirmation. Spares can replace a member without another prompt, so they need it if they cost
- * money.
+ * Members always need confirmation. A spare (a standby provider) can replace a member without another prompt, so it
+ * needs confirmation if it costs money.
  */
 function needsConfirmation({ role, payment }: PlanRow): boolean {
   return role === 'member' || payment !== undefined
@@ -100,7 +100,7 @@ function costsNoMore(rows: readonly PlanRow[], accepted: readonly PlanRow[]): bo
  * Asks a yes-or-no question. Ctrl+C and Ctrl+D mean no.
  * @param fallback the answer if the user only presses Enter
  * @param signal cancels the prompt. The result is then false, and should be ignored.
- * @param isConsent see `askWord`
+ * @param isConsent if true, discards type-ahead, and makes Ctrl+C end the command
  */
 export async function askYesNo(
   sink: Sink,

@@ -7,6 +7,7 @@ import { HOUR_MS } from '../../../format/units.ts'
 const REDRAW_MS = 1000
 
 export class CostMeter implements Disposable {
+  /** The progress display to use instead of the wrapped one. Its `now` method sets the current activity. */
   readonly steps: Steps
   readonly #inner: Steps
   readonly #timer = setInterval(() => this.#tick(), REDRAW_MS).unref()

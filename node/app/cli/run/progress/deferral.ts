@@ -19,20 +19,24 @@ export interface DeferralOptions {
 export class Deferral {
   readonly #options: DeferralOptions
   #isWaitShown = false
-  #isLeftOutShown = false
+  #areMissingFilesShown = false
 
   constructor(options: DeferralOptions) {
     this.#options = options
   }
 
+  /**
+   * Prints, once each, the jobs that this one waits for (`waitsFor`) and the files missing from their results
+   * (`leftOut`).
+   */
   show({ waitsFor, leftOut }: JobView): void {
     const { steps, output, terminal = output } = this.#options
     if (waitsFor !== undefined && !this.#isWaitShown) {
       this.#isWaitShown = true
       steps.note(plain(waitsForText(waitsFor)))
     }
-    if (leftOut !== undefined && !this.#isLeftOutShown) {
-      this.#isLeftOutShown = true
+    if (leftOut !== undefined && !this.#areMissingFilesShown) {
+      this.#areMissingFilesShown = true
       steps.clear()
       for (const note of leftOut) warn(terminal.err, `left out ${plain(note)}`)
     }

@@ -1,4 +1,4 @@
-/** Reports whether a job's providers still hold its data. */
+/** Reports whether a job's providers (its `holders`) still store its data. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type HolderView, isFinal } from '../../../../jobs/audit/holder.ts'
 import { responseJson, type ApiClient } from '../../../http/client.ts'

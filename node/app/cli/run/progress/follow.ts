@@ -159,7 +159,7 @@ function liveEvents({ client, job, sinceAt }: FollowOptions, signal: AbortSignal
   return serverEvents<LogEvent>(client.events.$get({ query }, { init: { signal } }))
 }
 
-/** Events of a job that has ended. */
+/** The events of a job that has ended, from its event history (the `story` endpoint). */
 async function pastEvents({ client, job, sinceAt }: FollowOptions): Promise<LogEvent[]> {
   const { events } = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
   return (events as unknown as LogEvent[]).filter(({ t }) => t >= sinceAt)

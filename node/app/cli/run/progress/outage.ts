@@ -1,4 +1,7 @@
-/** Reports that a followed job is unreachable, and gives up on it if there is no terminal where a user could decide. */
+/**
+ * Reports that a followed job is unreachable. Without a terminal no user can decide whether to keep waiting, so the
+ * command eventually gives up on the job.
+ */
 import { NodeErrorCode } from '../../../../core/errors.ts'
 import { CANCELED_WHILE_UNREACHABLE, unreachableText } from '../../../../core/text/unreachable.ts'
 import type { JobView } from '../../../../jobs/job.ts'

@@ -75,7 +75,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   let relaxedReason: unknown
   let lastUnresponsiveLine = ''
   let arePricesShown = false
-  /** The topics already printed for the current wait. They exclude times, which change. */
+  /** Keys of the waiting messages (topics) already printed for the current wait. They exclude times, which change. */
   const printedWaitTopics = new Set<string>()
   const relayed = new Map<string, string>()
   return (event, view) => {
@@ -96,7 +96,8 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
       relaxedReason = event['why']
       return context.steps.note(context.sink.colors.yellow(relaxedText(event)))
     }
-    // Skip this failure: the `job:relaxed` note has just explained why the packages are unavailable.
+    // Skip this failure. The `job:relaxed` note, printed when a job retries with looser package requirements, has just
+    // given the same reason.
     if (event.event === 'job:attempt-failed' && event['detail'] === relaxedReason) return context.steps.now('')
     // A queued job has no plan yet, so show its prices from this event.
     if (!arePricesShown && event['prices'] !== undefined && event.event !== 'job:planned')
@@ -126,7 +127,8 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
 function showWaiting({ steps, sink, asks }: ProgressContext, printedTopics: Set<string>, event: LogEvent): void {
   const waiting = event as unknown as WaitingForBusy & { untilAt?: number }
   const text = waitingText(waiting, event.t)
-  // The topic includes only this job's queue position, so jobs that queue behind it cause no new line.
+  // The topic includes this job's queue position but not the queue's length, so jobs that queue behind it cause no new
+  // line.
   const topic = `${poolWaitText(waiting)} ${waiting.queue?.place ?? ''}`
   const isFirst = printedTopics.size === 0
   const isNewTopic = !printedTopics.has(topic)
@@ -167,7 +169,8 @@ export function createReporter(steps: Steps, sink: Sink): (event: LogEvent) => v
 }
 
 /**
- * Shows logged scalars in the same way, unless the program sends reports. Prints their final values when the job ends.
+ * Shows logged scalars like `createReporter` shows metrics, until the program reports metrics itself. Prints their
+ * final values when the job ends.
  */
 function createScalarPrinter(steps: Steps, sink: Sink): (event: LogEvent) => void {
   let latest: LatestScalar[] = []

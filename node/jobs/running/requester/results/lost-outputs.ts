@@ -14,17 +14,17 @@ const LOST_REASON = 'the files that the program wrote there are lost'
 export function lostOutputs(
   view: JobView,
   outcome: Outcome | undefined,
-  present: readonly ProviderOutput[]
+  receivedOutputs: readonly ProviderOutput[]
 ): ProviderOutput[] {
-  // The job ended between attempts. If it had a backup, `present` would contain it.
-  if (view.lastRanOn !== undefined && present.length === 0)
+  // The job ended between attempts. If it had a backup, `receivedOutputs` would contain it.
+  if (view.lastRanOn !== undefined && receivedOutputs.length === 0)
     return view.lastRanOn.map((member) =>
       missingRow(member, `the job ended before it could restart, so ${LOST_REASON}`)
     )
   // With --sync, the surviving ranks have the complete model.
   const isLossTolerated = ({ lost, peer }: JobMember): boolean =>
     lost !== undefined && (outcome?.cause === EndCause.succeeded || (view.sync !== undefined && peer !== outcome?.peer))
-  return absentMembers(view, present)
+  return absentMembers(view, receivedOutputs)
     .filter((member) => !isLossTolerated(member))
     .map((member) => missingRow(member, whyAbsent(view, outcome, member)))
 }
@@ -36,19 +36,21 @@ export function lostOutputs(
 export function droppedOutputs(
   view: JobView,
   { cause }: Outcome,
-  present: readonly ProviderOutput[]
+  receivedOutputs: readonly ProviderOutput[]
 ): ProviderOutput[] {
   if (cause !== EndCause.succeeded || view.sync !== undefined) return []
-  return absentMembers(view, present)
+  return absentMembers(view, receivedOutputs)
     .filter(({ lost }) => lost !== undefined)
     .map((member) => missingRow(member, 'the job continued without it, and any files that tasks wrote there are lost'))
 }
 
-function absentMembers({ members, startedAt }: JobView, present: readonly ProviderOutput[]): JobMember[] {
+/** The members of a started job that have no output. Replacements that joined later do not count. */
+function absentMembers({ members, startedAt }: JobView, receivedOutputs: readonly ProviderOutput[]): JobMember[] {
   if (startedAt === undefined) return []
-  return members.filter((member) => isOriginal(member) && !present.some(({ peer }) => peer === member.peer))
+  return members.filter((member) => isOriginal(member) && !receivedOutputs.some(({ peer }) => peer === member.peer))
 }
 
+/** Explains a missing output. `unkept` is the reason why the provider could not store it. */
 function whyAbsent({ mayGetFiles }: JobView, outcome: Outcome | undefined, { unkept }: JobMember): string {
   if (unkept !== undefined) return `its node could not store the files that the program wrote: ${unkept}`
   if (outcome?.cause === EndCause.succeeded)

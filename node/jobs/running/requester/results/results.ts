@@ -1,4 +1,7 @@
-/** The result of an ended job: which outputs were downloaded, and where they are. */
+/**
+ * The result of an ended job: which outputs were downloaded, and where they are. An output's `kept` field describes the
+ * copy that is stored on its provider.
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { JobId, Outcome } from '../../../../../protocol/messages/messages.ts'
@@ -10,12 +13,12 @@ import type { JobResult, JobView } from '../../../job.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../../files/transfer/job-files.ts'
 import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
 import {
-  copyFresh,
-  fillFresh,
+  copyToNewFolder,
+  fillNewFolder,
   logNumberOf,
   outputFolderName,
   placeLog,
-  unpackFresh
+  unpackToNewFolder
 } from '../../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../../parts.ts'
 import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
@@ -67,6 +70,10 @@ function providerOutputOf({ sha256: _, kept, ...row }: UnpackedOutput): JobResul
   return { ...row, ...(kept === undefined ? {} : { keptUntilAt: kept.untilAt }) }
 }
 
+/**
+ * Writes another copy of the outputs and the log into `parent`. Each output comes from its local archive, an earlier
+ * download or its provider.
+ */
 async function unpackCopy(
   job: JobId,
   record: JobRecord | undefined,
@@ -104,7 +111,7 @@ async function unpackCopy(
         const leftBehind = [(kept.leftOut ?? []).map((note) => `the metadata of ${note}`), row.leftBehind ?? []]
           .flat()
           .join('; ')
-        return await fillFresh(...destination, fetch).then(
+        return await fillNewFolder(...destination, fetch).then(
           ({ folder }) => ({ ...row, folder, ...(leftBehind === '' ? {} : { leftBehind }) }),
           async (error: Error) => ({
             ...row,
@@ -118,7 +125,7 @@ async function unpackCopy(
         if (row.missing) return row
         if (overwritingJob !== undefined)
           return { ...row, missing: true, reason: `${row.folder} now has the result of ${overwritingJob}` }
-        return await copyFresh(row.folder, ...destination).then(
+        return await copyToNewFolder(row.folder, ...destination).then(
           (folder) => ({ ...row, folder }),
           ({ message }: Error) => ({
             ...row,
@@ -128,8 +135,8 @@ async function unpackCopy(
         )
       }
       // An output that could not be unpacked earlier, for lack of space or permission, may succeed in the new folder.
-      const fresh = await unpackFresh(blobs.path(sha256), ...destination)
-      return { ...row, ...fresh, missing: false }
+      const unpackedCopy = await unpackToNewFolder(blobs.path(sha256), ...destination)
+      return { ...row, ...unpackedCopy, missing: false }
     })
   )
   return { log: copiedLogName === undefined ? originalLog : join(parent, copiedLogName), providers }

@@ -31,20 +31,20 @@ export async function findOverlay(
   added: readonly string[],
   runResolver: (requirements: readonly PinnedRequirement[]) => Promise<UvOutcome<LockEntry[]>>
 ): Promise<Overlay | undefined> {
-  const first = await runResolver(resolverInput(lines, added, []))
-  if ('output' in first) return undefined
+  const initialOutcome = await runResolver(resolverInput(lines, added, []))
+  if ('output' in initialOutcome) return undefined
   const versionsOf = (name: string): Set<string> =>
     new Set(lines.flatMap((each) => (each.name === name && mayChange(each) ? each.version : [])))
-  const pins = first.result.flatMap(({ name, version }) =>
+  const pins = initialOutcome.result.flatMap(({ name, version }) =>
     added.includes(name) ? parseRequirements(`-c ${name}==${version}`) : []
   )
   // A lock can have a different version for each Python. Only uv knows which one applies here, and preferences cannot
   // have markers. So try keeping each such package locked in turn.
-  const multiVersion = first.result.flatMap(({ name }) =>
+  const multiVersion = initialOutcome.result.flatMap(({ name }) =>
     versionsOf(name).size > 1 && !added.includes(name) ? name : []
   )
   const keptLocked: string[] = []
-  let entries = first.result
+  let entries = initialOutcome.result
   for (const name of multiVersion) {
     const outcome = await runResolver([...resolverInput(lines, added, [...keptLocked, name]), ...pins])
     if ('output' in outcome) continue
@@ -89,7 +89,7 @@ export function withOverlay(
   installed: ReadonlyMap<string, string>
 ): Line[] {
   const asOverride = (line: Line): Line => (installed.has(line.name) ? line : { ...line, isOverride: true })
-  const all = lines.map((each): Line => {
+  const overlaidLines = lines.map((each): Line => {
     const { name, version: declaredVersion, isConstraint } = each
     const version = entries.find((entry) => entry.name === name)?.version
     if (version === undefined || isConstraint === true) return each
@@ -97,11 +97,11 @@ export function withOverlay(
       return asOverride({ ...each, text: `${name}==${version}`, version, hashes: [] })
     return added.includes(name) && declaredVersion !== '' && !each.text.includes(';') ? asOverride(each) : each
   })
-  if (!all.some(({ isOverride }) => isOverride)) return all
+  if (!overlaidLines.some(({ isOverride }) => isOverride)) return overlaidLines
   // An override drops the extras that other packages request, so list the packages that those extras pull in too.
   const unlistedEntries = entries.filter(({ name }) => !lines.some((each) => each.name === name && !each.isConstraint))
   const listed = parseRequirements(unlistedEntries.map(({ name }) => name).join('\n'))
-  return [...all, ...listed.map((each) => ({ ...each, kind: 'named' as const }))]
+  return [...overlaidLines, ...listed.map((each) => ({ ...each, kind: 'named' as const }))]
 }
 
 function mayChange({ kind, version, isConstraint }: Line): boolean {

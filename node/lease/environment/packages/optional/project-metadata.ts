@@ -12,10 +12,10 @@ import { normalName } from '../requirements.ts'
  * Sets a dummy project version. The upload has no `.git` to derive one from, and the version does not affect the
  * dependencies.
  */
-export const ANY_VERSION = 'SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0'
+export const DUMMY_VERSION_ENV = 'SETUPTOOLS_SCM_PRETEND_VERSION=0 PBR_VERSION=0'
 
 /** Evaluates the markers for this host, and expands extras that refer to the project itself. */
-const READ_REPORT = `import json, platform, sys
+const READ_REPORT_SCRIPT = `import json, platform, sys
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
@@ -52,8 +52,8 @@ export type ProjectMetadata = z.infer<typeof ProjectMetadata>
 export function metadataScript(dir: string, extras: readonly string[]): string {
   const flags = '--quiet --dry-run --no-deps --use-pep517 --ignore-installed --ignore-requires-python'
   const args = [LOCKED_PYTHONS.join(' '), ...extras].map(quoted).join(' ')
-  return `${ANY_VERSION} ${PIP} install ${flags} --report project.json ${quoted(dir)} &&
-exec "$0" -I -c '${READ_REPORT}' ${args}`
+  return `${DUMMY_VERSION_ENV} ${PIP} install ${flags} --report project.json ${quoted(dir)} &&
+exec "$0" -I -c '${READ_REPORT_SCRIPT}' ${args}`
 }
 
 /** @throws LayerError failed */

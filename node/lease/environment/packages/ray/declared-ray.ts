@@ -47,12 +47,13 @@ export function declaredRayLines({ lines, isRequired, preferred, buildFiles = ''
   const ranges = lines.map((line) => rangeIn(line.replace(/^-c /, '')))
   const prefix = isRequired === true ? REQUIRED_PREFIX : DECLARED_PREFIX
   const declared = ranges.some((range) => range !== '') ? lines.map((line) => `${prefix}${line}`) : []
-  const local = preferred !== undefined && ranges.every((range) => satisfies(preferred, range)) ? [preferred] : []
-  const unlisted = [
-    ...local.map((version) => `ray==${version}`),
+  const localVersions =
+    preferred !== undefined && ranges.every((range) => satisfies(preferred, range)) ? [preferred] : []
+  const indirectRequirements = [
+    ...localVersions.map((version) => `ray==${version}`),
     ...[...buildFiles.matchAll(RAY_REQUIREMENT)].map(([, range]) => `ray${range}`)
   ]
-  return isOtherRay(unlisted) ? [...declared, UNLISTED_MARKER] : declared
+  return isOtherRay(indirectRequirements) ? [...declared, UNLISTED_MARKER] : declared
 }
 
 /** Adds the version from `--ray`, which replaces the project's. A value that is not a version changes nothing. */
@@ -96,7 +97,10 @@ function requirementsWithPrefix(text: string, prefix: string): Requirement[] {
   return text.split('\n').flatMap((row) => (row.startsWith(prefix) ? parseAdded(row.slice(prefix.length)) : []))
 }
 
-/** Parses a requirement that Swarm adds. Line number 0 puts it before the project's section, so it is never relaxed. */
+/**
+ * Parses a requirement that Swarm adds. The resolver may relax only the lines that were detected from the project. Line
+ * number 0 puts this one before them, so it is never relaxed.
+ */
 function parseAdded(line: string): Requirement[] {
   return parseRequirements(line).map((each) => ({ ...each, line: 0 }))
 }

@@ -8,7 +8,7 @@ import { optionalRequirementsIn } from '../optional-requirements.ts'
 const RAYLESS_MARKER = '# swarm: does not need Ray, may import:'
 
 /** @param baseImports the packages of the managed environment that the program may import */
-export function markedRayless(text: string, baseImports: readonly string[]): string {
+export function withRaylessMarker(text: string, baseImports: readonly string[]): string {
   // Omit packages that the file already lists. A project's programs should send the same text, since providers identify
   // an environment by its digest.
   const listed = new Set(text.match(/^[\w.-]+(?![^\n]*;)/gm)?.map(normalName))

@@ -61,7 +61,7 @@ export async function download(
   const signal = AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...(watcher ? [watcher.signal] : [])])
   const { status, body } = await server.get(url, { signal })
   if (status !== 200) throw statusError(status)
-  async function* counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  async function* reportProgress(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     let received = 0
     for await (const chunk of chunks) {
       received += chunk.length
@@ -69,7 +69,7 @@ export async function download(
       yield chunk
     }
   }
-  await pipeline(body, counted, createWriteStream(file), { signal })
+  await pipeline(body, reportProgress, createWriteStream(file), { signal })
 }
 
 /** Rejects unless the file matches one of the hashes. An empty list accepts any file. */
@@ -83,6 +83,6 @@ export async function checkHash(file: string, hashes: readonly string[] = []): P
 }
 
 /** An error's message without URLs, which can contain credentials. */
-export function safeReason(error: unknown): string {
+export function messageWithoutUrls(error: unknown): string {
   return (error as Error).message.replaceAll(/[a-z+]+:\/\/[^\s'"`]+/g, 'its URL')
 }

@@ -63,7 +63,7 @@ async function digestOfInputs(paths: readonly string[], { cwd, env }: UvRun): Pr
   const files = [...[...dirs].flatMap((dir) => PROJECT_FILES.map((name) => join(dir, name))), ...configFiles(cwd, env)]
   const contents = files.map((file) => [file, existsSync(file) ? digestOfText(readFileSync(file)) : null])
   const variables = Object.keys(env).flatMap((name) => (name.startsWith('UV_') ? `${name}=${env[name]}` : []))
-  return digestOfText(JSON.stringify([contents, variables.sort(), await uvPrograms(env)]))
+  return digestOfText(JSON.stringify([contents, variables.sort(), await uvFingerprint(env)]))
 }
 
 function hasStaticMetadata(dir: string): boolean {
@@ -94,7 +94,7 @@ function configFiles(cwd: string, env: NodeJS.ProcessEnv): string[] {
 }
 
 /** A fingerprint of the uv executables, which changes when uv is installed, upgraded or removed. */
-async function uvPrograms(env: NodeJS.ProcessEnv): Promise<unknown[]> {
+async function uvFingerprint(env: NodeJS.ProcessEnv): Promise<unknown[]> {
   const managed = await findEnvironment()
   const dirs = [...(managed === undefined ? [] : [join(managed.path, 'bin')]), ...(env['PATH']?.split(delimiter) ?? [])]
   const programs = dirs.map((dir) => join(dir, 'uv')).filter(existsSync)

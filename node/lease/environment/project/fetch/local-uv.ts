@@ -18,8 +18,11 @@ export async function runUv(
   { env, ...options }: UvRun
 ): Promise<{ stdout: string; stderr: string; problem?: string }> {
   const { execa } = await import('execa')
-  const managed = await findEnvironment()
-  const bin = managed === undefined || whyNoUv(managed) !== undefined ? undefined : join(managed.path, 'bin')
+  const managedEnvironment = await findEnvironment()
+  const bin =
+    managedEnvironment === undefined || whyNoUv(managedEnvironment) !== undefined
+      ? undefined
+      : join(managedEnvironment.path, 'bin')
   const run = async (...path: Array<string | undefined>) =>
     await execa('uv', [...args, '--color=never', '--no-python-downloads'], {
       ...options,
@@ -30,7 +33,7 @@ export async function runUv(
     })
   // uv queries each Python on PATH for its version, which is slow with shims such as pyenv's. So put a real Python
   // first.
-  const python = managed && bin && join(managed.basePrefix, 'bin')
+  const python = managedEnvironment && bin && join(managedEnvironment.basePrefix, 'bin')
   let result = await run(bin, python, env['PATH'])
   if (result.stderr?.includes('Required uv version')) result = await run(env['PATH'], bin)
   const { stdout = '', stderr = '' } = result

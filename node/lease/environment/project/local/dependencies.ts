@@ -1,8 +1,8 @@
 /** Walks the dependency graph of a local environment's distributions, evaluating markers for providers' platforms. */
 import { satisfies } from '../../packages/version-ranges.ts'
-import { excluding } from '../../packages/optional-requirements.ts'
+import { exclusionOverride } from '../../packages/optional-requirements.ts'
 import { TORCH } from '../declared.ts'
-import { holds, PLATFORMS } from '../platforms.ts'
+import { evaluateMarker, PLATFORMS } from '../platforms.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'
 
 /** The distributions that provide one of these modules or commands. Several can share a namespace such as `google`. */
@@ -13,7 +13,7 @@ export function distributionsProviding(all: Distributions, uses: Iterable<string
 
 export function dependenciesOnLinux({ dependencies }: Distribution, extras: readonly string[] = []): Dependency[] {
   return dependencies.filter(
-    ({ marker }) => marker === undefined || PLATFORMS.some((platform) => holds(marker, platform, extras))
+    ({ marker }) => marker === undefined || PLATFORMS.some((platform) => evaluateMarker(marker, platform, extras))
   )
 }
 
@@ -61,11 +61,11 @@ export function overridesFor(all: Distributions, included: readonly Distribution
       const installed = all.get(name)
       // conda satisfies some dependencies with packages that have no Python metadata.
       if (installed === undefined)
-        return marker === undefined && distribution.installer !== 'conda' ? excluding(name) : []
+        return marker === undefined && distribution.installer !== 'conda' ? exclusionOverride(name) : []
       if (satisfies(installed.version, range) || !included.includes(installed)) return []
       // For an uploaded package, a version pin would make a provider install the index's package of the same name
       // instead.
-      return installed.origin === undefined ? `${name}==${publicVersion(installed)}` : excluding(name)
+      return installed.origin === undefined ? `${name}==${publicVersion(installed)}` : exclusionOverride(name)
     })
   )
   return [...new Set(lines)]

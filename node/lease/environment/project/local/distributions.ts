@@ -8,7 +8,7 @@ import { peekText } from '../../../../core/disk/text-file.ts'
 import { tryParseJson } from '../../../../core/text/json.ts'
 import { normalName } from '../../packages/requirements.ts'
 import { rangeIn } from '../../packages/version-ranges.ts'
-import { extrasAndMarker, nameIn, type Origin, OWN_PACKAGE } from '../declared.ts'
+import { extrasAndMarker, requirementName, type Origin, SWARM_CLIENT_PACKAGE } from '../declared.ts'
 import type { LocalEnvironment } from './environment.ts'
 
 export interface Dependency {
@@ -46,7 +46,7 @@ const DirectUrl = z.looseObject({
 })
 
 /** Every job already has these packages. */
-const PREINSTALLED = ['pip', OWN_PACKAGE]
+const PREINSTALLED = ['pip', SWARM_CLIENT_PACKAGE]
 
 export function readDistributions({ sites }: LocalEnvironment): Distributions {
   const found = new Map<string, Distribution>()
@@ -81,43 +81,43 @@ function readEntry(path: string): Distribution | undefined {
  */
 function readEggLink(path: string): Distribution | undefined {
   const [folder = '', project = '.'] = peekText(path).trim().split(/\r?\n/)
-  const info = namesIn(folder).find((name) => name.endsWith('.egg-info'))
+  const info = listDirectory(folder).find((name) => name.endsWith('.egg-info'))
   const distribution = info === undefined ? undefined : readEntry(join(folder, info))
   return distribution && { ...distribution, origin: { path: resolve(folder, project) } }
 }
 
 /** Returns undefined for the leftovers of an interrupted installation, which pip renames to begin with `~`. */
-function readInfo(info: string, metadata: string): Distribution | undefined {
+function readInfo(infoDir: string, metadata: string): Distribution | undefined {
   const [head = ''] = metadata.split(/\r?\n\r?\n/, 1)
-  const [name] = fieldsIn(head, 'Name')
-  const [version] = fieldsIn(head, 'Version')
-  if (name === undefined || version === undefined || /\/~[^/]*$/.test(info)) return undefined
-  const read = (file: string): string => peekText(join(info, file))
+  const [name] = headerValues(head, 'Name')
+  const [version] = headerValues(head, 'Version')
+  if (name === undefined || version === undefined || /\/~[^/]*$/.test(infoDir)) return undefined
+  const read = (file: string): string => peekText(join(infoDir, file))
   const installer = read('INSTALLER').trim().toLowerCase()
-  const listed = fieldsIn(head, 'Requires-Dist')
+  const listed = headerValues(head, 'Requires-Dist')
   // In conda packages, `direct_url.json` only points to the directory in which they were built.
-  const origin = installer === 'conda' ? undefined : originIn(read('direct_url.json'))
+  const origin = installer === 'conda' ? undefined : parseOrigin(read('direct_url.json'))
   return {
     name: normalName(name),
     version,
-    dependencies: (listed.length > 0 ? listed : eggRequirements(read('requires.txt'))).map(dependencyIn),
-    provides: new Set(providedBy(info, origin?.path !== undefined)),
-    tags: fieldsIn(read('WHEEL'), 'Tag'),
+    dependencies: (listed.length > 0 ? listed : eggRequirements(read('requires.txt'))).map(parseDependency),
+    provides: new Set(providedModulesAndCommands(infoDir, origin?.path !== undefined)),
+    tags: headerValues(read('WHEEL'), 'Tag'),
     installer,
     metadataSha256: hash('sha256', metadata),
     origin
   }
 }
 
-function fieldsIn(head: string, field: string): string[] {
+function headerValues(head: string, field: string): string[] {
   return [...head.matchAll(new RegExp(`^${field}:[ \\t]*(.*\\S)`, 'gim'))].map(([, value = '']) => value)
 }
 
-function dependencyIn(line: string): Dependency {
+function parseDependency(line: string): Dependency {
   const { extras = [], marker } = extrasAndMarker(line)
   const normalMarker = marker?.replaceAll(/(?<=\bextra\s*==\s*["'])[^"']+/g, normalName)
   const range = line.includes('@') ? '' : rangeIn(line)
-  return { name: nameIn(line), range, extras: extras.map(normalName), marker: normalMarker }
+  return { name: requirementName(line), range, extras: extras.map(normalName), marker: normalMarker }
 }
 
 /** `requires.txt` has sections such as `[extra:marker]`. */
@@ -131,7 +131,7 @@ function eggRequirements(text: string): string[] {
   })
 }
 
-function originIn(json: string): Origin | undefined {
+function parseOrigin(json: string): Origin | undefined {
   const { data } = DirectUrl.safeParse(tryParseJson(json))
   if (data === undefined) return undefined
   const { url, subdirectory, vcs_info: vcs, archive_info: archive } = data
@@ -144,13 +144,13 @@ function originIn(json: string): Origin | undefined {
  * Returns a distribution's top-level modules and commands.
  * @param mayBeEditable whether its modules may be in the directories that its `.pth` files list
  */
-function providedBy(info: string, mayBeEditable: boolean): string[] {
-  const read = (file: string): string => peekText(join(info, file))
+function providedModulesAndCommands(infoDir: string, mayBeEditable: boolean): string[] {
+  const read = (file: string): string => peekText(join(infoDir, file))
   const paths = read('RECORD').match(/^[^,\r\n]+/gm) ?? []
   const linked = (mayBeEditable ? paths : [])
     .filter((path) => path.endsWith('.pth'))
-    .flatMap((path) => peekText(join(dirname(info), path)).split(/\r?\n/))
-    .flatMap((folder) => namesIn(folder).map((name) => (name.includes('.') ? name : packageIn(folder, name))))
+    .flatMap((path) => peekText(join(dirname(infoDir), path)).split(/\r?\n/))
+    .flatMap((folder) => listDirectory(folder).map((name) => (name.includes('.') ? name : initFileOf(folder, name))))
   const modules = [...paths, ...linked].flatMap((path) => /^(\w+)(?:[/.].*)?\.(?:pyc?|so|pyd)$/.exec(path)?.[1] ?? [])
   const scripts = paths.flatMap((path) => /^\.\..*\/(?:bin|Scripts)\/([^/]+?)(?:\.exe)?$/.exec(path)?.[1] ?? [])
   // Use `top_level.txt` only when necessary: some packages list directories in it that they do not install, such as
@@ -160,10 +160,10 @@ function providedBy(info: string, mayBeEditable: boolean): string[] {
   return [...modules.filter((name) => name !== '__pycache__'), ...scripts, ...listed, ...commands]
 }
 
-function packageIn(folder: string, name: string): string {
+function initFileOf(folder: string, name: string): string {
   return existsSync(join(folder, name, '__init__.py')) ? `${name}/__init__.py` : ''
 }
 
-function namesIn(folder: string): string[] {
+function listDirectory(folder: string): string[] {
   return isAbsolute(folder) && existsSync(`${folder}/`) ? readdirSync(folder) : []
 }

@@ -1,7 +1,7 @@
 /** Turns the distributions of a local environment into the packages of a job. */
 import { requirementsError } from '../../errors.ts'
 import {
-  type Declared,
+  type DeclaredPackage,
   FROM_GIT,
   FROM_URL,
   type IndexUse,
@@ -54,10 +54,10 @@ export interface LocalRequest {
 export async function allInstalledPackages(request: LocalRequest): Promise<LocalPackages> {
   const { all } = request
   const installed = withoutTorchLibraries(all, [...all.values()])
-  const index = await IndexedPackages.of(installed, request)
-  const otherPlatform = otherPlatformOnly(all, index.releases)
+  const indexed = await IndexedPackages.of(installed, request)
+  const otherPlatform = otherPlatformOnly(all, indexed.releases)
   const included = installed.filter((each) => !otherPlatform.has(each))
-  const file = index.file(included)
+  const file = indexed.file(included)
   return {
     file,
     otherPlatform: namesOf([...otherPlatform]),
@@ -75,31 +75,33 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
   const { all, needs, dir } = request
   const withoutProject = (distributions: Distribution[]): Distribution[] =>
     distributions.filter((each) => !isProject(each, dir))
-  const used = withoutProject(distributionsProviding(all, [...needs.firmImports, ...needs.commands]))
+  // The job fails without these. The other imported distributions are optional.
+  const required = withoutProject(distributionsProviding(all, [...needs.firmImports, ...needs.commands]))
+  // `needs.outside` lists all modules that are imported from outside the working directory.
   const imported = withoutProject(distributionsProviding(all, [...needs.outside, ...needs.commands]))
   const roots = imported.flatMap((each) => [
-    { name: each.name, extras: [], isNeeded: used.includes(each) },
+    { name: each.name, extras: [], isNeeded: required.includes(each) },
     ...installedExtras(all, each).map((extra) => ({ name: each.name, extras: [extra], isNeeded: false }))
   ])
   const groups = roots.map((root) => ({ ...root, members: withoutTorchLibraries(all, withDependencies(all, [root])) }))
-  const reached = [...new Set(groups.flatMap(({ members }) => members))]
-  const index = await IndexedPackages.of(reached, request)
-  const otherPlatform = otherPlatformOnly(all, index.releases)
+  const reachable = [...new Set(groups.flatMap(({ members }) => members))]
+  const indexed = await IndexedPackages.of(reachable, request)
+  const otherPlatform = otherPlatformOnly(all, indexed.releases)
   const included = new Set<Distribution>()
   const unavailable = new Set<Distribution>()
   for (const { name, members, isNeeded } of groups) {
     const onLinux = members.filter((each) => !otherPlatform.has(each))
-    const unusable = onLinux.filter((each) => index.whyNoWheel(each) !== undefined)
+    const unusable = onLinux.filter((each) => indexed.whyNoWheel(each) !== undefined)
     const [cause] = unusable
     if (isNeeded && cause !== undefined)
-      throw requirementsError(`the program needs ${cause.name}, and ${index.whyNoWheel(cause)}`)
+      throw requirementsError(`the program needs ${cause.name}, and ${indexed.whyNoWheel(cause)}`)
     for (const each of unusable) unavailable.add(each)
     if (cause === undefined && onLinux.some((each) => each.name === name))
       for (const each of onLinux) included.add(each)
   }
   return {
-    file: index.file([...included]),
-    otherPlatform: namesOf(reached.filter((each) => otherPlatform.has(each))),
+    file: indexed.file([...included]),
+    otherPlatform: namesOf(reachable.filter((each) => otherPlatform.has(each))),
     unavailable: namesOf([...unavailable]),
     fromSources: []
   }
@@ -121,7 +123,7 @@ function isProvidersBuild({ name, origin }: Distribution): boolean {
   return TORCH.test(name) || (name === 'ray' && origin === undefined)
 }
 
-function fromSource(distribution: Distribution, dir: string): Declared {
+function fromSource(distribution: Distribution, dir: string): DeclaredPackage {
   const { name, origin = {} } = distribution
   if (isProject(distribution, dir)) return projectItself(name)
   if (origin.path !== undefined) return { ...localPackage(name, origin.path), origin }
@@ -158,6 +160,7 @@ class IndexedPackages {
     }
   }
 
+  /** Returns why providers cannot get the distribution as a wheel from an index, or undefined if they can. */
   whyNoWheel(distribution: Distribution): string | undefined {
     if (isProvidersBuild(distribution)) return undefined
     const release = this.releases.get(distribution.name) ?? 'it was not installed from a package index'
@@ -167,6 +170,7 @@ class IndexedPackages {
     return release.wheels.length > 0 ? undefined : `its version ${distribution.version} has no wheel for providers`
   }
 
+  /** Describes the given distributions as if they came from a lock file. */
   file(included: readonly Distribution[]): ProjectFile {
     const { all, needs } = this.#request
     // Ray is not marked as requested: `--ray` overrides it, and so does the provider's Ray if this version cannot run a
@@ -175,8 +179,8 @@ class IndexedPackages {
       ({ name }) => name !== 'ray'
     )
     const packages = included.map(
-      (each): Declared => ({
-        ...this.#declared(each),
+      (each): DeclaredPackage => ({
+        ...this.#toDeclaredPackage(each),
         needs: dependenciesOnLinux(each).map(({ name }) => name),
         ...(used.includes(each) && { isRequested: true })
       })
@@ -186,7 +190,7 @@ class IndexedPackages {
   }
 
   /** As in a lock, hashes prevent other packages with the same name from being installed. */
-  #declared(distribution: Distribution): Declared {
+  #toDeclaredPackage(distribution: Distribution): DeclaredPackage {
     const { name } = distribution
     if (isProvidersBuild(distribution)) return { name, line: `${name}==${publicVersion(distribution)}` }
     const release = this.releases.get(name)

@@ -17,13 +17,13 @@ export function otherPlatformOnly(all: Distributions, releases: Releases): Set<D
   const systemDependencies = installed
     .flatMap(({ dependencies }) => dependencies)
     .filter(({ marker = '' }) => system.marker.test(marker) && !/\bextra\b/.test(marker))
-  const reachedForSystem = withDependencies(all, systemDependencies)
+  const transitiveSystemDependencies = withDependencies(all, systemDependencies)
   const isPlatformSpecific = (each: Distribution): boolean => {
     if (systemDependencies.some(({ name }) => name === each.name) && !neededOnLinux.has(each.name)) return true
     const release = releases.get(each.name)
     if (typeof release !== 'object' || !release.lacksLinuxWheels) return false
     // Many packages publish wheels only for systems without a compiler, and are built from source on Linux.
-    return release.sdist === undefined || reachedForSystem.includes(each)
+    return release.sdist === undefined || transitiveSystemDependencies.includes(each)
   }
   const found = new Set(installed.filter(isPlatformSpecific))
   // Also add the pure Python packages that depend on these. Their metadata is the same on every system. Additions are

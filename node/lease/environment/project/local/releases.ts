@@ -9,7 +9,7 @@ import { tryParseJson } from '../../../../core/text/json.ts'
 import { digestOfText } from '../../layer-names.ts'
 import type { ListedFile } from '../../package-index/pages.ts'
 import { type IndexUse, isPypi } from '../declared.ts'
-import { openServer, safeReason, withLogin } from '../fetch/downloads.ts'
+import { openServer, messageWithoutUrls, withLogin } from '../fetch/downloads.ts'
 import { isLinuxWheel, isOfVersion, isWheelForProviders } from '../fetch/release-files.ts'
 import type { Distribution } from './distributions.ts'
 
@@ -58,14 +58,14 @@ export async function findReleases(
   })
   if (pending.length === 0) return found
   using search = new ReleaseSearch(indexes, env)
-  const work = async (): Promise<void> => {
+  const runWorker = async (): Promise<void> => {
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const release = await search.find(next)
       found.set(next.name, release)
       if (typeof release !== 'string') cache.set(next.name, { installed: next.metadataSha256, release })
     }
   }
-  await Promise.all(Array.from({ length: MAX_CONCURRENT_LOOKUPS }, work))
+  await Promise.all(Array.from({ length: MAX_CONCURRENT_LOOKUPS }, runWorker))
   // Ignore write errors: a missing cache only slows down the next job.
   await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     .then(async () => await replaceFile(file, JSON.stringify(Object.fromEntries(cache)), { isDurable: false }))
@@ -119,7 +119,7 @@ class ReleaseSearch implements Disposable {
       return (await this.#servers[index]?.list(name, signal)) ?? []
     } catch (cause) {
       const host = URL.parse(this.#indexes[index]?.url ?? '')?.host || 'on this machine'
-      throw new Error(`the package index ${host} cannot be read: ${safeReason(cause)}`, { cause })
+      throw new Error(`the package index ${host} cannot be read: ${messageWithoutUrls(cause)}`, { cause })
     }
   }
 

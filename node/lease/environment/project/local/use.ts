@@ -2,15 +2,17 @@
 import { LayerError } from '../../errors.ts'
 import { isSupportedRay } from '../../packages/ray/declared-ray.ts'
 import { rulesOut } from '../../packages/version-ranges.ts'
-import { constraintsAmong, extrasAndMarker, nameIn, type ProjectFile } from '../declared.ts'
+import { constraintsAmong, extrasAndMarker, requirementName, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
-import { KNOWN_MODULES, provides } from '../program/python-modules.ts'
+import { KNOWN_MODULES, packageProvides } from '../program/python-modules.ts'
 import { dependenciesOnLinux, distributionsProviding, publicVersion, withDependencies } from './dependencies.ts'
 import { type Distributions, isProject, readDistributions } from './distributions.ts'
 import { isTooOld, type LocalEnvironment } from './environment.ts'
 import type { LocalPackages, LocalRequest } from './packages.ts'
 
-export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<LocalEnvironment, 'label' | 'python'> {
+export interface LocalEnvironmentUsage
+  extends Partial<Omit<LocalPackages, 'file'>>,
+    Pick<LocalEnvironment, 'label' | 'python'> {
   /** What the job takes from the local environment. */
   takes: 'all' | 'imports' | 'versions' | 'nothing'
   /** Packages that the program imports and the project does not declare. */
@@ -28,7 +30,7 @@ export interface LocalUse extends Partial<Omit<LocalPackages, 'file'>>, Pick<Loc
 /** `local` is absent if the local environment contributed nothing to `file`. */
 export interface LocalChoice {
   file: ProjectFile
-  local?: LocalUse
+  local?: LocalEnvironmentUsage
 }
 
 type Request = Omit<LocalRequest, 'all'>
@@ -44,9 +46,10 @@ export async function localPackages(request: Request, takes: 'all' | 'imports'):
   const all = readDistributions(environment)
   // Treat the environment as unrelated to the program if it lacks an imported module that providers preinstall, and
   // supplies none of the program's other imports.
-  const lacksBase = missingImports(all, needs).some((module) => KNOWN_MODULES.has(module))
-  const beyondBase = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
-  if (takes === 'imports' && lacksBase && distributionsProviding(all, beyondBase).length === 0) return { file: none }
+  const lacksPreinstalledModule = missingImports(all, needs).some((module) => KNOWN_MODULES.has(module))
+  const nonPreinstalledUses = [...needs.imports, ...needs.commands].filter((use) => !KNOWN_MODULES.has(use))
+  if (takes === 'imports' && lacksPreinstalledModule && distributionsProviding(all, nonPreinstalledUses).length === 0)
+    return { file: none }
   const { allInstalledPackages, importedPackages } = await import('./packages.ts')
   const { file, ...names } = await (takes === 'all' ? allInstalledPackages : importedPackages)({ ...request, all })
   return {
@@ -69,8 +72,8 @@ export async function withLocalVersions(
   const { environment, needs } = request
   if (isTooOld(environment)) return skipOldEnvironment(file, request)
   const all = readDistributions(environment)
-  const projectLines = linesOf(file, all, request.dir)
-  const addedLines = added.map((line) => ({ name: nameIn(line), line }))
+  const projectLines = requirementLinesOf(file, all, request.dir)
+  const addedLines = added.map((line) => ({ name: requirementName(line), line }))
   const declared = [...projectLines, ...addedLines]
   if (missingImports(all, needs).some((module) => isDeclared(projectLines, module))) return { file }
   const preferred = preferredVersions(all, [...declared, ...distributionsProviding(all, needs.outside)])
@@ -81,11 +84,11 @@ export async function withLocalVersions(
   if (Object.keys(preferred).length + replaced.length === 0) return { file }
   const versionLimits = [
     ...projectLines,
-    ...constraintsAmong(file.options).map((line) => ({ name: nameIn(line), line }))
+    ...constraintsAmong(file.options).map((line) => ({ name: requirementName(line), line }))
   ]
   const { label, python } = environment
   const differs = [...versionLimits, ...addedLines].some((each) => excludesInstalledVersion(each, all))
-  const local: LocalUse = {
+  const local: LocalEnvironmentUsage = {
     takes: 'versions',
     label,
     python,
@@ -101,10 +104,13 @@ export async function withLocalVersions(
   if (distributionsProviding(otherDistributions, uses).length === 0) return choice
   // The dependencies of a package that is missing locally, or installed in another version, are unknown. They could
   // conflict with an added package.
-  const unknown =
+  const mismatchedRequirement =
     projectLines.find(({ name }) => !all.has(name)) ?? versionLimits.find((each) => excludesInstalledVersion(each, all))
-  if (unknown !== undefined)
-    return { ...choice, local: { ...local, why: `it does not have the ${unknown.name} that the project declares` } }
+  if (mismatchedRequirement !== undefined)
+    return {
+      ...choice,
+      local: { ...local, why: `it does not have the ${mismatchedRequirement.name} that the project declares` }
+    }
   const imports = { ...needs, firmImports: uses, outside: uses, commands: new Set<string>() }
   return await withUndeclared(choice, { ...request, all: otherDistributions, needs: imports })
 }
@@ -115,7 +121,7 @@ function skipOldEnvironment(file: ProjectFile, { environment: { label, python },
 }
 
 /** Returns the local Ray version, if the program needs Ray and Swarm does not support that version. */
-function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalUse, 'oldRay'> {
+function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalEnvironmentUsage, 'oldRay'> {
   const version = all.get('ray')?.version
   return version !== undefined && firmImports.has('ray') && !isSupportedRay(version) ? { oldRay: version } : {}
 }
@@ -143,7 +149,7 @@ type RequirementLine = { name: string; line: string }
 /**
  * Lists the requirements of a file. If the project's dependencies are dynamic, reads them from its local installation.
  */
-function linesOf({ packages }: ProjectFile, all: Distributions, dir: string): RequirementLine[] {
+function requirementLinesOf({ packages }: ProjectFile, all: Distributions, dir: string): RequirementLine[] {
   const installed = [...all.values()].find((each) => isProject(each, dir))
   return packages.flatMap(({ name, line, folder, origin, isMention }): RequirementLine[] => {
     if (isMention === true || (folder === '.' && origin === undefined)) return []
@@ -169,7 +175,7 @@ function preferredVersions(all: Distributions, roots: ReadonlyArray<{ name: stri
 }
 
 function isDeclared(declared: readonly RequirementLine[], use: string): boolean {
-  return declared.some(({ name }) => provides(name, use))
+  return declared.some(({ name }) => packageProvides(name, use))
 }
 
 /** The modules that the program imports when it starts, and that the environment lacks. */

@@ -5,7 +5,7 @@ import { peekText } from '../../../../core/disk/text-file.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { PUBLIC_INDEX } from '../../packages/uv.ts'
 import { indexId } from '../../packages/optional-requirements.ts'
-import { type IndexUse, isPypi, isVendor, NO_SETS } from '../declared.ts'
+import { type IndexUse, isPypi, isVendor, MAIN_DEPENDENCIES_ONLY } from '../declared.ts'
 import { readPipLines } from '../pip-lines.ts'
 import { Sources, uvIndexesIn } from '../sources.ts'
 
@@ -43,7 +43,7 @@ async function requirementsIndexes(dir: string): Promise<IndexUse[]> {
   const text = globSync(['requirements*.txt', 'requirements/*.txt'], { cwd: dir })
     .flatMap((name) => peekText(join(dir, name)).match(/^\s*(-[if]|--(extra-)?index-url|--find-links).*/gm) ?? [])
     .join('\n')
-  const { indexUses = [] } = await readPipLines(text, dir, NO_SETS)
+  const { indexUses = [] } = await readPipLines(text, dir, MAIN_DEPENDENCIES_ONLY)
   return indexUses
 }
 

@@ -13,7 +13,7 @@ const MAX_FILE_BYTES = 2 ** 20
  * Returns the providers' preinstalled packages that the program may import, or undefined if it needs Ray.
  * @param listFiles lists the uploaded files. All of them are scanned if the command does not show which ones run.
  */
-export async function raylessImports(
+export async function preinstalledImportsWithoutRay(
   dir: string,
   { firmImports, imports, commands, startsUnseen }: ProgramNeeds,
   listFiles: () => Promise<string[]>

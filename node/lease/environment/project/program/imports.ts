@@ -143,8 +143,8 @@ class ImportScanner implements ProgramNeeds {
     const [first = ''] = words
     if (this.reach !== 'beside') this.commands.add(first)
     if (INSTALL_COMMAND.test(words.slice(0, 2).join(' '))) this.installs = true
-    const isCode = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
-    const isScannable = (word: string): boolean => (SCRIPT_PATH.test(word) && !/[*?{]/.test(word)) || isCode(word)
+    const isCodeFlag = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
+    const isScannable = (word: string): boolean => (SCRIPT_PATH.test(word) && !/[*?{]/.test(word)) || isCodeFlag(word)
     if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isScannable)) this.startsUnseen = true
     if (words.includes('unittest')) this.startsUnseen = true
     let program = basename(first)
@@ -221,9 +221,9 @@ class ImportScanner implements ProgramNeeds {
       isStarted ? 'named' : isGuarded(stripped, at, [FUNCTION]) ? 'lazy' : 'imported'
     for (const { 1: from, 2: members = '', 3: plain, index } of stripped.matchAll(IMPORT))
       this.#withReach(isGuarded(stripped, index, guards) ? 'optional' : unguardedReach(index), () => {
-        if (from === undefined) for (const name of namesIn(plain ?? '')) this.#scanModule(name, folder)
+        if (from === undefined) for (const name of parseImportList(plain ?? '')) this.#scanModule(name, folder)
         else if (from.startsWith('.')) this.#scanRelativeImport(from, members, folder)
-        else this.#scanModule(from, folder, namesIn(members))
+        else this.#scanModule(from, folder, parseImportList(members))
       })
     const rest = stripped.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
     if (RUNS_CODE.test(stripped) || /\bimport\s/.test(rest) || /\bimport\b.*\\\r?\n/.test(stripped))
@@ -250,7 +250,8 @@ class ImportScanner implements ProgramNeeds {
 
   #recordImport(module: string): void {
     if (this.reach !== 'beside') this.imports.add(module)
-    // The file may still be run, and the project may need a different version of this module than providers have.
+    // A file that is merely in the working directory (`beside`) may still be run, and the project may need a different
+    // version of this module than providers have.
     else if (module !== 'swarm' && module !== 'ray') this.startsUnseen = true
     if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
     if (REACHES.indexOf(this.reach) < REACHES.indexOf('lazy')) this.eagerImports.add(module)
@@ -277,7 +278,7 @@ class ImportScanner implements ProgramNeeds {
     const dots = /^\.+/.exec(from)?.[0].length ?? 1
     const root = join(folder, ...Array.from({ length: dots - 1 }, () => '..'))
     const base = from.slice(dots).replaceAll('.', '/')
-    for (const path of [...withParents(base), ...namesIn(members).map((name) => join(base, name))])
+    for (const path of [...withParents(base), ...parseImportList(members).map((name) => join(base, name))])
       this.#follow(join(root, path))
   }
 
@@ -312,7 +313,7 @@ function isGuarded(code: string, offset: number, guards: readonly RegExp[]): boo
 }
 
 /** Returns `a.b` and `d` for the import list `a.b as c, d`. */
-function namesIn(list: string): string[] {
+function parseImportList(list: string): string[] {
   return list
     .replaceAll(/#.*$/gm, '')
     .replaceAll(/[()\\]/g, ' ')

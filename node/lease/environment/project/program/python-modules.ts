@@ -105,7 +105,7 @@ const AFFIXES = /^python-|(-(py|python|cpu|gpu|binary|headless|cu\d+|cuda\d+x))+
  * @param name the normalized package name
  * @param use the module or command
  */
-export function provides(name: string, use: string): boolean {
+export function packageProvides(name: string, use: string): boolean {
   if (MODULE_BY_PACKAGE[name] === use || PACKAGES_PROVIDING.get(use)?.includes(name) === true) return true
   // Such as `standard-imghdr`, `pyasyncore` and `crypt-r`.
   if (REMOVED_MODULES.has(use) && name.split('-').some((part) => part === use || part === `py${use}`)) return true

@@ -11,7 +11,7 @@ import type { SandboxProcess } from '../../../../machine/privileged/verbs.ts'
 import { Reserved } from '../../private-fields.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
-import { Inside } from '../../../sandbox/spec.ts'
+import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
@@ -26,7 +26,7 @@ const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', Re
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
 const JOB_FILE_PATH = /\/(work|data|sent)\b/
 /** `prune --ci` keeps the wheels that uv built, and drops their sources and build requirements. */
-const PACK_SCRIPT = `${Inside.runtime}/bin/uv cache prune --ci --quiet --no-config --cache-dir "$0" && tar -cf "$0.tar" -C "$0" . && wc -c < "$0.tar"`
+const PACK_SCRIPT = `${SandboxPaths.runtime}/bin/uv cache prune --ci --quiet --no-config --cache-dir "$0" && tar -cf "$0.tar" -C "$0" . && wc -c < "$0.tar"`
 /** With `--ignore-zeros`, tar reads its input to the end, so that no write to it fails. */
 const UNPACK_SCRIPT = 'rm -rf "$0" && mkdir -p "$0" && tar --ignore-zeros -xf - -C "$0" || { rm -rf "$0"; exit 1; }'
 
@@ -37,7 +37,7 @@ export interface BuildCacheOptions
 
 export class BuildCache implements ResolutionCache, WheelCache {
   readonly #options: BuildCacheOptions
-  #project: string | undefined
+  #projectDigest: string | undefined
 
   constructor(options: BuildCacheOptions) {
     this.#options = options
@@ -55,8 +55,12 @@ export class BuildCache implements ResolutionCache, WheelCache {
     await this.#withEntry('resolution', async (store, key) => await store.add(key, bytes.length, Readable.from(bytes)))
   }
 
+  /**
+   * Keys cached wheels by this project digest instead of the requirements file's, so that the project's jobs share
+   * them.
+   */
   shareWheels(project: string): void {
-    this.#project = project
+    this.#projectDigest = project
   }
 
   async restoreWheels(lines: readonly string[], dir: string): Promise<boolean> {
@@ -89,8 +93,8 @@ export class BuildCache implements ResolutionCache, WheelCache {
   }
 
   /**
-   * Runs `work` with the store and cache key for `what`. Returns undefined if caching is disabled for this job or the
-   * cache fails; the job then builds from source.
+   * Runs `work` with the store and cache key for `what`, which is 'resolution' or the requirement lines of the wheels.
+   * Returns undefined if caching is disabled for this job or the cache fails; the job then builds from source.
    */
   async #withEntry<T>(what: unknown, work: (store: SetupResults, key: string) => Promise<T>): Promise<T | undefined> {
     const { info, layers, root, program, signal, emit } = this.#options
@@ -100,7 +104,7 @@ export class BuildCache implements ResolutionCache, WheelCache {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
       if (variables.some(([, value]) => JOB_FILE_PATH.test(value))) return undefined
       // A resolution depends on which packages the program needs.
-      const packages = what === 'resolution' ? undefined : this.#project
+      const packages = what === 'resolution' ? undefined : this.#projectDigest
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)
       // Other members can run code in this sandbox. Keying by members stops them from poisoning other jobs' builds.
       const members = info()?.members?.toSorted()

@@ -1,7 +1,7 @@
 /**
  * Compares the installed packages with those that the project declares. Runs after all installation steps and before
- * the program. Every member checks its own Python, and the lead writes all differences to the log, where the requester
- * reads them.
+ * the program. Every member checks its own Python, and the lead (`info().driver`) writes all differences to the log,
+ * where the requester reads them.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -19,13 +19,13 @@ import {
   LOST_CONDA,
   unchecked
 } from '../../../environment/check/declarations.ts'
-import { atMost, differencesOf, Findings, strictDetail } from '../../../environment/check/findings.ts'
+import { truncateDifferences, differencesOf, Findings, strictDetail } from '../../../environment/check/findings.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { CHANGES_NOTE } from '../../../environment/layer-names.ts'
 import { parseRequirements } from '../../../environment/packages/requirements.ts'
 import { optionalRequirementsIn } from '../../../environment/packages/optional-requirements.ts'
-import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
-import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import { MANAGED_ONLY_FLAGS } from '../../../environment/startup-files.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import { type PrivateFields, Reserved } from '../../private-fields.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
@@ -36,9 +36,9 @@ const PROGRESS_LINE = 'checking the packages'
 const TIMEOUT_MS = 120_000
 const REQUEST_TIMEOUT_MS = 15_000
 const MAX_RESPONSE_BYTES = 1024 * 1024
-/** The requester reads the list from the start of the log. */
+/** Limits the list, because the requester reads it only from the start of the log. */
 const MAX_LOGGED_DIFFERENCES = 200
-const MAX_CHARS = 300
+const MAX_DIFFERENCE_CHARS = 300
 
 export interface LeaseCheckOptions
   extends Pick<LeaseContext, 'self' | 'root' | 'folder' | 'effect' | 'info' | 'signal' | 'timeStep'>,
@@ -67,7 +67,8 @@ export class LeaseCheck {
   }
 
   /**
-   * Runs the check. For a strict job with differences, returns the error to fail it with. Rejects if the lease stops.
+   * Runs the check. If the job is strict (it allows no differences) and there are some, returns the error to fail it
+   * with. Rejects if the lease stops.
    */
   async run(): Promise<LayerError | undefined> {
     const { info, program, signal } = this.#options
@@ -84,7 +85,7 @@ export class LeaseCheck {
 
   /** Tells the requester that the list of differences will follow the setup script's output. */
   async announce(): Promise<void> {
-    if (await this.#followsSetup()) this.#options.preparation.note(CHECK_PENDING)
+    if (await this.#reportsAfterSetup()) this.#options.preparation.note(CHECK_PENDING)
   }
 
   /** The lead adds the differences of all members to the log. Call it once they have run their checks. */
@@ -96,8 +97,11 @@ export class LeaseCheck {
       : network.members.filter(({ peer }) => peer === self)
     const lists = await Promise.all(
       queriedMembers.map(async ({ peer, rank, address }) => {
-        const failed = (): string[] => [unchecked('the packages', 'the provider did not answer')]
-        return { rank, list: peer === self ? this.#differences : await this.#fetchDifferences(address).catch(failed) }
+        const unreachableNotice = (): string[] => [unchecked('the packages', 'the provider did not answer')]
+        return {
+          rank,
+          list: peer === self ? this.#differences : await this.#fetchDifferences(address).catch(unreachableNotice)
+        }
       })
     )
     signal.throwIfAborted()
@@ -106,10 +110,10 @@ export class LeaseCheck {
       const ranks = checked.flatMap(({ rank, list }) => (list?.includes(difference) ? `rank ${rank}` : []))
       return ranks.length === checked.length ? difference : `${difference}, on ${ranks.join(', ')}`
     })
-    const lines = atMost(all, MAX_LOGGED_DIFFERENCES)
+    const lines = truncateDifferences(all, MAX_LOGGED_DIFFERENCES)
     for (const line of this.#lacksDeclarations && lines.length > 0 ? [lines.join('; ')] : lines)
       preparation.note(CHANGES_NOTE + line)
-    if (await this.#followsSetup()) preparation.note(CHECK_DONE)
+    if (await this.#reportsAfterSetup()) preparation.note(CHECK_DONE)
   }
 
   get #isStrict(): boolean {
@@ -121,7 +125,7 @@ export class LeaseCheck {
     return info()?.requirements !== undefined || (await program.fields()).declared !== undefined
   }
 
-  async #followsSetup(): Promise<boolean> {
+  async #reportsAfterSetup(): Promise<boolean> {
     const { self, info } = this.#options
     return info()?.hasSetup === true && info()?.driver === self && (await this.#mayDiffer())
   }
@@ -132,8 +136,8 @@ export class LeaseCheck {
     const isConda = needsConda(info() ?? {})
     this.#lacksDeclarations = sentDeclarations === undefined
     const declared = { ...sentDeclarations }
-    // The requester translated the conda file's package names for jobs that get wheels instead. A conda job skips them
-    // and checks the pip section.
+    // The requester translates a conda file's package names to PyPI names, in case the job falls back to wheels. A job
+    // that does use conda skips those, and checks only the file's pip section.
     if (isConda && sentDeclarations !== undefined)
       declared.files = [
         ...(sentDeclarations.files ?? []).filter(({ from }) => !/\.ya?ml$/.test(from)),
@@ -179,7 +183,7 @@ export class LeaseCheck {
   async #inspect(declared: Declarations): Promise<Findings> {
     const { preparation, root } = this.#options
     const command = {
-      argv: [root + RUNTIME_PYTHON, ...MANAGED_ONLY, `${root}${Inside.swarm}/_swarm_check.py`],
+      argv: [root + RUNTIME_PYTHON, ...MANAGED_ONLY_FLAGS, `${root}${SandboxPaths.swarm}/_swarm_check.py`],
       env: { [Reserved.declared]: encodeDeclarations(declared) },
       timeoutMs: TIMEOUT_MS
     }
@@ -205,5 +209,5 @@ export class LeaseCheck {
 }
 
 function oneLine(text: string): string {
-  return text.replaceAll(/\s+/g, ' ').slice(0, MAX_CHARS)
+  return text.replaceAll(/\s+/g, ' ').slice(0, MAX_DIFFERENCE_CHARS)
 }

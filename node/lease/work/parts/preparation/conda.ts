@@ -1,6 +1,7 @@
 /**
- * Installs a job's conda environment inside its sandbox, with `node/python/_swarm_conda`. The lead solves it, and the
- * other members install the lead's solution. With a `pixi.lock`, each member takes the solution from there.
+ * Installs a job's conda environment inside its sandbox, with `node/python/_swarm_conda`. The lead (`info().driver`)
+ * solves it, and the other members install the lead's solution. With a `pixi.lock`, each member takes the solution from
+ * there. Routes on `jobApi.own` serve this member's sandbox, and those on `jobApi.mesh` serve the other members.
  */
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -12,9 +13,9 @@ import { CondaChannel } from '../../../environment/conda/channel.ts'
 import type { CondaSpec } from '../../../environment/conda/spec.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import { condaForgeUrl, RATTLER } from '../../../environment/standalone.ts'
-import { MANAGED_ONLY } from '../../../environment/startup-files.ts'
+import { MANAGED_ONLY_FLAGS } from '../../../environment/startup-files.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
-import { Inside } from '../../../sandbox/spec.ts'
+import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { decodeFields } from '../../private-fields.ts'
@@ -71,7 +72,7 @@ export class LeaseConda {
     conda.url ??= await condaForgeUrl(join(this.#options.folder, 'rattler'), deadline)
     const channel = new CondaChannel({ ...conda, url: conda.url })
     jobApi.own.add(channel)
-    const job: Input = {
+    const installerInput: Input = {
       ...spec,
       env,
       rattler: RATTLER,
@@ -79,14 +80,14 @@ export class LeaseConda {
       members: network.members.length
     }
     try {
-      job['solution'] = await this.#runAfterLead('solve', job, channel)
-      await this.#run('install', job, channel)
+      installerInput['solution'] = await this.#runAfterLead('solve', installerInput, channel)
+      await this.#run('install', installerInput, channel)
     } finally {
       channel.close()
     }
-    if (spec.lock !== undefined) await this.#run('pypi', job)
-    if (spec.pip.some((line) => !line.startsWith('--'))) await this.#runAfterLead('pip', job)
-    const { variables, changes, notes } = Activation.parse(await this.#run('activate', job))
+    if (spec.lock !== undefined) await this.#run('pypi', installerInput)
+    if (spec.pip.some((line) => !line.startsWith('--'))) await this.#runAfterLead('pip', installerInput)
+    const { variables, changes, notes } = Activation.parse(await this.#run('activate', installerInput))
     program.activate(variables)
     if (spec.replaced.length > 0) changes.unshift(`packages of conda-forge instead of ${spec.replaced.join(', ')}`)
     check.add(changes)
@@ -139,9 +140,9 @@ export class LeaseConda {
     })
     const doing = PHASES[phase]
     const argv = [
-      `${root}${Inside.runtime}/bin/python`,
-      ...MANAGED_ONLY,
-      `${root}${Inside.swarm}/_swarm_conda/main.py`,
+      `${root}${SandboxPaths.runtime}/bin/python`,
+      ...MANAGED_ONLY_FLAGS,
+      `${root}${SandboxPaths.swarm}/_swarm_conda/main.py`,
       phase
     ]
     const env = phase === 'activate' ? {} : indexVariables()

@@ -9,7 +9,7 @@ import { AwakeTimer } from '../../../../machine/privileged/host/awake.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import type { DriverExit } from '../../../runtime/driver.ts'
 import type { RayNode } from '../../../runtime/lease.ts'
-import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseFiles } from '../files.ts'
 import type { LeaseProgram } from '../program.ts'
@@ -27,7 +27,7 @@ const markBuiltCommand = (root: string): string[] => [
   '-I',
   '-S',
   '-c',
-  `import sys; sys.path.append('${root}${Inside.swarm}'); from _swarm_files import changes; changes.mark_built()`
+  `import sys; sys.path.append('${root}${SandboxPaths.swarm}'); from _swarm_files import changes; changes.mark_built()`
 ]
 
 type Variables = Readonly<Record<string, string>>
@@ -130,7 +130,7 @@ export class LeasePreparation {
     await writeFile(logFile, '', { mode: 0o600 })
     const surroundings = await program.surroundings()
     const env = { ...surroundings.env, ...command.env }
-    // Stopping the lease kills every process that `startDriver` has started, including this one.
+    // `startDriver` starts any process in the sandbox. Stopping the lease kills all of them, including this one.
     const running = await ray.startDriver({ ...surroundings, argv, env, logFile, ...(cwd && { cwd }) })
     let timedOut: Pick<CommandResult, 'code' | 'summary'> | undefined
     using _ = new AwakeTimer(() => {

@@ -7,7 +7,7 @@ import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { PROJECT_NOTE } from '../../../environment/layer-names.ts'
 import { lastLines } from '../../../runtime/tail.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
-import { Inside, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
+import { SandboxPaths, RUNTIME_PYTHON } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts } from '../parts.ts'
 import { decodeFields } from '../../private-fields.ts'
@@ -17,9 +17,9 @@ const installCommand = (root: string): string[] => [
   root + RUNTIME_PYTHON,
   '-I',
   '-S',
-  `${root}${Inside.swarm}/_swarm_project.py`,
-  `${root}${Inside.runtime}/bin/uv`,
-  `${root}${Inside.environment}/bin/python`
+  `${root}${SandboxPaths.swarm}/_swarm_project.py`,
+  `${root}${SandboxPaths.runtime}/bin/uv`,
+  `${root}${SandboxPaths.environment}/bin/python`
 ]
 
 /** The installation times out early enough for the attempt to continue without the project. */
@@ -36,8 +36,8 @@ const VERSION_VARIABLES = [
   'PBR_VERSION'
 ]
 
-const Build = z.object({ failure: z.object({ summary: z.string(), lastLines: z.array(z.string()) }).optional() })
-type Build = z.infer<typeof Build>
+const BuildResult = z.object({ failure: z.object({ summary: z.string(), lastLines: z.array(z.string()) }).optional() })
+type BuildResult = z.infer<typeof BuildResult>
 
 export interface LeaseProjectOptions
   extends Pick<LeaseContext, 'self' | 'root' | 'info' | 'signal'>,
@@ -48,7 +48,7 @@ export interface LeaseProjectOptions
 /** Most programs work without their project being installed, so a failure is only logged and the job continues. */
 export class LeaseProject implements PreparationStep {
   readonly #options: LeaseProjectOptions
-  #build: Build | undefined
+  #build: BuildResult | undefined
 
   constructor(options: LeaseProjectOptions) {
     this.#options = options
@@ -75,7 +75,10 @@ export class LeaseProject implements PreparationStep {
     this.#build = code === 0 ? {} : { failure: { summary, lastLines: await lastLines(logFile) } }
   }
 
-  /** On the lead, writes all members' build failures to the top of the log. Call it once they are ready. */
+  /**
+   * On the lead (`info().driver`), writes all members' build failures to the top of the log. Call it once they are
+   * ready.
+   */
   async report(): Promise<void> {
     const { self, info, network, preparation, signal } = this.#options
     if (this.#build === undefined || info()?.driver !== self) return
@@ -96,11 +99,13 @@ export class LeaseProject implements PreparationStep {
     preparation.note(lines.join('\n').replaceAll('\n', `\n${NOTE}  `))
   }
 
-  async #fetchBuildResult(address: string): Promise<Build> {
+  async #fetchBuildResult(address: string): Promise<BuildResult> {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const memberResponse = await this.#options.jobApi.agent.ask(address, { method: 'GET', path: '/project', signal })
     using _ = { [Symbol.dispose]: () => release(memberResponse) }
     if (memberResponse.statusCode !== 200) throw new Error(`status ${memberResponse.statusCode}`)
-    return Build.parse(JSON.parse(Buffer.from(await new ByteReader(memberResponse).all(MAX_RESPONSE_BYTES)).toString()))
+    return BuildResult.parse(
+      JSON.parse(Buffer.from(await new ByteReader(memberResponse).all(MAX_RESPONSE_BYTES)).toString())
+    )
   }
 }

@@ -6,7 +6,7 @@ import type { DriverExit, DriverOptions } from '../../../runtime/driver.ts'
 import { Feature } from '../../../../../protocol/fit/features.ts'
 import { recorderSpec, SetupRecorder } from '../../../runtime/setup-recorder.ts'
 import { indexVariables } from '../../../sandbox/index-variables.ts'
-import { Inside } from '../../../sandbox/spec.ts'
+import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
@@ -16,7 +16,7 @@ import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
  * The script's `$TMPDIR`, where pip and uv unpack. It is on disk, since /tmp is limited to a small share of the job's
  * memory.
  */
-const SCRATCH_DIR = `${Inside.ray}/.setup-tmp`
+const SCRATCH_DIR = `${SandboxPaths.ray}/.setup-tmp`
 /**
  * Runs the script with bash, or with sh since many images have no bash. Then symlinks the script's temporary files into
  * /tmp, so that the program finds them in its own `$TMPDIR`.
@@ -26,7 +26,10 @@ if command -v bash >/dev/null; then bash -e -o pipefail -c "$1" setup; else /bin
 for path in ${root}${SCRATCH_DIR}/* ${root}${SCRATCH_DIR}/.[!.]*; do
   [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
-/** The job API routes whose responses are covered by the cache key. */
+/**
+ * The job API routes whose responses are covered by the cache key. If the script uses any other, its result is not
+ * cached.
+ */
 const COVERED_ROUTES = ['/pypi', '/data']
 
 export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>
@@ -35,6 +38,7 @@ export interface SetupScriptOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'ray' | 'privileged' | 'layers'>,
     Pick<LeaseParts, 'program' | 'network' | 'jobApi'> {
+  /** Resolves with the lock file of the job's Python environment. */
   lock: () => Promise<string>
   /** Whether the requester has opened a shell here. */
   wasEntered: () => boolean
@@ -82,6 +86,7 @@ export class SetupScript {
     return undefined
   }
 
+  /** Builds the script's command. `own` holds default variables for this process, which `env` overrides. */
   async #command(): Promise<DriverOptions> {
     const { program, network, self, root, logFile } = this.#options
     const { script, inputs } = this.#setup
@@ -91,13 +96,13 @@ export class SetupScript {
     )
     return {
       argv: ['/bin/sh', '-c', shellScript(root), 'setup', script],
-      cwd: Inside.work,
+      cwd: SandboxPaths.work,
       logFile,
       headAddress,
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !omittedVariables.includes(name))),
       own: {
         ...indexVariables(),
-        // Their caches would double the size of the result.
+        // The caches of pip and uv would double the size of the cached result.
         PIP_NO_CACHE_DIR: '1',
         UV_NO_CACHE: '1',
         TMPDIR: root + SCRATCH_DIR,
@@ -122,7 +127,8 @@ export class SetupScript {
   /** The cache, or the reason why this job cannot use it. */
   #cache(): SetupResults | string {
     const { info, effect, layers, root } = this.#options
-    // Installed files often contain their own absolute path.
+    // In a sandbox without mounts, paths have a per-job prefix (`root`). Installed files often contain their own
+    // absolute path, so another job could not reuse them.
     if (root !== '') return 'each job has other paths on this provider'
     if (info()?.forgets === true) return 'the job has --forget'
     if (info()?.features?.includes(Feature.volumes) === true) return 'the script can use a --volume, whose files change'

@@ -1,7 +1,7 @@
 /**
- * Delays the program until the job's setup script has succeeded on all members. The script runs after the Started
- * message, as the first part of the program, so it is billed and counts towards the time limit. Members without a
- * program of their own start it when the lead first polls their progress.
+ * Delays the program until the job's setup script has succeeded on all members. The script runs after the protocol's
+ * Started message, as the first part of the program, so it is billed and counts towards the time limit. Members that do
+ * not run the program themselves start the script when the lead first polls their progress.
  */
 import { appendFile, open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -55,7 +55,7 @@ export class LeaseSetup {
   wasEntered = false
   readonly #options: LeaseSetupOptions
   readonly #logFile: string
-  readonly #lost = new Set<PeerId>()
+  readonly #lostPeers = new Set<PeerId>()
   #running: Promise<void> | undefined
   #result: { failure: SetupFailure | undefined; logBytes: number } | undefined
 
@@ -95,14 +95,14 @@ export class LeaseSetup {
     // With `--per-node`, each member has its own log and reports its own failure.
     const followed = info()?.isPerNode === true ? members.filter(({ peer }) => peer === self) : members
     const failed = Promise.withResolvers<Outcome>()
-    const all = followed.map(async (member) => {
+    const followers = followed.map(async (member) => {
       const failure = await this.#follow(member, logFile, followed.length > 1 ? rankPrefix(member) : '')
       if (failure !== undefined) failed.resolve(outcomeOf(failure, member.peer))
     })
-    const outcome = await Promise.race([failed.promise, Promise.all(all).then(() => undefined)])
+    const outcome = await Promise.race([failed.promise, Promise.all(followers).then(() => undefined)])
     if (outcome !== undefined) return outcome
-    const awaited = info()?.isReplacement === true ? [] : members
-    for (const member of awaited) if (!followed.includes(member)) await this.#waitForSuccess(member)
+    const awaitedMembers = info()?.isReplacement === true ? [] : members
+    for (const member of awaitedMembers) if (!followed.includes(member)) await this.#waitForSuccess(member)
     await this.#options.check.report()
     // Write the notes that the package check and the checkpoint restore have added.
     await files.beginLog(logFile)
@@ -111,7 +111,7 @@ export class LeaseSetup {
 
   /** Stops waiting for a lost member. An elastic job continues without it. */
   lost(peer: PeerId): void {
-    this.#lost.add(peer)
+    this.#lostPeers.add(peer)
   }
 
   /** Resolves once the lease's stop has ended the script. */
@@ -146,7 +146,7 @@ export class LeaseSetup {
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
-    const hasMarks = decodeFields(await this.#options.program.fetchEnv()).marksStderr
+    const marksStderr = decodeFields(await this.#options.program.fetchEnv()).marksStderr
     for (let from = 0; ; ) {
       const { output, isOver, failure } = await this.#fetchProgress(member, from)
       if (isOver) return failure
@@ -154,7 +154,7 @@ export class LeaseSetup {
       from += output.length
       const lines = output.replace(/\n$/, '').split('\n')
       const bytes = Buffer.from(lines.map((line) => `${prefix}${line}\n`).join(''), 'latin1')
-      await appendFile(logFile, hasMarks ? markAsStderr(bytes) : bytes)
+      await appendFile(logFile, marksStderr ? markAsStderr(bytes) : bytes)
       if ((await stat(logFile)).size > MAX_LOG_BYTES)
         return {
           code: null,
@@ -179,7 +179,7 @@ export class LeaseSetup {
     const { self, jobApi, signal } = this.#options
     signal.throwIfAborted()
     if (peer === self) return await this.#progress(from)
-    while (!this.#lost.has(peer)) {
+    while (!this.#lostPeers.has(peer)) {
       try {
         const memberResponse = await jobApi.agent.ask(address, {
           method: 'GET',

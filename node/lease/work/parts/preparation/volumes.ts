@@ -1,11 +1,14 @@
-/** Mounts a job's volumes on this member. */
+/**
+ * Mounts a job's volumes on this member: the named ones that the user requested, and the default one for ~/.cache,
+ * which is marked by `defaultFor`.
+ */
 import { hasAbility } from '../../../../machine/privileged/abilities.ts'
 import type { JobVolume } from '../../../../../protocol/market/volumes.ts'
 import { settleWithin } from '../../../../core/waiting.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
 import type { VolumeDirectory } from '../../../volumes/directory.ts'
 import { VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
-import { mountPath, overlap, volumesProblem } from '../../../volumes/spec.ts'
+import { mountPath, pathsOverlap, volumesProblem } from '../../../volumes/spec.ts'
 import { cacheVariables } from '../../../volumes/variables.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
@@ -41,7 +44,7 @@ export class LeaseVolumes {
     return cacheVariables(mountPath(path, env['HOME']), defaultFor, env)
   }
 
-  /** Call it after the builds, whose results must not depend on a volume. */
+  /** Mounts the named volumes. Call it after packages are built, since build results must not depend on a volume. */
   async mountNamed(): Promise<void> {
     const named = (await this.#options.program.volumes()).filter(({ defaultFor }) => defaultFor === undefined)
     if (named.length === 0) return
@@ -64,14 +67,15 @@ export class LeaseVolumes {
       )
   }
 
-  /** Call it after the setup script, whose cached result must not depend on a volume. */
+  /** Mounts the default volume. Call it after the setup script, whose cached result must not depend on a volume. */
   async mountDefault(): Promise<void> {
     const { program, files, signal } = this.#options
     const defaultVolume = await this.#defaultVolume()
     if (defaultVolume?.defaultFor === undefined) return
     const { resolve, env } = await this.#layout()
     const path = resolve(defaultVolume.path)
-    if (volumesProblem([defaultVolume], resolve) || this.#mounted.some((other) => overlap(other.path, path))) return
+    if (volumesProblem([defaultVolume], resolve) || this.#mounted.some((other) => pathsOverlap(other.path, path)))
+      return
     try {
       await this.#mount(defaultVolume.name, path)
       program.addVariables(cacheVariables(path, defaultVolume.defaultFor, env))

@@ -4,15 +4,15 @@ import { isWithin } from '../../host/within.ts'
 
 export type Access = 'read' | 'write'
 
-/** In `host/`, which the node cannot see. */
+/** The socket for grant requests. It is in the data directory's `host/` folder, which the node cannot see. */
 export const SOCKET_NAME = 'grants.sock'
 
 /** The owner of grants that were added manually with `swarm grant add`. */
 export const MANUAL_GRANT_OWNER = 'swarm grant'
 
 /**
- * In a grant, root's files belong to the node, and those of user N to this uid + N. That is the uid range of jobs,
- * where the node's capabilities apply. `mounts.py` has the same number.
+ * Grants are ID-mapped mounts: root's files appear to belong to the node, and those of user N to this uid + N. That is
+ * the uid range of jobs, where the node's capabilities apply. `mounts.py` has the same number.
  */
 export const UID_SHIFT = 0x70000000
 
@@ -32,16 +32,20 @@ export interface Grant {
   /** The symlinks that were followed from the requested path, mapped to their targets. */
   links: Record<string, string>
   access: Access
+  /** A label for what the grant is held for. An owner's grants are released together. */
   owner: string
   endsAt?: number | undefined
-  /** For a brief grant, the client process. The grant ends at the latest when that process exits. */
+  /** For a grant requested with `isBrief`, the client process. The grant ends at the latest when that process exits. */
   holder?: ProcessId | undefined
 }
 
 export type GrantRequest =
   | { type: 'list' }
   | { type: 'add'; owner: string; wanted: RequestedGrant[]; pid: number; endsAt?: number | undefined }
-  /** Ends an owner's grants. If `heir` is given, it becomes the new owner of those that are not brief. */
+  /**
+   * Ends an owner's grants. If `heir` is given, it becomes the new owner of those that were not requested with
+   * `isBrief`.
+   */
   | { type: 'release'; owner: string; heir?: Pick<Grant, 'owner' | 'endsAt'> | undefined }
   | { type: 'remove'; path: string }
 

@@ -1,6 +1,6 @@
 /**
- * Detects changes to granted paths on the host. It runs `stat` in a child process, since a thread that is stuck on NFS
- * cannot be killed.
+ * Detects changes to the host paths that are granted to a confined node. It runs `stat` in a child process, since a
+ * thread that is stuck on NFS cannot be killed.
  */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,9 +1,12 @@
-/** Mounts grants in a node's namespace. `mounts.py` does the work, since Node cannot make these system calls. */
+/**
+ * Mounts grants, the host paths that a confined node may access, in the node's mount namespace. `mounts.py` does the
+ * work, since Node.js cannot make these system calls.
+ */
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { TOOL_ENVIRONMENT } from '../../host/command.ts'
-import { identify, isAlive, type ProcessId, signalProcess } from '../../host/process-table.ts'
+import { identifyProcess, isAlive, type ProcessId, signalProcess } from '../../host/process-table.ts'
 import type { Grant } from './grant.ts'
 
 export const MOUNT_PROGRAM = fileURLToPath(new URL('./mounts.py', import.meta.url))
@@ -23,11 +26,11 @@ export class Mounts {
   readonly #node: ProcessId | undefined
   readonly #closed = new AbortController()
   /** State that `mounts.py` needs between its runs. */
-  #mounted: unknown = {}
+  #helperState: unknown = {}
 
   constructor(options: MountOptions) {
     this.#options = options
-    this.#node = identify(options.nodePid)
+    this.#node = identifyProcess(options.nodePid)
   }
 
   close(): void {
@@ -46,11 +49,11 @@ export class Mounts {
       ...options,
       signal: this.#closed.signal
     })
-    const input = JSON.stringify({ pid, uid, grants, create, mounted: this.#mounted })
+    const input = JSON.stringify({ pid, uid, grants, create, mounted: this.#helperState })
     running.child.stdin?.on('error', () => {}).end(input)
     try {
       const result = JSON.parse((await running).stdout) as { mounted: unknown; problems: Record<string, string> }
-      this.#mounted = result.mounted
+      this.#helperState = result.mounted
       return result.problems
     } catch (error) {
       // `mounts.py` pauses the node, and may have died before resuming it.

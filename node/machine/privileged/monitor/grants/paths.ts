@@ -1,11 +1,11 @@
-/** Decides which paths may be granted, and resolves their symlinks. */
+/** Decides which host paths may be granted to a confined node, and resolves their symlinks. */
 import { readFileSync, readlinkSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { isWithin } from '../../host/within.ts'
 import { type Grant, grantCommand, type RequestedGrant } from './grant.ts'
 
 const MAX_LINKS = 40
-/** A read-only mount does not keep the node from connecting to the sockets in these. */
+/** System directories that are never granted, even read-only: the node could still connect to the sockets in them. */
 const FORBIDDEN_PATHS = /^\/(?:(?:tmp|var|var\/tmp)?$|(?:proc|sys|dev(?!\/shm\/)|run(?!\/media\/))(?:\/|$))/
 /** Root runs programs from these directories. */
 const READ_ONLY_PATHS =
@@ -67,7 +67,10 @@ export function forbiddenGrantReason(
   return undefined
 }
 
-/** Why this resolved path can be granted only manually, with `swarm grant add`, or undefined. */
+/**
+ * Why this resolved path can be granted only manually, with `swarm grant add`, or undefined. `namedIn` is the file that
+ * refers to the path, if the user did not name it directly.
+ */
 export function manualOnlyReason(
   { path, access, namedIn }: RequestedGrant,
   untrusted: readonly string[]

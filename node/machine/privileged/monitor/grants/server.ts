@@ -1,4 +1,7 @@
-/** Serves grant requests from commands that run as root: one JSON request and one JSON response per connection. */
+/**
+ * Serves requests to grant host paths to a confined node. They come from commands that run as root: one JSON request
+ * and one JSON response per connection.
+ */
 import { once } from 'node:events'
 import { chown, open, rm } from 'node:fs/promises'
 import { createServer, type Socket } from 'node:net'
@@ -7,7 +10,10 @@ import { type GrantOptions, GrantTable } from './table.ts'
 
 const SWEEP_INTERVAL_MS = 10_000
 const REQUEST_TIMEOUT_MS = 30_000
-/** No grant maps this uid, so the socket stays out of reach of another node that is granted a directory above it. */
+/**
+ * The socket's owner. Grants are ID-mapped mounts, and this UID is never mapped. So another node cannot reach the
+ * socket, even if it is granted a directory above it.
+ */
 const SOCKET_UID = 0x7ffffffe
 
 /** Restores the saved grants, and then listens. The mounts end with the node's namespace. */

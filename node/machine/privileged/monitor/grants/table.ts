@@ -1,8 +1,11 @@
-/** The grants of one node. They are saved in `host/`, since jobs outlive a restart. */
+/**
+ * The grants of one confined node: the host paths that it may access. They are saved in `host/`, since jobs outlive a
+ * restart.
+ */
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { open, rename, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { identify, isAlive } from '../../host/process-table.ts'
+import { identifyProcess, isAlive } from '../../host/process-table.ts'
 import { isWithin } from '../../host/within.ts'
 import { MANUAL_GRANT_OWNER, covers, type Grant, type GrantRequest } from './grant.ts'
 import { hostState } from './host-state.ts'
@@ -18,7 +21,7 @@ export interface GrantOptions extends MountOptions {
 
 interface SavedGrants {
   grants: Grant[]
-  /** The directories that the node has ever been able to write. */
+  /** The directories that the node has ever been able to write. Symlinks in them are untrusted. */
   written: string[]
 }
 
@@ -52,8 +55,9 @@ export class GrantTable {
   async restore(): Promise<void> {
     const { grants } = this.#saved
     if (grants.length === 0) return
-    // The data directory may have moved.
-    await this.#set(
+    // Check the grants again, since the data directory may have moved. Grants that are tied to a client process
+    // (`holder`) are not restored.
+    await this.#saveAndMount(
       grants.filter((grant) => !grant.holder && !forbiddenGrantReason(grant, this.#dataDir, this.#rootPrograms))
     )
   }
@@ -68,7 +72,7 @@ export class GrantTable {
       mountedState === undefined ||
       grants.some((grant) => hasEnded(grant) || mountedState.get(grant.path) !== state.get(grant.path))
     )
-      await this.#set(grants)
+      await this.#saveAndMount(grants)
   }
 
   /** Makes the current call and all later ones fail instead of mounting. */
@@ -87,7 +91,7 @@ export class GrantTable {
         heir && !grant.holder ? { ...grant, endsAt: undefined, ...heir } : []
       )
       if (ownerGrants.length > 0)
-        await this.#set([...grants.filter((grant) => grant.owner !== owner), ...inheritedGrants])
+        await this.#saveAndMount([...grants.filter((grant) => grant.owner !== owner), ...inheritedGrants])
     } else await this.sweep()
     return this.#saved.grants
   }
@@ -112,13 +116,13 @@ export class GrantTable {
         forbiddenGrantReason(resolved, this.#dataDir, this.#rootPrograms) ??
         (isAllowed ? undefined : manualOnlyReason(resolved, untrusted))
       if (problem !== undefined) throw new Error(problem)
-      const holder = grant.isBrief === true ? (identify(pid) ?? identify(process.pid)) : undefined
+      const holder = grant.isBrief === true ? (identifyProcess(pid) ?? identifyProcess(process.pid)) : undefined
       return [{ path, links, access, owner, endsAt, holder }]
     })
-    const problems = await this.#set([...previous.grants, ...added], writablePathsOf(added))
+    const problems = await this.#saveAndMount([...previous.grants, ...added], writablePathsOf(added))
     const failed = added.find(({ path }) => problems[path] !== undefined)
     if (failed === undefined) return
-    await this.#set(previous.grants)
+    await this.#saveAndMount(previous.grants)
     throw new Error(`${failed.path} cannot be granted to the confined node: ${problems[failed.path]}`)
   }
 
@@ -127,7 +131,7 @@ export class GrantTable {
     const path = grants.some((one) => one.path === requestedPath) ? requestedPath : resolveLinks(requestedPath).path
     const isRemoved = (one: Grant): boolean => isWithin(one.path, path) || one.owner === `${MANUAL_GRANT_OWNER} ${path}`
     if (!grants.some(isRemoved)) throw new Error(`there is no grant at or below ${path}: see \`sudo swarm grant list\``)
-    const problems = await this.#set(grants.filter((one) => !isRemoved(one)))
+    const problems = await this.#saveAndMount(grants.filter((one) => !isRemoved(one)))
     const stuck = Object.keys(problems).find((one) => isWithin(one, path))
     if (stuck !== undefined) throw new Error(`the node still sees ${stuck}: ${problems[stuck]}`)
   }
@@ -136,7 +140,7 @@ export class GrantTable {
    * Saves the grants, then mounts them. In this order, a crash cannot leave a directory that the node could write
    * recorded as trusted.
    */
-  async #set(all: readonly Grant[], create: string[] = []): Promise<Record<string, string>> {
+  async #saveAndMount(all: readonly Grant[], create: string[] = []): Promise<Record<string, string>> {
     const keyOf = ({ endsAt: _, ...grant }: Grant): string => JSON.stringify(grant)
     const latest = new Map(
       all.toSorted((a, b) => (a.endsAt ?? 0) - (b.endsAt ?? 0)).map((grant) => [keyOf(grant), grant])

@@ -1,8 +1,8 @@
 /**
- * Sends responses from the monitor to the node over Node's IPC channel, used in that direction only. It is the only way
- * to pass sockets, but its reader trusts the child: it buffers lines of any length, throws on bad JSON, obeys `NODE_`
- * messages and accepts descriptors. So the reader is stopped here. Node has no public API for that; all code that
- * relies on its internals is in this file.
+ * Sends responses from the monitor to the confined Swarm node over the Node.js IPC channel, used in that direction
+ * only. It is the only way to pass sockets, but its reader trusts the child: it buffers lines of any length, throws on
+ * bad JSON, obeys `NODE_` messages and accepts descriptors. So the reader is stopped here. Node.js has no public API
+ * for that; all code that relies on its internals is in this file.
  */
 import type { ChildProcess } from 'node:child_process'
 import { readSync } from 'node:fs'
@@ -41,7 +41,8 @@ export class ResponseChannel {
     return new Promise((resolve) => {
       if (!this.#child.connected) return resolve()
       this.#child.send(pack(response) as object, handle as Socket | undefined, () => resolve())
-      // Node holds further messages back until the child has acknowledged a descriptor.
+      // Node.js holds further messages back until the child has acknowledged a descriptor, so fake that
+      // acknowledgement.
       if (Reflect.get(this.#child, '_handleQueue')) this.#child.emit('internalMessage', { cmd: 'NODE_HANDLE_ACK' })
     })
   }

@@ -12,7 +12,7 @@ import type { FileGate } from '../../mounts/gate.ts'
 import { RemoteStream } from '../../network/stream-routes.ts'
 import type { SandboxProcess } from '../../verbs.ts'
 import type { ResponseChannel } from './answers.ts'
-import type { Variants } from './variants.ts'
+import type { SandboxVariants } from './variants.ts'
 import type { Request, SentProcess, SentSocket } from './wire.ts'
 
 /**
@@ -21,14 +21,15 @@ import type { Request, SentProcess, SentSocket } from './wire.ts'
  */
 const SOCKET_LINGER_MS = 5_000
 
+/** A job's file gate, which blocks its programs from opening dataset files until they are downloaded. */
 interface GateEntry {
   job: unknown
   sandbox: PromiseWithResolvers<void>
   gate?: FileGate
 }
 
-export class Calls {
-  readonly #variants: Variants
+export class RpcCalls {
+  readonly #variants: SandboxVariants
   readonly #responses: ResponseChannel
   readonly #options: PrivilegedOptions
   /** Keyed by the id of the request that started the process. */
@@ -38,7 +39,7 @@ export class Calls {
   readonly #pendingStreams = new Map<unknown, (isOpen: boolean) => void>()
   #lastStreamId = 0
 
-  constructor(variants: Variants, responses: ResponseChannel, options: PrivilegedOptions) {
+  constructor(variants: SandboxVariants, responses: ResponseChannel, options: PrivilegedOptions) {
     this.#variants = variants
     this.#responses = responses
     this.#options = options
@@ -53,11 +54,11 @@ export class Calls {
       case 'createSandbox':
       case 'exec':
       case 'build':
-        return this.#moveProcess(id, (await call()) as SandboxProcess)
+        return this.#transferProcess(id, (await call()) as SandboxProcess)
       case 'kill':
         return this.#processes.get(first)?.kill(second as NodeJS.Signals)
       case 'connect':
-        return this.#move((await call()) as Socket)
+        return this.#transferSocket((await call()) as Socket)
       case 'listen':
         return this.#responses.moveServer((await call()) as Server)
       case 'routeStreams':
@@ -103,20 +104,20 @@ export class Calls {
     void this.#responses.send({ type: 'event', id, event, args })
   }
 
-  #move(stream: Readable | Writable): SentSocket {
+  #transferSocket(stream: Readable | Writable): SentSocket {
     const sent = this.#responses.moveSocket(stream)
     stream.destroy()
     return sent
   }
 
-  #moveProcess(id: number, child: SandboxProcess): SentProcess {
+  #transferProcess(id: number, child: SandboxProcess): SentProcess {
     const { pid, stdin, stdout, exited } = child
     this.#processes.set(id, child)
     void exited.then((exitStatus) => {
       this.#processes.delete(id)
       this.#emit(id, 'exit', exitStatus)
     })
-    return { pid, stdin: this.#move(stdin), stdout: stdout && this.#move(stdout) }
+    return { pid, stdin: this.#transferSocket(stdin), stdout: stdout && this.#transferSocket(stdout) }
   }
 
   /** The node keeps its stream and receives the job's socket, so no data passes through root. */

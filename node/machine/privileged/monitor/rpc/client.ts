@@ -26,7 +26,7 @@ const DATA_ONLY_VERBS = [
 /** This many paths of maximum length fit into one request. */
 const PATHS_PER_REQUEST = 500
 
-/** The monitor decides on all other options. */
+/** Connects to the monitor. Only `device` can be chosen here; the monitor sets all other options. */
 export function connectMonitor({ device }: Pick<PrivilegedOptions, 'device'> = {}): PrivilegedAt<'full'> {
   const client = new Client(device === 'none' ? device : undefined)
   const dataOnlyMethods = DATA_ONLY_VERBS.map((verb) => [verb, (...args: unknown[]) => client.call(verb, args)])
@@ -134,7 +134,8 @@ class Client {
       () => this.#notify('gateBegin', id, false)
     )
     await Promise.all([sandbox, result])
-    // If the monitor rejects a gate command, report the gate as broken. Otherwise programs would wait forever.
+    // A file gate blocks programs from opening dataset files until they are downloaded. If the monitor rejects a gate
+    // command, report the gate as broken. Otherwise programs would wait forever.
     const sendGateCommand = (verb: string, ...args: unknown[]): void =>
       void this.call(verb, [id, ...args]).catch(() => this.#connection.listeners.delete(id) && onBroken())
     return {

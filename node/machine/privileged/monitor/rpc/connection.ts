@@ -1,4 +1,4 @@
-/** A confined node's connection to its monitor. */
+/** A confined node's RPC connection to its monitor, the root process that performs privileged operations for it. */
 import { Server, Socket, type SocketConstructorOpts } from 'node:net'
 import { PrivilegedError } from '../../error.ts'
 import { type MonitorResponse, encodeRequest, type Request, REQUEST_FD, type SentSocket, unpack } from './wire.ts'
@@ -54,16 +54,16 @@ export class Connection {
   }
 
   takeSocket({ handle, head }: SentSocket, options: SocketConstructorOpts = {}): Socket {
-    const socket = new Socket({ ...options, handle: this.#take(handle) } as SocketConstructorOpts)
+    const socket = new Socket({ ...options, handle: this.#takeHandle(handle) } as SocketConstructorOpts)
     if (head.length > 0) socket.unshift(head)
     return socket
   }
 
   takeServer(handle: number | undefined): Server {
-    return new Server().listen(this.#take(handle))
+    return new Server().listen(this.#takeHandle(handle))
   }
 
-  #take(id: number | undefined): unknown {
+  #takeHandle(id: number | undefined): unknown {
     const handle = this.#handles.get(id)
     if (this.#handles.delete(id)) return handle
     throw new PrivilegedError('tool-failed', 'a socket of the monitor has not arrived; check the limit of open files')

@@ -1,13 +1,13 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { tempFolder, whyNot } from '../../_lab.ts'
+import { tempFolder, unavailableReason } from '../../_lab.ts'
 import { Sandboxes } from '../../_sandboxes.ts'
 import { Traces } from '../../process/traces.ts'
 import { monitorOf } from './_monitor.ts'
 import { pinnedOwner } from './owner.ts'
 
-const reason = await whyNot()
+const reason = await unavailableReason()
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root${reason === '' ? '' : `: ${reason}`}]`
 const FINE = { ending: 0, stderr: '' }

@@ -5,8 +5,8 @@ import { PrivilegedError } from '../../error.ts'
 import { until } from '../../host/wait.ts'
 import type { PrivilegedOptions } from '../../jobs.ts'
 import { ResponseChannel } from './answers.ts'
-import { Calls } from './calls.ts'
-import { Variants } from './variants.ts'
+import { RpcCalls } from './calls.ts'
+import { SandboxVariants } from './variants.ts'
 import { type MonitorResponse, MAX_REQUEST_BYTES, type Request, REQUEST_FD, RequestReader } from './wire.ts'
 
 /** Descriptors 3 and 4 of the node. Node.js marks both close-on-exec when it starts. */
@@ -21,19 +21,21 @@ const SETTLE_MS = 10_000
 
 export interface VerbServer {
   /**
-   * Removes everything that the node created. Does nothing if it called no verb: another node may own the directory.
+   * Removes everything that the node created. Does nothing if it made no call, since another node may then own the
+   * state directory.
    */
   close(): Promise<void>
 }
 
 /**
- * Kills a node that sends anything but requests.
+ * Starts serving a node's requests. Kills the node if it sends anything but valid requests.
  * @param child spawned with `NODE_STDIO` in this iteration of the event loop
  */
 export function serveVerbs(child: ChildProcess, options: PrivilegedOptions): VerbServer {
   const responses = new ResponseChannel(child)
-  const variants = new Variants(options)
-  const calls = new Calls(variants, responses, options)
+  // Dispatches calls to the sandbox variant with or without WireGuard.
+  const variants = new SandboxVariants(options)
+  const calls = new RpcCalls(variants, responses, options)
   const requests = child.stdio[REQUEST_FD] as Socket
   const reader = new RequestReader()
   let pendingBytes = 0

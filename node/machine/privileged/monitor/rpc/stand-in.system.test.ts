@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import test from 'ava'
-import { whyNot } from '../../_lab.ts'
+import { unavailableReason } from '../../_lab.ts'
 import { leftovers } from '../../_leftovers.ts'
 import { gateProblem } from '../../mounts/gate.ts'
 import { monitorOf } from './_monitor.ts'
 
-const reason = (await whyNot()) || (await gateProblem()) || ''
+const reason = (await unavailableReason()) || (await gateProblem()) || ''
 const real = reason === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root, bubblewrap, fanotify${reason === '' ? '' : `: ${reason}`}]`
 

@@ -14,7 +14,7 @@ import type { Request } from './wire.ts'
 
 type Verbs = PrivilegedAt<'full'>
 
-export class Variants {
+export class SandboxVariants {
   readonly #options: PrivilegedOptions
   readonly #instances = new Map<Request['device'], Verbs>()
   /** The variants share their directories, and neither knows the other's jobs. So only one may ever have jobs. */
@@ -26,7 +26,7 @@ export class Variants {
 
   /** Calls a verb, which checks its own arguments. */
   async call({ verb, device, args }: Request): Promise<unknown> {
-    let verbs = this.#get(device)
+    let verbs = this.#variantFor(device)
     const createsJob = verb === 'createNetwork' || verb === 'build'
     const name: unknown = createsJob ? Object(args[0]).name : verb === 'destroy' && args[0]
     if (typeof name === 'string' && isForeignJob(this.#options.owner, name))
@@ -57,7 +57,7 @@ export class Variants {
     await createPrivileged(this.#options).sweep([])
   }
 
-  #get(device: Request['device']): Verbs {
+  #variantFor(device: Request['device']): Verbs {
     const verbs = this.#instances.get(device) ?? createPrivileged({ ...this.#options, ...(device && { device }) })
     this.#instances.set(device, verbs)
     return verbs

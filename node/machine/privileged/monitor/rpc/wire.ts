@@ -16,7 +16,7 @@ const MAX_DEPTH = 12
 const HEADER_BYTES = 4
 
 export interface Request {
-  /** Strictly increasing. It also identifies the process or file gate that the call creates. */
+  /** Strictly increasing. It also identifies any long-lived object that the call creates, such as a process. */
   id: number
   /** The name of the RPC method. */
   verb: string
