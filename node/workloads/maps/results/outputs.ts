@@ -115,7 +115,7 @@ export class Outputs {
     let to = 0
     let next = this.#nextPiece
     const copy = async (): Promise<void> => {
-      await this.#copy(from, to, this.#orderedFile)
+      await this.#appendOrdered(from, to)
       this.#nextPiece = next
     }
     for (; next < this.#outcomes.pieces.count; next++) {
@@ -129,6 +129,18 @@ export class Outputs {
       to = outcome.offset + outcome.bytes
     }
     await copy()
+  }
+
+  /** Rolls back a partial write, as from a full disk, because the caller tries again. */
+  async #appendOrdered(from: number, to: number): Promise<void> {
+    if (from === to) return
+    const { size } = await this.#orderedFile.stat()
+    try {
+      await this.#copy(from, to, this.#orderedFile)
+    } catch (error) {
+      await this.#orderedFile.truncate(size)
+      throw error
+    }
   }
 
   async #copy(from: number, to: number, file: FileHandle): Promise<void> {
