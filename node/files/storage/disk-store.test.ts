@@ -105,6 +105,16 @@ test('a body that ends early, is too large or has another digest leaves no file'
   await store.close()
 })
 
+test('releasing an upload twice at once keeps the object that an entry uses', async (t) => {
+  const dir = await folder(t)
+  const store = await DiskStore.open(dir)
+  const sha256 = await put(store, 'kept', 'same bytes')
+  const again = await store.receive(Readable.from([Buffer.from('same bytes')]), 100)
+  await Promise.all([again.release(), again.release()])
+  t.deepEqual(await readdir(join(dir, 'objects')), [sha256])
+  await store.close()
+})
+
 test('a reset replaces all entries in one step', async (t) => {
   const dir = await folder(t)
   const store = await DiskStore.open(dir)

@@ -222,8 +222,9 @@ export class DiskStore {
     this.#addRef(sha256, sizeBytes).isOnDisk = true
     let isPinned = true
     const release = async (): Promise<void> => {
-      if (isPinned) await this.#releaseRef(sha256)
+      if (!isPinned) return
       isPinned = false
+      await this.#releaseRef(sha256)
     }
     return { sha256, sizeBytes, release }
   }
