@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { RESULT_MARK } from './archive/git-ignored.ts'
-import { isResultFolder, keepOutOfArchives } from './ignored-results.ts'
+import { isResultFolder, excludeFromUploads } from './ignored-results.ts'
 
 test('a new result folder gets a .gitignore that keeps it out of archives; an existing one with files does not', async (t) => {
   const work = mkdtempSync(join(tmpdir(), 'swarm-result-folder-'))
   t.teardown(() => rmSync(work, { recursive: true }))
   const ignoredIn = async (...path: string[]): Promise<string | undefined> => {
     const folder = join(work, ...path)
-    await keepOutOfArchives(folder, join(work, 'program'))
+    await excludeFromUploads(folder, join(work, 'program'))
     const file = join(folder, '.gitignore')
     return existsSync(file) ? readFileSync(file, 'utf8') : undefined
   }
@@ -28,6 +28,6 @@ test('a new result folder gets a .gitignore that keeps it out of archives; an ex
 test('swarm-results is marked by a first job that uploads nothing, too', async (t) => {
   const work = mkdtempSync(join(tmpdir(), 'swarm-results-'))
   t.teardown(() => rmSync(work, { recursive: true }))
-  await keepOutOfArchives(join(work, 'swarm-results', 'first'), [], work)
+  await excludeFromUploads(join(work, 'swarm-results', 'first'), [], work)
   t.true(isResultFolder(join(work, 'swarm-results')))
 })

@@ -19,7 +19,7 @@ export const RESULTS_FOLDER = 'swarm-results'
  * @param cwd the current directory
  * @returns an error handler that undoes this if the submission is rejected
  */
-export async function keepOutOfArchives(
+export async function excludeFromUploads(
   output: string,
   workingDirs: string | readonly string[],
   cwd = '.'
@@ -48,14 +48,14 @@ export async function keepOutOfArchives(
 }
 
 /**
- * Whether `keepOutOfArchives` has marked this directory. Releases up to 0.5.0 wrote only the pattern `*` into the
+ * Whether `excludeFromUploads` has marked this directory. Releases up to 0.5.0 wrote only the pattern `*` into the
  * `.gitignore`.
  */
 export function isResultFolder(dir: string): boolean {
   return [RESULT_MARK, '*\n'].includes(peekText(join(dir, '.gitignore')))
 }
 
-/** Undoes `keepOutOfArchives` after a rejected submission, and rethrows its error. */
+/** Undoes `excludeFromUploads` after a rejected submission, and rethrows its error. */
 export type OnRefused = (error: unknown) => Promise<never>
 
 export const rethrow: OnRefused = async (error) => {

@@ -24,7 +24,7 @@ const MAX_WITNESSES = 16
  * Collects evidence of a twin: its adverts, and replies to its clock probes (requests for a peer's time) that arrive
  * here instead.
  */
-export class TwinWatch {
+export class DuplicateIdentityDetector {
   readonly #clock: Clock
   readonly #startMono: number
   #twin: TwinView | undefined

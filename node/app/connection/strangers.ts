@@ -86,7 +86,7 @@ function contentsOf({ job, variables, map }: Outgoing): JobContents {
  * no `only`.
  * @throws CliError if the user does not answer the prompt
  */
-export async function chooseAudience(
+export async function chooseAllowedProviders(
   client: ApiClient,
   { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
   outgoing: readonly Outgoing[]

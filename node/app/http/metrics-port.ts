@@ -32,7 +32,7 @@ async function respond(node: SwarmNode, path: string): Promise<TextResponse> {
  * A paused provider, or one outside its `--hours`, still counts as ready, so that it does not block a rolling update.
  */
 function isReady({ ownerLink, provider }: SwarmNode): boolean {
-  // A pool whose token was revoked keeps running, without an owner.
+  // A pool keeps running after its join token is revoked, but is then not ready.
   const isAdmitted = ownerLink.view?.hasJoined ?? ownerLink.whyNoAdmission === undefined
   return isAdmitted && provider.view().settings.runtimeMissing === ''
 }

@@ -13,7 +13,7 @@ import { bytes, count } from '../format/units.ts'
 import { withHubNotices } from '../connection/hub-notices.ts'
 import { postJob } from '../connection/post-job.ts'
 import { describeJob } from '../submit/describe.ts'
-import { keepOutOfArchives } from '../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../files/ignored-results.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { jobRequest } from '../submit/requests.ts'
 import { FieldShape, refuseLocalAccess } from './fields.ts'
@@ -118,7 +118,7 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
     }
     const print = (text: string): void => invocation.output.err.line(text)
     const send = async () => await postJob(client, submission)
-    const onRefused = await keepOutOfArchives(baseSubmission.output, folder, folder)
+    const onRefused = await excludeFromUploads(baseSubmission.output, folder, folder)
     const { job: name, archive } = await withHubNotices(client, submission, print, send).catch(onRefused)
     return { name, archive }
   })

@@ -5,7 +5,7 @@ import { mkdir, realpath } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { keepOutOfArchives } from '../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../files/ignored-results.ts'
 import { byPath, Download, type EarlierResults, type Messages } from './download.ts'
 import type { SshLink } from './ssh-link.ts'
 import { type Entry, withArgument } from './wire.ts'
@@ -74,7 +74,7 @@ export class Results {
 
   async #copy(hostPath: string, folder: string, entries: Entry[], earlier: EarlierResults[]): Promise<void> {
     if (entries.length === 0) return
-    await keepOutOfArchives(folder, resolve('.'))
+    await excludeFromUploads(folder, resolve('.'))
     await mkdir(folder, { recursive: true })
     const top = await realpath(folder)
     const manifestName = `${idOf(top)}.files`

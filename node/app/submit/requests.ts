@@ -12,7 +12,7 @@ import { preferringPython } from '../../jobs/preferred-python.ts'
 import { UsageError } from '../command/errors.ts'
 import { type Described, describeJob, describeWorkload, type JobRequest, workingDirOf } from './describe.ts'
 import { jobParts } from './job-file.ts'
-import { keepOutOfArchives, type OnRefused } from '../../files/ignored-results.ts'
+import { excludeFromUploads, type OnRefused } from '../../files/ignored-results.ts'
 import { homeResults, outputFolder } from './job/result-folder.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
@@ -59,7 +59,7 @@ export async function requestedJob(
   const described = await describeJob(jobRequest(request, env))
   const body = preferringPython(described.body, callerPython)
   const dir = workingDirOf(body)
-  const onRefused = await keepOutOfArchives(body.output, dir === '' ? [] : dir, folder)
+  const onRefused = await excludeFromUploads(body.output, dir === '' ? [] : dir, folder)
   if (alsoFrom.length === 0) return { ...described, onRefused, body }
   return { ...described, onRefused, body: { ...withoutRecipe(body), source: { ...body.source, dir, alsoFrom } } }
 }
@@ -71,7 +71,7 @@ export async function requestedMap(
   if (isUrl(job.output ?? '')) throw refused('output: a map cannot write to a bucket; name a directory')
   const { body, ...described } = await describeMap(jobRequest({ job, folder, imports }, env), mapOptions)
   const dir = body.dir || folder
-  const onRefused = await keepOutOfArchives(body.output, dir, folder)
+  const onRefused = await excludeFromUploads(body.output, dir, folder)
   return { ...described, onRefused, body: { ...body, dir, job: preferringPython(body.job, callerPython) } }
 }
 
@@ -84,7 +84,7 @@ export async function requestedStudy(
   const parsed = studyBody(file, join(folder, 'study'), {}, { HF_ENDPOINT: env['HF_ENDPOINT'] })
   if (value.output === undefined) parsed.output = outputFolder(undefined, value.name, new Date(), 'output', folder)
   const described = await describeWorkload(parsed, env)
-  return { ...described, onRefused: await keepOutOfArchives(parsed.output, parsed.dir, folder) }
+  return { ...described, onRefused: await excludeFromUploads(parsed.output, parsed.dir, folder) }
 }
 
 /**

@@ -123,7 +123,7 @@ function withEncodingNegotiation(server: WebClient): ResponseRules['get'] {
   }
 }
 
-/** The manifest describes an object as it is stored, but a file with digests by its decompressed content. */
+/** The manifest lists a bucket object by its stored bytes, and any other file by its decompressed content. */
 function needsGunzip({ body }: WebResponse, { object, path }: ManifestFile): boolean {
   return object === undefined && isGzipped(body, path)
 }

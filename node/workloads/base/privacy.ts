@@ -52,7 +52,7 @@ export function mayBeStricter(current: ProgramJob, previous: ProgramJob): boolea
  * Refuses a re-run or update that silently omits an `--only` or `--forget` that all jobs in `previous` had.
  * @throws WorkloadError DIFFERS
  */
-export function checkPrivacyKept(
+export function assertRestrictionsKept(
   kind: WorkloadKind,
   name: string,
   current: ProgramJob,

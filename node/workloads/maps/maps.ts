@@ -23,7 +23,13 @@ import { costView, estimatedCost } from './results/costs.ts'
 import { runningJobs } from './workers/running-jobs.ts'
 import type { MapNode } from './workers/workers.ts'
 import { INPUT_LIST, type MapPlan, type MapSetup, type MapView } from './setup.ts'
-import { checkPrivacyKept, restrictions, allowedProvidersOf, withOrigin, type RulesNode } from '../base/privacy.ts'
+import {
+  assertRestrictionsKept,
+  restrictions,
+  allowedProvidersOf,
+  withOrigin,
+  type RulesNode
+} from '../base/privacy.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { MapState } from './state.ts'
 
@@ -112,7 +118,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       const folder = this.folder(name)
       const previous = await folder.read()
       this.checkOutput(name, output, previous?.output)
-      if (previous !== undefined && step === undefined) checkPrivacyKept('map', name, requestedJob, [previous.job])
+      if (previous !== undefined && step === undefined)
+        assertRestrictionsKept('map', name, requestedJob, [previous.job])
       await this.#checkFolder(plan)
       const patternContext = { from, isResult: step?.readsStep, results: step?.results ?? resultPaths(output) }
       const warnings: string[] = []

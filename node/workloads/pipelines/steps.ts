@@ -21,7 +21,7 @@ import { StepPrograms } from './step-programs.ts'
 import { type StepRunOptions, StepRun, stopWork } from './step-run.ts'
 import { storedResults } from './stored-results.ts'
 import { viewOf } from './view.ts'
-import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
 
 export interface StepsOptions extends Pick<StepRunOptions, 'releaseResult'> {
@@ -251,7 +251,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         // A new or renamed step must keep the privacy settings that all previous steps had.
         const previousStep = savedSetup?.steps.find((one) => one.name === step.name)
         const jobs = previousStep === undefined ? (savedSetup?.steps ?? []).map(({ job }) => job) : [previousStep.job]
-        checkPrivacyKept('steps', `${name} (step ${step.name})`, step.job, jobs)
+        assertRestrictionsKept('steps', `${name} (step ${step.name})`, step.job, jobs)
       }
       return pipeline
     } catch (error) {

@@ -28,7 +28,7 @@ import {
   type ServiceView
 } from './setup.ts'
 import type { Served } from './gateway/target.ts'
-import { inheritPrivacy, checkPrivacyKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { inheritPrivacy, assertRestrictionsKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -143,7 +143,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const job = this.withPins(name, await withRequirementsText(plan.job), `hub-pins-${randomUUID()}.json`)
     const requestedPlan = { ...plan, job: withOrigin(this.#options.node, job, dir) }
     if (existing !== undefined) {
-      checkPrivacyKept('service', name, requestedPlan.job, [existing.setup.job])
+      assertRestrictionsKept('service', name, requestedPlan.job, [existing.setup.job])
       checkTrainingPrivacy(requestedPlan, existing.setup, this.#options.node.jobs())
     }
     // Validate the training job's provider restrictions now, so that a wrong name in them is not first reported by a

@@ -4,7 +4,7 @@
  */
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { inheritPrivacy, checkPrivacyKept, mayBeStricter } from '../base/privacy.ts'
+import { inheritPrivacy, assertRestrictionsKept, mayBeStricter } from '../base/privacy.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 
 interface TunedService {
@@ -29,7 +29,8 @@ export function checkTrainingPrivacy(
   if (existing.tuning === undefined) return
   const previousJob = inheritPrivacy(existing.job, existing.tuning.job)
   const nextJob = inheritPrivacy(updated.job, updated.tuning?.job ?? updated.job)
-  if (updated.tuning !== undefined) checkPrivacyKept('service', `${updated.name} (fineTuning)`, nextJob, [previousJob])
+  if (updated.tuning !== undefined)
+    assertRestrictionsKept('service', `${updated.name} (fineTuning)`, nextJob, [previousJob])
   const unfinished = jobs.find(({ name, phase }) => name === trainingName(updated.name) && phase !== JobPhase.ended)
   if (unfinished === undefined || !mayBeStricter(nextJob, previousJob)) return
   const message = `a fine-tuning job of ${updated.name} still has the earlier --only and --forget, so nothing was changed: wait for it, or stop it with \`swarm job stop ${unfinished.job}\``

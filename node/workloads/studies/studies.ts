@@ -11,7 +11,7 @@ import { priceLimitOf } from '../base/reruns/identity.ts'
 import { pinJob, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
-import { checkPrivacyKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
+import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
 
 /** A study as a user submits it. */
 export interface StudySubmission extends Omit<StudySetup, 'openedAt'> {
@@ -73,7 +73,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         const hint = `choose another name, or remove it with \`swarm tune remove ${name}\` (its results are kept)`
         throw this.error('DIFFERS', `a study ${name} already exists with a different ${changedField}: ${hint}`)
       }
-      if (existing !== undefined) checkPrivacyKept('study', name, job, [existing.job])
+      if (existing !== undefined) assertRestrictionsKept('study', name, job, [existing.job])
       if (existing !== undefined && mayBeStricter(job, existing.job) && this.get(name)?.view.state === 'running') {
         const hint = `stop it with \`swarm tune stop ${name}\`, then run this command again`
         throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${hint}`)

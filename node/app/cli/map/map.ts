@@ -13,15 +13,15 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { type Output, printJson, processOutput, warn } from '../../terminal/output.ts'
 import { commandWords } from '../../submit/command-words.ts'
 import { printPackages } from '../../submit/job/packages.ts'
-import { keepOutOfArchives } from '../../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../../files/ignored-results.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { ifGiven, readAs, readInteger } from '../../submit/job/values.ts'
 import { createSteps } from '../../format/steps.ts'
 import { plain } from '../../format/text.ts'
 import { type MapFlags, parseMapArguments } from './flags.ts'
 import { progressText, summary } from './text.ts'
-import { noteForget } from '../../connection/forget-note.ts'
-import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
+import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { describeMap } from '../../submit/map.ts'
@@ -55,9 +55,9 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   await waitForProviders(client, node, output.err)
   const outgoing = { job, variables: Object.keys(body.env), map: { inputs, from } }
   await confirmSecrets(invocation, [body])
-  Object.assign(job, await chooseAudience(client, invocation, [outgoing]))
-  noteForget(output.err, [job])
-  const onRefused = await keepOutOfArchives(body.output, dir)
+  Object.assign(job, await chooseAllowedProviders(client, invocation, [outgoing]))
+  printDeletionNotice(output.err, [job])
+  const onRefused = await excludeFromUploads(body.output, dir)
   const submit = async (): Promise<MapView> => await responseJson(client.maps.$post({ json: body }))
   const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), submit).catch(
     onRefused

@@ -26,13 +26,13 @@ import {
 import { npmNote } from '../../submit/job/npm-packages.ts'
 import { printPackages } from '../../submit/job/packages.ts'
 import { quietly } from './quiet.ts'
-import { keepOutOfArchives, rethrow } from '../../../files/ignored-results.ts'
+import { excludeFromUploads, rethrow } from '../../../files/ignored-results.ts'
 import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { printJobDetached } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
-import { chooseAudience, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
+import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
@@ -123,7 +123,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
       [{ ...describedJob.source, job: describedJob }],
       options.passwordWarnings
     )
-  const audience = await chooseAudience(client, { flags, output: options.terminal ?? output }, [outgoing])
+  const audience = await chooseAllowedProviders(client, { flags, output: options.terminal ?? output }, [outgoing])
   const recipe = { ...describedJob.recipe, flags: { ...describedJob.recipe?.flags, ...audience } }
   let submission: Submission = { ...describedJob, ...marks, ...audience, recipe }
   const { out, err } = output
@@ -249,7 +249,7 @@ async function submit(
   interruptSignal: AbortSignal
 ): Promise<SubmitResponse | undefined> {
   const dir = workingDirOf(submission)
-  const onRefused = submission.dryRun ? rethrow : await keepOutOfArchives(submission.output, dir === '' ? [] : dir)
+  const onRefused = submission.dryRun ? rethrow : await excludeFromUploads(submission.output, dir === '' ? [] : dir)
   const timeout = new AbortController()
   interruptSignal.addEventListener('abort', () => void setTimeout(() => timeout.abort(), ID_TIMEOUT_MS).unref())
   try {

@@ -21,8 +21,8 @@ import { isSettled, serviceActivityText, printAddress, replicaText } from '../..
 import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
-import { noteForget } from '../../connection/forget-note.ts'
-import { chooseAudience, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
+import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { chooseAllowedProviders, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
@@ -49,8 +49,8 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
   await confirmSecrets(invocation, [body])
-  const audience = await chooseAudience(client, invocation, outgoingOf(body, invocation))
-  noteForget(output.err, [job])
+  const audience = await chooseAllowedProviders(client, invocation, outgoingOf(body, invocation))
+  printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...audience, ...body.tuning.job }
   const send = async (): Promise<ServiceView> => await responseJson(client.services.$post({ json: body }))

@@ -17,13 +17,13 @@ import { flagsAroundFile } from '../../submit/after-file.ts'
 import { addRunFlags } from '../../submit/job/flags.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { printPackages } from '../../submit/job/packages.ts'
-import { keepOutOfArchives } from '../../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../../files/ignored-results.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import { readStepsFile, type StepsBody } from '../../submit/pipeline/steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
-import { noteForget } from '../../connection/forget-note.ts'
-import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
+import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
@@ -62,8 +62,8 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
     variables: Object.keys(step.env)
   }))
   await confirmSecrets(invocation, body.steps)
-  const audience = await chooseAudience(client, invocation, outgoing)
-  noteForget(
+  const audience = await chooseAllowedProviders(client, invocation, outgoing)
+  printDeletionNotice(
     output.err,
     body.steps.map(({ job }) => job)
   )
@@ -75,7 +75,7 @@ export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBo
   }
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
   const dirs = body.steps.map(({ dir }) => dir).filter((dir) => dir !== '')
-  const onRefused = await keepOutOfArchives(body.output, dirs)
+  const onRefused = await excludeFromUploads(body.output, dirs)
   const submit = async (): Promise<StepsView> => await responseJson(client.steps.$post({ json: body }))
   const view = await withHubNotices(client, { data }, (text) => output.err.line(text), submit).catch(onRefused)
   printUploadNotes(output.err, view)

@@ -11,13 +11,13 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { type Output, warn } from '../../terminal/output.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { printPackages } from '../../submit/job/packages.ts'
-import { keepOutOfArchives } from '../../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../../files/ignored-results.ts'
 import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
-import { noteForget } from '../../connection/forget-note.ts'
-import { chooseAudience, confirmSecrets } from '../../connection/strangers.ts'
+import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
@@ -47,10 +47,10 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const client = await ensureNode(nodeLocation, invocation)
   await waitForProviders(client, nodeLocation, output.err)
   await confirmSecrets(invocation, [studyFile])
-  const audience = await chooseAudience(client, invocation, [{ job, variables: Object.keys(studyFile.env) }])
-  noteForget(output.err, [job])
+  const audience = await chooseAllowedProviders(client, invocation, [{ job, variables: Object.keys(studyFile.env) }])
+  printDeletionNotice(output.err, [job])
   body.job = { ...job, ...audience }
-  const onRefused = await keepOutOfArchives(body.output, body.dir)
+  const onRefused = await excludeFromUploads(body.output, body.dir)
   const submit = async (): Promise<StudyView> => await responseJson(client.studies.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), submit).catch(onRefused)
   printUploadNotes(output.err, view)

@@ -15,7 +15,7 @@ import { relayJoiner } from '../../../network/relay/client.ts'
 import { Sessions } from '../../../network/streams/sessions.ts'
 import { ReachWatch } from '../reach-watch.ts'
 import { createTunnelRelays } from '../tunnel-relays.ts'
-import { TwinWatch } from '../../../network/twin.ts'
+import { DuplicateIdentityDetector } from '../../../network/twin.ts'
 import type { NatTraversal } from '../../../lease/work/parts/network.ts'
 import type { Foundation, InterpreterLink } from './foundation.ts'
 import { addOwnNetworks } from '../../../machine/egress/own-networks.ts'
@@ -32,7 +32,7 @@ export async function connect(
 ) {
   const { config, closedNetwork, clock, identity, verify, events, metrics, traffic, host, outside } = foundation
   /** Detects whether another machine uses this node's key. */
-  const twins = new TwinWatch(clock)
+  const twins = new DuplicateIdentityDetector(clock)
   const maintainers = new Maintainers({
     network: config.network,
     networkFile: config.networkFile,

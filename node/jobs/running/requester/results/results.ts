@@ -8,7 +8,7 @@ import type { JobId, Outcome } from '../../../../../protocol/messages/messages.t
 import { makeResultFolder } from '../../../../core/disk/folder.ts'
 import { refused } from '../../../../files/buckets/errors.ts'
 import { fetchResult } from '../../../../files/data/kept-result.ts'
-import { keepOutOfArchives } from '../../../../files/ignored-results.ts'
+import { excludeFromUploads } from '../../../../files/ignored-results.ts'
 import type { JobResult, JobView } from '../../../job.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket, type UnpackedOutput } from '../../../../files/transfer/job-files.ts'
 import { resultOwner } from '../../../../files/transfer/output-fetcher.ts'
@@ -89,7 +89,7 @@ async function unpackCopy(
       `the result of ${job} was uploaded directly to ${url}: copy it from there with \`aws s3 sync\` or rclone`
     )
   // Do this before creating the directory, since swarm-results gets its .gitignore only while it is empty.
-  for (const project of projects) await keepOutOfArchives(parent, project, project)
+  for (const project of projects) await excludeFromUploads(parent, project, project)
   await makeResultFolder(parent)
   const outputs = unpacked.map(({ peer, name, sha256, sizeBytes }) => ({ peer, name, blob: { sha256, sizeBytes } }))
   const folders = outputs.map((each) => outputFolderName(each, outputs))
