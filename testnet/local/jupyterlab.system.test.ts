@@ -43,6 +43,8 @@ test.after.always(async () => {
 
 /** The notebook is larger than this as soon as it has the output of its cell. */
 const OUTPUT_BYTES = 50_000
+/** Longer than a busy machine takes to load the page, during which JupyterLab counts as idle. */
+const IDLE = '45s'
 /** JupyterLab drops a cell that is run before this. */
 const KERNEL_READY = 'text=(ipykernel) | Idle'
 
@@ -53,7 +55,7 @@ withBrowser(
     const { requester, testnet } = stage
     const output = stage.output()
     const places = ['--working-dir', stage.folder('x = 1'), '--output', output]
-    const flags = ['--no-browser', '--idle', '20s', '--ray', 'none', '--memory', '1500MB', ...PATIENT_FLAGS, ...places]
+    const flags = ['--no-browser', '--idle', IDLE, '--ray', 'none', '--memory', '1500MB', ...PATIENT_FLAGS, ...places]
     const notebook = stage.start(requester, ['notebook', ...flags])
     // First the environment is built, and then JupyterLab starts.
     await notebook.waitFor('stderr', /the program runs on/)
