@@ -23,6 +23,13 @@ test('a folder is gone at once, and its files are deleted afterwards', async (t)
   await t.notThrowsAsync(removeFolder(job, trash), 'there is nothing to remove')
 })
 
+test('a folder is removed even if the trash cannot be created', async (t) => {
+  const { job, trash } = place(t)
+  writeFileSync(trash, '')
+  await removeFolder(job, trash)
+  t.false(existsSync(job))
+})
+
 test('what a killed process did not delete is deleted by the next one', async (t) => {
   const { job, trash } = place(t)
   await emptyTrash(job)

@@ -28,11 +28,11 @@ export async function removeFolder(folder: string, trash: string, maxWaitMs = MA
   )
   if (isEmpty) return
   const trashPath = join(trash, randomUUID())
-  await mkdir(trash, { recursive: true, mode: 0o700 })
   try {
+    await mkdir(trash, { recursive: true, mode: 0o700 })
     await rename(folder, trashPath)
   } catch {
-    // The trash is on another disk.
+    // The trash is on another disk, the disk is full, or another removal has just deleted the empty trash.
     return await deleteFolder(folder)
   }
   const deleted = deleteAll(trashPath).then(async () => await rmdir(trash).catch(() => {}))
