@@ -33,7 +33,7 @@ test('every run has the tests of npm test, fills the planned time, and names eac
       files.filter((file) => tierOf(file) === 'quick' && !plan.always.includes(file)),
       []
     )
-    t.true(plan.minutes <= PLANNED_MINUTES, `${plan.minutes} min: make tests cheaper, or raise SHARES`)
+    t.true(plan.minutes <= PLANNED_MINUTES, `${plan.minutes} min: make tests cheaper, or raise ROTATION_SHARDS`)
     t.true(plan.minutes > PLANNED_MINUTES - 5 || plan.leftOut.length === 0, `${plan.minutes} min`)
     t.deepEqual([...chosen(plan), ...plan.leftOut].sort(), files)
   }
@@ -48,9 +48,9 @@ test('the tests of a changed directory run at every commit count', (t) => {
 
 test('changed tests get only the time that the share leaves', (t) => {
   const long = Array.from({ length: 12 }, (_, at) => `node/${at}.system.test.ts`)
-  // 5 minutes of preparation and 10 of other suites leave 40 minutes in two lanes, or 8 files of 10 minutes.
+  // 5 minutes of preparation and 10 of other suites leave 30 minutes in two lanes, or 6 files of 10 minutes.
   const durations = { lanes: 2, otherSuites: 600, files: Object.fromEntries(long.map((file) => [file, 600])) }
   const plan = planOf(long, { count: 1, changed: long }, durations)
-  t.like(plan, { minutes: 55, filling: [] })
-  t.is(plan.share.length + plan.covering.length, 8)
+  t.like(plan, { minutes: 45, filling: [] })
+  t.is(plan.share.length + plan.covering.length, 6)
 })

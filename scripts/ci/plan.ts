@@ -11,8 +11,8 @@ import type { History } from './history.ts'
  * plan.test.ts finds that a shard no longer fits.
  */
 export const ROTATION_SHARDS = 8
-/** The target duration of a CI run. */
-export const PLANNED_MINUTES = 55
+/** The target duration of a CI run. Empty caches add to it, and a run has to end within an hour. */
+export const PLANNED_MINUTES = 45
 /** Installation and `npm run check`. */
 const PREPARATION_MINUTES = 5
 
