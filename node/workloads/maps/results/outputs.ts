@@ -59,7 +59,7 @@ export class Outputs {
     await this.#write()
     const offset = this.#writtenBytes
     let bytes = 0
-    await this.#writeOrRollBack(async () => {
+    await appendOrRollBack(this.#arrivalFile, this.#writtenBytes, async () => {
       for await (const part of parts) {
         await this.#arrivalFile.appendFile(part)
         bytes += part.length
@@ -77,20 +77,14 @@ export class Outputs {
 
   async #write(): Promise<void> {
     if (this.#unwrittenBytes === 0) return
-    await this.#writeOrRollBack(async () => await this.#arrivalFile.appendFile(Buffer.concat(this.#unwritten)))
+    await appendOrRollBack(
+      this.#arrivalFile,
+      this.#writtenBytes,
+      async () => await this.#arrivalFile.appendFile(Buffer.concat(this.#unwritten))
+    )
     this.#writtenBytes += this.#unwrittenBytes
     this.#unwritten = []
     this.#unwrittenBytes = 0
-  }
-
-  /** Rolls back a partial write, as from a full disk, because the offsets of later outputs are already assigned. */
-  async #writeOrRollBack(write: () => Promise<void>): Promise<void> {
-    try {
-      await write()
-    } catch (error) {
-      await this.#arrivalFile.truncate(this.#writtenBytes)
-      throw error
-    }
   }
 
   /** Copies one piece's output to a separate file. */
@@ -131,16 +125,10 @@ export class Outputs {
     await copy()
   }
 
-  /** Rolls back a partial write, as from a full disk, because the caller tries again. */
   async #appendOrdered(from: number, to: number): Promise<void> {
     if (from === to) return
     const { size } = await this.#orderedFile.stat()
-    try {
-      await this.#copy(from, to, this.#orderedFile)
-    } catch (error) {
-      await this.#orderedFile.truncate(size)
-      throw error
-    }
+    await appendOrRollBack(this.#orderedFile, size, async () => await this.#copy(from, to, this.#orderedFile))
   }
 
   async #copy(from: number, to: number, file: FileHandle): Promise<void> {
@@ -153,5 +141,18 @@ export class Outputs {
 
   async close(): Promise<void> {
     await Promise.all([this.#arrivalFile.close(), this.#orderedFile.close()])
+  }
+}
+
+/**
+ * Truncates `file` to its earlier `size` if `append` fails, as on a full disk. A partial write would shift the offsets
+ * of later outputs, and a retry would repeat it.
+ */
+async function appendOrRollBack(file: FileHandle, size: number, append: () => Promise<void>): Promise<void> {
+  try {
+    await append()
+  } catch (error) {
+    await file.truncate(size)
+    throw error
   }
 }
