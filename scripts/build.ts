@@ -1,8 +1,8 @@
 /**
  * Builds `dist/`, the code of the npm package. It is compiled to JavaScript, because Node does not strip types under
  * node_modules. Python scripts, schemas, scenarios and examples are copied. The directory layout matches the
- * repository, so that relative paths work in both. npm runs this when it packs (setup/prepare.mjs). Usage: node
- * scripts/build.ts
+ * repository, so that relative paths work in both. npm runs this when it packs (setup/prepare.mjs).
+ * Usage: node scripts/build.ts
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
