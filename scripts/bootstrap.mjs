@@ -23,17 +23,18 @@ const GPU_TESTS = ['testnet/gpu/acceptance', 'testnet/gpu/nccl']
  * - `needs`: with 'packages', only the npm packages and Node 24 are installed. With 'provider', the system's programs and
  *   Python are installed too, and the script does not start without them. With 'what there is', it starts even if they
  *   cannot be installed.
- * - `anySandbox`: the provider needs no full sandbox, which most containers cannot have.
+ * - `anySandbox`: the provider needs no full sandbox, which users and most containers cannot have. Off Linux, the
+ *   script does without a provider.
  * - `settings`: reads .env.
  * - `testPrograms`: installs the other programs that tests use, or names them.
  * - `root`: needs root for network namespaces. That is checked first, since the installation takes minutes.
  */
 const COMMANDS = {
   start: { needs: 'packages', run: ['node/app/cli/main.ts', 'start'], settings: true },
-  demo: { needs: 'provider', run: ['testnet/demo.ts'], root: true },
+  demo: { needs: 'provider', run: ['testnet/demo.ts'], anySandbox: true },
   example: { needs: 'provider', run: ['testnet/examples/runner/main.ts'], root: true },
   soak: { needs: 'provider', run: ['testnet/soak/main.ts'], root: true },
-  test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'] },
+  test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'], anySandbox: true },
   'test:all': { needs: 'what there is', run: ['scripts/test.ts', 'all'], testPrograms: true },
   'test:ci': { needs: 'what there is', run: ['scripts/ci/main.ts'], testPrograms: true },
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
@@ -80,8 +81,8 @@ async function main(name, args) {
   }
   await installPackages(root)
   const node = findNode(root)
-  if (command.anySandbox === true) process.env.SWARM_SANDBOX = 'auto'
-  if (command.needs !== 'packages' && !isSetUp(node)) {
+  const needsProvider = command.needs !== 'packages' && (process.platform === 'linux' || command.anySandbox !== true)
+  if (needsProvider && !isSetUp(node, command.anySandbox === true)) {
     if (command.needs === 'provider')
       throw new SetupError('not everything that this needs could be installed; see above')
     say('  ! what needs the missing parts is skipped')
@@ -106,11 +107,13 @@ const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_DATA_DIR', 'SWARM_SANDBOX']
  * Runs `swarm setup`, which shows its progress and what is missing on stderr. Its stdout is for programs. Variables that
  * are for the script alone, such as SWARM_SEEDS for tests, are left out: Swarm refuses those that it does not know.
  * @param {string} node
+ * @param {boolean} anySandbox
  */
-function isSetUp(node) {
+function isSetUp(node, anySandbox) {
   const args = ['--disable-sigusr1', join(root, 'node', 'app', 'cli', 'main.ts'), 'setup']
   const isKept = ([name]) => !name.startsWith('SWARM_') || SETUP_VARIABLES.includes(name)
   const env = Object.fromEntries(Object.entries(process.env).filter(isKept))
+  if (anySandbox) env.SWARM_SANDBOX = 'auto'
   return spawnSync(node, args, { env, stdio: ['ignore', 'ignore', 'inherit'] }).status === 0
 }
 

@@ -76,16 +76,16 @@ test('an unknown command is refused with the names of all commands', async (t) =
   t.regex(out, /unknown command 'tset'; accepted: start, demo, example, soak, test, /)
 })
 
-test('without root the demo fails at once, with the command to type', async (t) => {
+test('without root a script that needs it fails at once, with the command to type', async (t) => {
   const ordinary = ['--import', 'data:text/javascript,process.getuid=()=>1000']
   const { code, out } = await run(process.execPath, [
     ...ordinary,
     join(ROOT, 'scripts', 'bootstrap.mjs'),
-    'demo',
+    'soak',
     '--keep'
   ]).ended
   t.is(code, 1)
-  t.regex(out, /^\s*this makes .* needs root; type:\n\n {2}sudo npm run demo -- --keep\n/)
+  t.regex(out, /^\s*this makes .* needs root; type:\n\n {2}sudo npm run soak -- --keep\n/)
 })
 
 test('scripts/swarm runs the CLI on Node 24 from any folder, through a link, with any Node in the shell', async (t) => {
