@@ -27,7 +27,7 @@ const CHECKS: Check[] = [
   },
   { name: 'lockfile', run: () => checkLockfile(readLockfile()) },
   { name: 'lint', run: () => runTool('oxlint', ['--type-aware', '--deny-warnings']) },
-  { name: 'squeezed lines', run: () => runTool('biome', ['lint', '.']) },
+  { name: 'lint plugins', run: () => runTool('biome', ['lint', '.']) },
   { name: 'types', run: () => runTool('tsc', ['--project', '.']) },
   { name: 'Python: lint and types', run: pythonProblems },
   { name: 'C: warnings', run: nativeProblems },

@@ -4,6 +4,7 @@
  * compatible changes alter a line, for example if a required field becomes optional. Such a line is changed by hand.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import type { Command } from 'commander'
 
@@ -25,7 +26,7 @@ interface Schema {
 export function holdsGolden(t: ExecutionContext, file: URL, promises: readonly string[]): void {
   const isUpdate = process.env['WRITE_GOLDEN'] === '1'
   // Without this, a golden file that was moved or misspelt would hold nothing, and the test would always pass.
-  t.true(isUpdate || existsSync(file), `${file.pathname} does not exist; WRITE_GOLDEN=1 makes it`)
+  t.true(isUpdate || existsSync(file), `${fileURLToPath(file)} does not exist; WRITE_GOLDEN=1 makes it`)
   const kept = existsSync(file) ? readFileSync(file, 'utf8').split('\n').filter(Boolean) : []
   const gone = kept.filter((line) => !promises.includes(line))
   t.deepEqual(gone, [], 'users rely on this: docs/compatibility.md says what has to stay')

@@ -1,11 +1,12 @@
 import { execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { freePort } from '../core/_free-port.ts'
 import { findEnvironment } from '../lease/environment/environment.ts'
 
-const AGENT = new URL('./swarm/_agent.py', import.meta.url).pathname
+const AGENT = fileURLToPath(new URL('./swarm/_agent.py', import.meta.url))
 /** Calls the agent as Ray's processes do when they start. */
 const CALL_AGENT = `import grpc, sys
 ask = grpc.insecure_channel("127.0.0.1:" + sys.argv[1]).unary_unary("/ray.rpc.ReporterService/HealthCheck")

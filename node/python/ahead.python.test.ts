@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const PROGRAM = 'import sys, _swarm_ray.ahead; print("ray.data" in sys.modules)'
 /** The modules of a complete environment. */
 const MODULES = {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const SENT = `
 import os, shutil, socket, stat, sys
 from _swarm_files.changes import changed

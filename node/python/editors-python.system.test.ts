@@ -6,12 +6,13 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { findEnvironment } from '../lease/environment/environment.ts'
 import { hasSshPackage, sshPackageFolder } from '../lease/environment/ssh-package.ts'
 
-const SERVER = new URL('./_swarm_attach/ssh.py', import.meta.url).pathname
+const SERVER = fileURLToPath(new URL('./_swarm_attach/ssh.py', import.meta.url))
 const environment = await findEnvironment()
 const isMissing =
   environment === undefined || !hasSshPackage(environment) || spawnSync('ssh', ['-V']).error !== undefined

@@ -14,7 +14,7 @@ import { PrimaryStorage } from '../files/storage/primary.ts'
 import { storageRoute } from '../files/storage/storage-route.ts'
 import { DiskStore } from '../files/storage/disk-store.ts'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const MAX_BYTES = 20_000_000
 
 /**

@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 
-const HELD = new URL('./swarm/_held.py', import.meta.url).pathname
+const HELD = fileURLToPath(new URL('./swarm/_held.py', import.meta.url))
 /** A script like those that pip makes, with one line before the guard. */
 const SCRIPT = `#!/usr/bin/env python3
 import sys

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 /** Prints the arguments that reach Ray. The cluster has two CPU cores and no GPU. */
 const RAY = `
 def init(address=None, *, num_cpus=None, num_gpus=None, namespace=None):

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import test from 'ava'
 import { rankVariables } from '../lease/work/rank-variables.ts'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const PLACE = ['--machine_rank', '1', '--main_process_ip', '100.64.0.1', '--main_process_port', '20050']
 /** From this file Python knows the version of an installed package. */
 const DEEPSPEED = 'deepspeed-0.dist-info/METADATA'

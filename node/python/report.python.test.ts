@@ -4,7 +4,7 @@ import test from 'ava'
 import { openJobApi } from '../files/job-api/_listener.ts'
 import { type ProgramReport, Reporter, reportRoute } from '../files/job-api/report.ts'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const PROGRAM = `
 import swarm, sys
 

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import test from 'ava'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const PROGRAM = `import json, os, sys
 from _swarm_ray import start
 start.UP_FILE, start.LOG_FILE, start.HELPERS_FILE = "up", "log", "helpers"

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { openJobApi } from '../files/job-api/_listener.ts'
 import { JobApiRefusal, type JobApiRoute, reply } from '../files/job-api/route.ts'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 /**
  * Each call of the clock returns two minutes more, which is how long a job API server can leave a request without a
  * response.

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import test from 'ava'
 import { rankVariables } from '../lease/work/rank-variables.ts'
 
-const PACKAGE = new URL('.', import.meta.url).pathname
+const PACKAGE = import.meta.dirname
 const FILES = {
   'torch/__init__.py': 'import torch.distributed, torch.optim.optimizer',
   'torch/distributed.py': `

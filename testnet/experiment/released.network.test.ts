@@ -1,6 +1,7 @@
 /** The scenarios of every release still give the same traces, and its results the same metrics. */
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { planExperiment, resultTexts, runExperiment } from './experiment.ts'
 import { editionOf } from './manifest.ts'
@@ -22,7 +23,7 @@ for (const line of lines) {
 }
 
 test('the files of a result from before the editions of metrics are made again, byte by byte', async (t) => {
-  const { manifest, read, cells } = readManifest(new URL('released/first-edition.json', import.meta.url).pathname)
+  const { manifest, read, cells } = readManifest(fileURLToPath(new URL('released/first-edition.json', import.meta.url)))
   const experiment = { ...planExperiment(read, cells, manifest.seeds, 1), edition: editionOf(manifest) }
   const texts = resultTexts(experiment, await runExperiment(experiment))
   t.deepEqual(

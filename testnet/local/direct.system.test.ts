@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Readable } from 'node:stream'
+import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import type { Sent } from '../../node/network/p2p/direct/_peer.ts'
 import { unavailableReason } from '../../node/machine/privileged/_lab.ts'
@@ -12,7 +13,7 @@ import type { Nat } from './router.ts'
 const why = process.getuid?.() === 0 ? await unavailableReason() : 'not root'
 const it = why === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root and nftables${why === '' ? '' : `: ${why}`}]`
-const PROGRAM = new URL('../../node/network/p2p/direct/_peer.ts', import.meta.url).pathname
+const PROGRAM = fileURLToPath(new URL('../../node/network/p2p/direct/_peer.ts', import.meta.url))
 
 /** Sends 20 MB from one home to another and back. Lines have 50 Mbit/s. */
 async function sendBetween(t: ExecutionContext, nats: Nat[]): Promise<Sent> {

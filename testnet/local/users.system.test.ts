@@ -271,7 +271,7 @@ function asUser(place: NodePlan, home: string, cwd: string, args: string[]): Run
   const repository = join(stage.dir, 'repository')
   const bin = join(stage.dir, 'bin')
   for (const folder of [repository, bin]) mkdirSync(folder, { recursive: true })
-  const binds = `mount --bind ${root} ${repository} && mount --bind ${dirname(process.execPath)} ${bin} && exec "$@"`
+  const binds = `mount --bind '${root}' ${repository} && mount --bind '${dirname(process.execPath)}' ${bin} && exec "$@"`
   const env = [
     `PATH=${bin}`,
     `HOME=${home}`,

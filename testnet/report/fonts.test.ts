@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { Fonts } from './fonts.ts'
 import { linePlot } from './line.ts'
@@ -5,7 +6,7 @@ import { PdfWriter } from './pdf.ts'
 
 test('the fonts of a machine are opened once, however many letters none of them has', (t) => {
   const opened: string[] = []
-  const folder = new URL('../../node_modules/@expo-google-fonts/noto-sans/400Regular', import.meta.url).pathname
+  const folder = fileURLToPath(new URL('../../node_modules/@expo-google-fonts/noto-sans/400Regular', import.meta.url))
   const fonts = new Fonts([folder], (path) => {
     opened.push(path)
     return [{ path, has: (letter) => letter === '速' }]

@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
 import { createNetwork, destroyNetwork, planNetwork } from '../local/network.ts'
 import { inNamespace } from '../local/process.ts'
 import { Collector } from '../sim/metrics/collector.ts'
@@ -89,7 +90,7 @@ export async function runProcesses(scenario: Scenario, seed: number): Promise<Pr
 }
 
 async function runProcess(namespace: string, job: ProcessJob): Promise<ProcessReport> {
-  const main = new URL('process-main.ts', import.meta.url).pathname
+  const main = fileURLToPath(new URL('process-main.ts', import.meta.url))
   const [file, ...args] = inNamespace(namespace, [process.execPath, '--no-warnings', main]) as [string, ...string[]]
   const child = spawn(file, args, { stdio: ['pipe', 'pipe', 'pipe'] })
   child.stdin.end(toJson(job))

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { availableMemory } from 'node:process'
 import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import { nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
 import { toJson } from './json.ts'
 import { VirtualError, type VirtualOptions, type VirtualResult } from './result.ts'
@@ -34,7 +35,7 @@ export async function runVirtual(
   checkMemory(nodeCount(scenario))
   const { onProgress, ...childOptions } = options
   const flags = ['--no-warnings', '--max-old-space-size=6144', '--max-semi-space-size=64']
-  const child = spawn(process.execPath, [...flags, new URL('main.ts', import.meta.url).pathname], {
+  const child = spawn(process.execPath, [...flags, fileURLToPath(new URL('main.ts', import.meta.url))], {
     // Otherwise libp2p's logger checks for each stream whether stderr is a terminal, which costs time.
     env: { ...process.env, DEBUG_COLORS: 'no' },
     stdio: ['pipe', 'pipe', 'pipe']

@@ -81,7 +81,7 @@ async function lockFor(text: string, python: string): Promise<{ versions: Map<st
     await mkdir(join(dir, 'bin'))
     await symlink(own, join(dir, 'bin', 'python'))
     const uv = join(dir, 'bin', 'uv')
-    await writeFile(uv, `#!/bin/sh\nexec ${path}/bin/uv "$@" --python-version ${python}\n`)
+    await writeFile(uv, `#!/bin/sh\nexec '${path}/bin/uv' "$@" --python-version ${python}\n`)
     await chmod(uv, 0o755)
     let report = ''
     let problem = ''

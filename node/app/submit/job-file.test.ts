@@ -246,6 +246,6 @@ test('a program for --notify that cannot be run is refused before the job begins
     readSubmission({ notify: [how], workingDir: folder }, ['python', 'train.py'], {}, false)
   t.throws(() => submit(join(folder, 'tell.sh')), { message: /--notify: .*tell\.sh cannot be run \(ENOENT\)/ })
   t.throws(() => submit(join(folder, 'train.py')), { message: /cannot be run \(EACCES\)/ })
-  t.deepEqual(submit(`${process.execPath} -e 1`).notify, [`${process.execPath} -e 1`])
+  t.deepEqual(submit('/bin/sh -c true').notify, ['/bin/sh -c true'])
   t.deepEqual(submit('notify-me now').notify, ['notify-me now'])
 })

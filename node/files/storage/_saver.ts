@@ -3,11 +3,12 @@ import { execFile } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { ExecutionContext } from 'ava'
 import type { GangMember } from './_gang.ts'
 
-export const PACKAGES = new URL('../../python', import.meta.url).pathname
+export const PACKAGES = fileURLToPath(new URL('../../python', import.meta.url))
 
 /** What each program begins with. `Member` is one member of an attempt with folders of its own. */
 const START = `

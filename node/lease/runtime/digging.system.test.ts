@@ -3,12 +3,13 @@ import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { unavailableReason } from '../../machine/privileged/_lab.ts'
 import { programSource } from './programs.ts'
 
-const PACKAGE = new URL('../../python', import.meta.url).pathname
+const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 const missing = await unavailableReason()
 const real = missing === '' ? test : test.skip
 

@@ -2,12 +2,13 @@ import { execFileSync } from 'node:child_process'
 import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { zstdCompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import { programSource } from './programs.ts'
 
-const PACKAGE = new URL('../../python', import.meta.url).pathname
+const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 
 /**
  * What a requester gets if a program runs `script` in a new output folder. `work` is its working directory, in which

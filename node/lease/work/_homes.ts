@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import type { Endpoint, PathHints } from '../../../protocol/messages/messages.ts'
 import type { CandidateKind, PairView } from '../../network/paths/view.ts'
@@ -65,7 +66,7 @@ export class Homes {
       owner: ownerName(String.fromCharCode(97 + home)),
       stateDir: folder.path,
       namespacePath: join(NETNS_FOLDER, `${this.#mark}-h${home}`),
-      script: new URL(script, import.meta.url).pathname
+      script: fileURLToPath(new URL(script, import.meta.url))
     })
     this.#t.teardown(async () => {
       await member.call('end').catch(() => {})

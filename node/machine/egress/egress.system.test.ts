@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import {
   jobName,
@@ -115,12 +116,12 @@ test.after.always(async () => {
 })
 
 function newHost(): Member {
-  const script = new URL('./_host.ts', import.meta.url).pathname
+  const script = fileURLToPath(new URL('./_host.ts', import.meta.url))
   return new Member({ owner, stateDir: state.path, namespacePath: world.path(0), script })
 }
 
 async function serve(index: number, ...args: string[]): Promise<void> {
-  const script = new URL('./_world.ts', import.meta.url).pathname
+  const script = fileURLToPath(new URL('./_world.ts', import.meta.url))
   const server = spawn('nsenter', [`--net=${world.path(index)}`, process.execPath, script, ...args], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc']
   })

@@ -2,7 +2,7 @@
  * A stand-in for `nvidia-smi`, for tests on machines without GPUs. It answers a query field by field, in the order in which it
  * is asked, with the values that such a GPU printed for its owner.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { ExecutionContext } from 'ava'
@@ -72,7 +72,9 @@ export function standIn(t: ExecutionContext, what: StandIn): StandInPlaces {
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   writeFileSync(join(folder, 'stand-in.json'), JSON.stringify(what))
   writeFileSync(join(folder, 'calls'), '')
-  writeFileSync(join(folder, 'nvidia-smi'), `#!${process.execPath}${PROGRAM}`, { mode: 0o755 })
+  // A shebang cannot name a path with a space.
+  symlinkSync(process.execPath, join(folder, 'node'))
+  writeFileSync(join(folder, 'nvidia-smi'), `#!${folder}/node${PROGRAM}`, { mode: 0o755 })
   const driverFolder = join(folder, 'nvidia')
   for (const [name, text] of Object.entries(what.driverFiles ?? {})) {
     const path = join(folder, name)

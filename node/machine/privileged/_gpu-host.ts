@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { tempFolder } from './_lab.ts'
 import type { GpuDevice } from './verbs.ts'
 
@@ -103,7 +104,7 @@ export class GpuHost {
       writeFileSync(path, text.replaceAll('FOLDER', folder.path))
       if (name.startsWith('local/bin/')) chmodSync(path, 0o755)
     }
-    const program = new URL('./_gpu-member.ts', import.meta.url).pathname
+    const program = fileURLToPath(new URL('./_gpu-member.ts', import.meta.url))
     const argv = ['--mount', 'sh', '-c', MOUNT_SCRIPT, 'sh', folder.path, process.execPath, program]
     const env = searchPath === undefined ? process.env : { ...process.env, LD_LIBRARY_PATH: searchPath }
     const child = spawn('unshare', argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], env })

@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { findPrerequisites } from './capabilities.ts'
 import { run, runUnchecked } from './host/command.ts'
 import { NETNS_FOLDER } from './names.ts'
@@ -185,7 +186,7 @@ export class Member {
     script?: string
     before?: string[]
   }) {
-    const script = options.script ?? new URL('./_member.ts', import.meta.url).pathname
+    const script = options.script ?? fileURLToPath(new URL('./_member.ts', import.meta.url))
     this.#arguments = [script, options.owner, options.stateDir]
     const node = [...(options.before ?? []), process.execPath, ...this.#arguments]
     const argv = options.namespacePath === undefined ? node : ['nsenter', `--net=${options.namespacePath}`, ...node]

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type RequestListener, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import { freePort } from '../../core/_free-port.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
@@ -13,7 +14,7 @@ import { Maps, type MapsOptions, type MapSubmission } from './maps.ts'
 import type { MapView } from './setup.ts'
 import { MapState } from './state.ts'
 
-const PACKAGE = new URL('../../python', import.meta.url).pathname
+const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
 /**
  * Copies the program with the exact times of its files, and starts it in the copy. Ends it also if this process is killed. Shell
  * starts programs quicker than this large process does.

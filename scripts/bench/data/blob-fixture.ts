@@ -5,12 +5,13 @@ import { once } from 'node:events'
 import { mkdtemp, open, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { buildManifest } from '../../../node/files/blob/chunker.ts'
 import type { EndpointRequest, EndpointReply } from './blob-endpoint.ts'
 
 const MIB = 1024 * 1024
 const REPLY_TIMEOUT_MS = 120_000
-const SCRIPT = new URL('./blob-endpoint.ts', import.meta.url).pathname
+const SCRIPT = fileURLToPath(new URL('./blob-endpoint.ts', import.meta.url))
 
 /** A process that runs `blob-endpoint.ts`. */
 export class Endpoint {

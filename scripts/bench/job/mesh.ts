@@ -7,6 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
 import type { PrivilegedAt } from '../../../node/machine/privileged/abilities.ts'
 import {
   jobName,
@@ -199,7 +200,7 @@ export async function openTrafficPath(
 }
 
 function startEndpoint(namespacePath: string, cleanup: Cleanup): ChildProcess {
-  const script = new URL('./mesh-traffic.ts', import.meta.url).pathname
+  const script = fileURLToPath(new URL('./mesh-traffic.ts', import.meta.url))
   const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, script], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc']
   })

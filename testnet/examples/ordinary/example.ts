@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { commandWords } from '../../../node/app/submit/command-words.ts'
 import type { Example, Step, StepResult } from '../runner/definition.ts'
 import { buildDetectedEnvironment } from '../runner/environment.ts'
 import { ONE_PROVIDER, type Script, TWO_PROVIDERS } from './scripts.ts'
@@ -19,7 +20,7 @@ const TWO_PROVIDERS_SUFFIX = '-on-two'
 function step(name: string, flags: readonly string[], { command, comesBack, says }: Script): Step {
   return {
     name,
-    args: [...RUN_ARGS, ...flags, '--', ...command.split(' ')],
+    args: [...RUN_ARGS, ...flags, '--', ...commandWords(command, name)],
     check: ({ find, stdout }, expect) => {
       for (const file of comesBack) expect(`${file} came back`, find(file).length > 0, find('**').join(', '))
       if (says !== undefined) expect(`it prints ${says}`, stdout.includes(says))
@@ -82,7 +83,7 @@ export const example: Example = {
     // The scripts share one environment, but each one's requirements are resolved from its own imports.
     const commands = [...Object.values(ONE_PROVIDER), ...Object.values(TWO_PROVIDERS)].map(({ command }) => command)
     for (const command of new Set([...commands, 'python long_trainer.py']))
-      await buildDetectedEnvironment(join(folder, 'scripts'), command.split(' '), say, signal)
+      await buildDetectedEnvironment(join(folder, 'scripts'), commandWords(command, 'scripts.ts'), say, signal)
   },
   steps: [
     ...Object.entries(ONE_PROVIDER).map(([name, script]) => step(name, [], script)),

@@ -1,4 +1,5 @@
 /** The scripts, their commands and their expected output. */
+import { fileURLToPath } from 'node:url'
 
 export interface Script {
   /** The command line, run in the scripts directory. */
@@ -63,7 +64,7 @@ export const ONE_PROVIDER: Readonly<Record<string, Script>> = {
   'config-file': { command: 'python config_file.py', comesBack: ['outputs/*/result.txt', 'outputs/*/config.yaml'] },
   'package-below-src': { command: 'python package_below_src.py', comesBack: ['count.json'] },
   arguments: {
-    command: `python arguments.py --data-dir ${new URL('scripts/data', import.meta.url).pathname} --lr 1e-4`,
+    command: `python arguments.py --data-dir "${fileURLToPath(new URL('scripts/data', import.meta.url))}" --lr 1e-4`,
     comesBack: ['results/names.txt'],
     says: "['sales.csv'] 0.0001"
   },

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { unixFetch } from '../../http/unix-fetch.ts'
@@ -13,7 +14,7 @@ await (await connect({ start: false })).run({ command: ['true'], data: { d: 'set
 `
 const PYTHON_CLIENT = `
 import sys
-sys.path.insert(0, ${JSON.stringify(new URL('../../../python', import.meta.url).pathname)})
+sys.path.insert(0, ${JSON.stringify(fileURLToPath(new URL('../../../python', import.meta.url)))})
 from swarm._client.submission import submit
 submit(["true"], {"data": {"d": "set"}})
 `

@@ -43,7 +43,7 @@ function laptopAndHost(t: ExecutionContext) {
     ssh_config: `ProxyCommand ${SSHD} -i -f ${dir}/sshd_config\nIdentityFile ${dir}/key\nUserKnownHostsFile ${dir}/known\nStrictHostKeyChecking accept-new\n`,
     session: `#!/bin/sh\nprintf 'a noisy rc file'\nPATH=${dir}/host-bin:$PATH exec sh -c "$SSH_ORIGINAL_COMMAND"\n`,
     'bin/ssh': `#!/bin/sh\necho $$ >${dir}/ssh.pid\nexec /usr/bin/ssh -F ${dir}/ssh_config "$@"\n`,
-    'host-bin/swarm': `#!/bin/sh\nexec unshare --mount sh -c 'mount -t tmpfs none ${workDir} && exec "$@"' sh env ${variables.join(' ')} ${process.execPath} -- ${MAIN} "$@"\n`
+    'host-bin/swarm': `#!/bin/sh\nexec unshare --mount sh -c 'mount -t tmpfs none ${workDir} && exec "$@"' sh env ${variables.join(' ')} '${process.execPath}' -- '${MAIN}' "$@"\n`
   })
   const env: Record<string, string> = {
     ...own,

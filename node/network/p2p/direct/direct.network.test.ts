@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
 import type { Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { lpStream } from '@libp2p/utils'
@@ -164,7 +165,7 @@ test('a peer without a usable address is left alone for a minute, and the relaye
 })
 
 test('a peer that falls silent is noticed within seconds, and does not keep a node from stopping', async (t) => {
-  const program = new URL('./_peer.ts', import.meta.url).pathname
+  const program = fileURLToPath(new URL('./_peer.ts', import.meta.url))
   const peer = spawn(process.execPath, [program, 'wait', at], { stdio: ['ignore', 'pipe', 'inherit'] })
   t.teardown(() => peer.kill('SIGKILL'))
   const [id] = (await once(peer.stdout, 'data')) as [Buffer]

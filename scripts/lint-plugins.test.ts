@@ -48,3 +48,10 @@ test('swaps, conditional spreads and arrays of unknown length are accepted', asy
   ])
   t.deepEqual(result, { exitCode: 0, messages: [] })
 })
+
+test("the pathname of a module's URL is refused, and that of a request is accepted", async (t) => {
+  const statements = ["new URL('a.py', import.meta.url).pathname", "new URL(import.meta.resolve('a')).pathname"]
+  const { messages } = await lint(t, [...statements, 'new URL(request.url).pathname'])
+  t.is(messages.length, statements.length)
+  for (const message of messages) t.regex(message, /fileURLToPath/)
+})
