@@ -2,10 +2,10 @@
  * `npm run demo`: starts three providers and a requester on this machine, each behind its own emulated home NAT. Trains
  * a small model on the providers, shows how they connected, the result and the receipts, and then removes everything.
  * `--nat mixed` puts one provider behind a NAT that defeats hole punching. `--kill-relay` kills a public node while the
- * program runs.
+ * program runs. Without network namespaces the nodes run on loopback, and without Linux the demo is a simulation.
  */
 import { spawn } from 'node:child_process'
-import { readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -15,10 +15,16 @@ import type { LogEvent } from '../node/core/events/events.ts'
 import { serverEvents } from '../node/app/http/client.ts'
 import type { NodeStatus } from '../node/jobs/node.ts'
 import { type PairView, describePairPath } from '../node/network/paths/view.ts'
+import { execute } from '../node/app/command/command.ts'
+import { shellWord } from '../node/app/format/text.ts'
+import { SANDBOX_SETTINGS } from '../node/core/offering/sandbox.ts'
+import { chooseMode, describeMode } from './cli/mode.ts'
 import { eventLines } from './local/history.ts'
 import { NAT_MIXES } from './local/homes-plan.ts'
-import type { NodePlan } from './local/plan.ts'
+import { type NodePlan, planTestnet, type TestnetOptions } from './local/plan.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './local/process.ts'
+import { waitForProviders } from './local/providers.ts'
+import { checkVacant } from './local/state.ts'
 import { Testnet } from './local/testnet.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
@@ -27,8 +33,9 @@ const { values: options } = parseArgs({
     keep: { type: 'boolean', default: false },
     dir: { type: 'string', default: join(defaultDataDir(), 'demo') },
     output: { type: 'string', default: 'demo-output' },
-    nat: { type: 'string', default: 'easy' },
-    'kill-relay': { type: 'boolean', default: false }
+    sandbox: { type: 'string' },
+    nat: { type: 'string' },
+    'kill-relay': { type: 'boolean' }
   }
 })
 const output = resolve(options.output)
@@ -37,6 +44,7 @@ const output = resolve(options.output)
  */
 const NODE_COUNT = options.nat === 'mixed' ? '3' : '2'
 const dir = resolve(options.dir)
+const FIND_PROVIDERS_TIMEOUT_MS = 120_000
 
 function print(line = ''): void {
   process.stderr.write(`${line}\n`)
@@ -63,6 +71,7 @@ async function runSwarm(node: NodePlan, args: string[]): Promise<number> {
 }
 
 function describeFiles(folder: string): string[] {
+  if (!existsSync(folder)) return []
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => {
@@ -71,18 +80,48 @@ function describeFiles(folder: string): string[] {
     })
 }
 
+function choiceOf<T extends string>(flag: 'nat' | 'sandbox', choices: readonly T[]): T | undefined {
+  const choice = choices.find((each) => each === options[flag])
+  if (choice !== options[flag]) throw new Error(`--${flag} ${options[flag]}: expected one of ${choices.join(', ')}`)
+  return choice
+}
+
 async function startTestnet(): Promise<Testnet> {
-  const nat = NAT_MIXES.find((mix) => mix === options.nat)
-  if (nat === undefined) throw new Error(`--nat ${options.nat}: expected one of ${NAT_MIXES.join(', ')}`)
+  const nat = choiceOf('nat', NAT_MIXES)
+  const mode = await chooseMode({
+    // The demo's own program needs no consent, but a network that stays up runs any program.
+    sandbox: choiceOf('sandbox', SANDBOX_SETTINGS) ?? (options.keep ? undefined : 'auto'),
+    namespaceFlags: { '--nat': nat, '--kill-relay': options['kill-relay'] }
+  })
+  const testnetOptions: TestnetOptions = {
+    ...mode,
+    dir,
+    providers: 3,
+    requesters: 1,
+    seed: 7,
+    isTemporary: !options.keep,
+    ...(mode.isLoopback ? {} : { homes: { nat: nat ?? 'easy' } })
+  }
+  checkVacant(dir, planTestnet(testnetOptions))
   const start = performance.now()
-  print(pc.bold('Three providers and a requester, each behind a home NAT, and two public bootstrap nodes'))
-  const testnetOptions = { dir, providers: 3, requesters: 1, seed: 7, homes: { nat }, isTemporary: !options.keep }
+  const where = mode.isLoopback
+    ? 'on loopback, since network namespaces are not allowed here'
+    : 'each behind a home NAT, and two public bootstrap nodes'
+  print(pc.bold(`Three providers and a requester, ${where}`))
   const testnet = await Testnet.up(testnetOptions, ({ node, status, router }) => {
     const location = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
     print(`  ${pc.green('✓')} ${node.name.padEnd(14)} ${location.padEnd(18)} ${describeNode(node, status)}`)
   })
   print(`  up after ${formatElapsed(start)}`)
   return testnet
+}
+
+async function checkProviders(testnet: Testnet, requester: NodePlan): Promise<void> {
+  const missing = (await testnet.status(testnet.node(0)))?.provider.settings.runtimeMissing
+  if (missing) throw new Error(`this machine cannot run jobs: ${missing}`)
+  const limits = await describeMode(testnet)
+  if (limits !== undefined) print(`  ${pc.yellow('!')} ${limits}`)
+  await waitForProviders(testnet, [requester], FIND_PROVIDERS_TIMEOUT_MS)
 }
 
 /** The role `meeting-point` is a public node that acts as bootstrap node and relay. */
@@ -96,21 +135,21 @@ function describeNode({ role }: NodePlan, status: NodeStatus): string {
 async function stopTestnet(testnet: Testnet): Promise<void> {
   const start = performance.now()
   await testnet.down()
-  print(`  ${pc.green('✓')} nodes stopped, namespaces, tunnels and directories removed  ${formatElapsed(start)}`)
+  print(`  ${pc.green('✓')} nodes stopped, and all that they created removed  ${formatElapsed(start)}`)
 }
 
 function printNextSteps(testnet: Testnet, requester: NodePlan): void {
   print()
   print(pc.bold('Try next'))
   if (options.keep) {
-    const execPrefix = `scripts/swarm-testnet exec --dir ${testnet.dir} ${requester.name}`
+    const execPrefix = `scripts/swarm-testnet exec --dir ${shellWord(testnet.dir)} ${requester.name}`
     print(`  ${execPrefix} scripts/swarm job list`)
     print(
       `  ${execPrefix} scripts/swarm run --nodes 3 --cpus 1 --memory 1GB --working-dir testnet/examples/train -- python train.py`
     )
-    print(`  scripts/swarm-testnet status --dir ${testnet.dir}`)
+    print(`  scripts/swarm-testnet status --dir ${shellWord(testnet.dir)}`)
     print(
-      `  scripts/swarm-testnet down --dir ${testnet.dir}      ${pc.dim('# the network is still up; this stops it')}`
+      `  scripts/swarm-testnet down --dir ${shellWord(testnet.dir)}      ${pc.dim('# the network is still up; this stops it')}`
     )
     return
   }
@@ -173,9 +212,8 @@ async function killRelay(
   return undefined
 }
 
-async function main(): Promise<number> {
-  const testnet = await startTestnet()
-  const requester = testnet.nodes.find((node) => node.role === 'requester') ?? testnet.node(0)
+async function train(testnet: Testnet, requester: NodePlan): Promise<number> {
+  await checkProviders(testnet, requester)
   const names = await nodeNamesByPeer(testnet)
   const commandEnded = new AbortController()
   try {
@@ -217,18 +255,41 @@ async function main(): Promise<number> {
     return code
   } finally {
     commandEnded.abort()
-    if (!options.keep) {
-      print()
-      print(pc.bold('Shutting down the network'))
-      await stopTestnet(testnet)
-    }
-    printNextSteps(testnet, requester)
   }
 }
 
-try {
-  process.exitCode = await main()
-} catch (error) {
+/** Prints an error, and returns the exit code for it. */
+function fail(error: unknown): number {
   print(pc.red((error as Error).message))
-  process.exitCode = 120
+  return 120
 }
+
+async function runOnTestnet(): Promise<number> {
+  const testnet = await startTestnet()
+  const requester = testnet.node('requester')
+  const code = await train(testnet, requester).catch(fail)
+  if (!options.keep) {
+    print()
+    print(pc.bold('Shutting down the network'))
+    await stopTestnet(testnet)
+  }
+  if (code === 0 || options.keep) printNextSteps(testnet, requester)
+  return code
+}
+
+async function simulate(): Promise<number> {
+  const refused = (['keep', 'sandbox', 'nat', 'kill-relay'] as const).find((flag) => options[flag])
+  if (refused !== undefined) throw new Error(`--${refused} needs real providers, which need Linux; leave it out`)
+  print(
+    pc.bold('Providers need Linux, so this demo simulates them: training jobs on 30 spot instances that come and go')
+  )
+  const { program } = await import('./cli/program.ts')
+  const sizes = ['population.provider.count=30', 'population.requester.count=5', 'workload.jobs.every=15m']
+  const flags = [...sizes.flatMap((size) => ['--set', size]), '--out', output]
+  const code = await execute(program, ['sim', 'run', 'testnet/scenarios/spot.yaml', ...flags])
+  print()
+  print('This machine can run real jobs on Linux providers: see "Run a job" in README.md.')
+  return code
+}
+
+process.exitCode = await (process.platform === 'linux' ? runOnTestnet() : simulate()).catch(fail)

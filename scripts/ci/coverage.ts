@@ -176,7 +176,9 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/workloads/studies': cli('tune/tune'),
 
   'scripts/setup': [...NPM_PACKAGE_TESTS, 'scripts/bootstrap.system.test.ts'],
+  'testnet/cli': [...rootless('demo'), ...local('down')],
   'testnet/clusters': [],
+  'testnet/demo.ts': rootless('demo'),
   'testnet/examples': [],
   'testnet/guarantees': [],
   'testnet/sim': ['testnet/experiment', 'testnet/cli']

@@ -1,7 +1,7 @@
 /** Runs the commands of the tutorial, and finds each line that it shows in their output. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
+import { NEEDS, test as it } from '../../testnet/local/_any-sandbox.ts'
 import { ROOT } from '../root.ts'
 import { clone, shell } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'

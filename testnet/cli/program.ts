@@ -5,8 +5,11 @@ import { resolve } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import pc from 'picocolors'
 import { tableOf } from '../../node/app/format/table.ts'
+import { shellWord } from '../../node/app/format/text.ts'
 import { COMMANDS_FOLDER, SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
+import { SANDBOX_SETTINGS, type SandboxSetting } from '../../node/core/offering/sandbox.ts'
 import { addChurn } from './churn.ts'
+import { chooseMode, describeMode } from './mode.ts'
 import { NAT_MIXES, type NatMix } from '../local/homes-plan.ts'
 import { TestnetError } from '../local/command.ts'
 import { type HomeOptions, type NodePlan, planTestnet, type TestnetOptions } from '../local/plan.ts'
@@ -30,6 +33,7 @@ interface UpOptions extends CommonOptions {
   memory: number
   claim?: string
   python?: string
+  sandbox?: SandboxSetting
   /** The number of providers in emulated home networks, behind NAT. */
   homes?: number
   nat?: NatMix
@@ -41,7 +45,7 @@ interface UpOptions extends CommonOptions {
 
 /** The root command. */
 export const program: Command = new Command('swarm-testnet')
-  .description('run a testnet of real Swarm nodes on this machine, each in its own network namespace')
+  .description('run a testnet of real Swarm nodes on this machine')
   .enablePositionalOptions()
   .exitOverride()
   .configureOutput({ writeErr: () => {}, outputError: () => {} })
@@ -71,6 +75,12 @@ withCommonOptions(program.command('up').description('start a testnet'))
   .option('--python <versions>', "Python versions, assigned to the providers round-robin, for example '3.12,3.12,3.11'")
   .addOption(
     new Option(
+      '--sandbox <level>',
+      "the providers' sandbox; auto takes the best that works, also without root, where jobs may reach your network and at worst run any command as you (default: full)"
+    ).choices(SANDBOX_SETTINGS)
+  )
+  .addOption(
+    new Option(
       '--homes <n>',
       'emulate home networks: this many providers and the requester, each behind its own NAT router'
     )
@@ -91,9 +101,18 @@ withCommonOptions(program.command('up').description('start a testnet'))
   .option('--rate <mbits>', 'bandwidth of each home network in Mbit/s, in both directions', integerParser(1))
   .option('--delay <ms>', 'one-way latency between home networks, in milliseconds', integerParser(1))
   .action(async (options: UpOptions) => {
+    const namespaceFlags = {
+      '--homes': options.homes,
+      '--nat': options.nat,
+      '--meeting-points': options.meetingPoints,
+      '--rate': options.rate,
+      '--delay': options.delay
+    }
+    const mode = await chooseMode({ sandbox: options.sandbox, namespaceFlags, json: options.json === true })
     const started = performance.now()
     const homes = homeOptions(options)
     const testnetOptions: TestnetOptions = {
+      ...mode,
       dir: resolve(options.dir),
       providers: options.homes ?? options.peers,
       requesters: options.requesters,
@@ -112,6 +131,8 @@ withCommonOptions(program.command('up').description('start a testnet'))
     const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
     await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
     log(`${testnet.nodes.length} nodes up after ${((performance.now() - started) / 1000).toFixed(1)} s`)
+    const limits = await describeMode(testnet)
+    if (limits !== undefined) log(pc.yellow(limits))
     await printStatus(testnet, options)
     if (options.json !== true) log(nextSteps(testnet))
   })
@@ -152,12 +173,14 @@ withCommonOptions(
   program.command('renumber <node>').description("change the public IP address of a node's home network")
 ).action(async (target: string, options: CommonOptions) => {
   const testnet = Testnet.open(resolve(options.dir))
+  testnet.requireNetwork('`renumber`')
   await testnet.changeAddress(testnet.node(target))
   await printStatus(testnet, options)
 })
 
 /** Disconnects or reconnects a target: a node (`NODE`), its uplink (`line:NODE`) or its router (`router:NODE`). */
 async function setConnectivity(testnet: Testnet, target: string, connected: boolean): Promise<void> {
+  testnet.requireNetwork(connected ? '`join`' : '`cut`')
   const [, part, name = target] = /^(line|router):(.*)$/.exec(target) ?? []
   const node = testnet.node(name)
   if (part === 'line') await testnet.setHomeUplink(node, connected)
@@ -167,12 +190,13 @@ async function setConnectivity(testnet: Testnet, target: string, connected: bool
 
 program
   .command('exec <node> [command...]')
-  .description("run a command in a node's network namespace, with its settings")
+  .description("run a command with a node's network and settings")
   .option('--dir <folder>', 'testnet directory', defaultTestnetDir())
   .passThroughOptions()
   .action((target: string, argv: string[], options: CommonOptions) => {
     const testnet = Testnet.open(resolve(options.dir))
     const node = testnet.node(target)
+    testnet.checkNamespace(node)
     const [file, ...args] = inNamespace(node.namespace, argv.length > 0 ? argv : [process.env.SHELL ?? 'sh'])
     const env = testnetEnvironment(node.env)
     // Makes the command `swarm` available, as it is for users of real nodes.
@@ -181,6 +205,10 @@ program
     process.on('SIGTERM', () => child.kill('SIGTERM'))
     // In a terminal, Ctrl+C also reaches the child. A second SIGINT would kill a command that is already stopping.
     process.on('SIGINT', () => (process.stdin.isTTY ? undefined : child.kill('SIGINT')))
+    child.on('error', ({ code }: NodeJS.ErrnoException) => {
+      log(`${file}: ${code === 'ENOENT' ? 'command not found' : `cannot be run (${code})`}`)
+      process.exitCode = code === 'ENOENT' ? 127 : 126
+    })
     child.on('exit', (code, signal) => {
       process.exitCode = code ?? 128 + (signal === null ? 0 : constants.signals[signal])
     })
@@ -260,7 +288,7 @@ function unreachableLabel(testnet: Testnet, node: NodePlan): string {
 
 function nextSteps(testnet: Testnet): string {
   const exampleNode = testnet.nodes.find((node) => node.role === 'requester') ?? testnet.nodes[0]
-  const dirFlag = testnet.dir === defaultTestnetDir() ? '' : ` --dir ${testnet.dir}`
+  const dirFlag = testnet.dir === defaultTestnetDir() ? '' : ` --dir ${shellWord(testnet.dir)}`
   return [
     '',
     'Try next:',

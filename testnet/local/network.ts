@@ -3,9 +3,11 @@
  * node has its own address, ports and firewall. The host's network is untouched, and nodes cannot reach it. Nodes
  * attach either directly to the bridge, or to a home network behind a NAT router.
  */
+import { existsSync } from 'node:fs'
 import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { connectCable, type Delays } from './cable.ts'
 import { command, ipBatch } from './command.ts'
+import { namespaceExists, namespacePath } from './namespaces.ts'
 import { killProcess } from './process.ts'
 import { createRouter, GATEWAY, type Router, setRate } from './router.ts'
 
@@ -109,9 +111,8 @@ export const routerPort = (index: number): string => `r${index}`
 
 /** Removes what `createNetwork` created, even if it failed midway. Stop the nodes first. */
 export async function destroyNetwork(plan: NetworkPlan): Promise<void> {
-  const present = new Set((await command('ip', ['netns', 'list'])).split('\n').map((line) => line.split(' ')[0]))
-  const toDelete = namespacesOf(plan).filter((name) => present.has(name))
-  if (plan.delays !== undefined && present.has(plan.bridge)) await killDelayProcesses(plan.bridge)
+  const toDelete = namespacesOf(plan).filter((name) => existsSync(namespacePath(name)))
+  if (plan.delays !== undefined && namespaceExists(plan.bridge)) await killDelayProcesses(plan.bridge)
   if (toDelete.length > 0) await ipBatch(toDelete.map((name) => `netns del ${name}`))
 }
 

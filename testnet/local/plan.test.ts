@@ -34,14 +34,14 @@ test('nodes at homes have the settings of people’s own nodes, and only the mee
     ]
   )
   t.deepEqual(
-    network.routers?.map(({ nat }) => nat),
+    network?.routers?.map(({ nat }) => nat),
     ['hard', 'easy', 'easy']
   )
   const lab = planTestnet({ ...options, homes: { nat: 'easy', perHome: 8 }, providers: 9 })
-  t.is(lab.network.routers?.length, 3)
+  t.is(lab.network?.routers?.length, 3)
   t.is(lab.nodes.length, 12)
   t.deepEqual(
-    lab.network.places.slice(7, 11).map(({ address, router }) => `${address} ${router}`),
+    lab.network?.places.slice(7, 11).map(({ address, router }) => `${address} ${router}`),
     ['192.168.1.17 0', '192.168.1.10 1', '192.168.1.10 2', '45.3.0.1 undefined']
   )
   const names = (homes = {}): string[] => planTestnet({ ...options, ...homes }).nodes.map(({ name }) => name)

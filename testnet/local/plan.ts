@@ -1,9 +1,11 @@
 /** Plans a testnet from a random seed, before anything is created. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
+import type { SandboxSetting } from '../../node/core/offering/sandbox.ts'
 import { createRng } from '../../protocol/rng.ts'
 import { type NatMix, natsOf, planHomes } from './homes-plan.ts'
-import { type NetworkPlan, planNetwork } from './network.ts'
+import { HOST_NAMESPACE } from './namespaces.ts'
+import { type NetworkHost, type NetworkPlan, planNetwork } from './network.ts'
 import { TestnetError } from './command.ts'
 
 /** Options for a testnet. */
@@ -30,6 +32,10 @@ export interface TestnetOptions {
   prepare?: (nodes: readonly NodePlan[], dir: string) => Promise<void>
   /** Puts each provider and requester behind its own NAT router. By default all nodes share one private network. */
   homes?: HomeOptions
+  /** Runs all nodes on this machine's loopback interface, which needs no privileges. It excludes `homes`. */
+  isLoopback?: boolean
+  /** The providers' sandbox. With a weaker one, they serve only the nodes of this testnet. Default: full. */
+  sandbox?: SandboxSetting
 }
 
 /** Options for a network whose nodes are behind home NATs and find each other through public nodes. */
@@ -67,8 +73,9 @@ export interface NodePlan {
 /** The plan of an entire testnet. */
 export interface TestnetPlan {
   id: string
-  /** The network topology. Its `places` list each node's namespace and address. */
-  network: NetworkPlan
+  /** The network topology. Its `places` list each node's namespace and address. Undefined on loopback. */
+  network: NetworkPlan | undefined
+  sandbox?: SandboxSetting | undefined
   nodes: NodePlan[]
 }
 
@@ -110,18 +117,27 @@ const ANIMALS = [
 ]
 const REGIONS = ['eu', 'us-east', 'us-west', 'ap']
 
+const LOOPBACK_HOST: NetworkHost = { namespace: HOST_NAMESPACE, address: '127.0.0.1' }
+/** These nodes share the machine's network: they take any free port, and contact neither its router nor the internet. */
+const LOOPBACK_SETTINGS = {
+  SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
+  SWARM_MAP_PORTS: 'false',
+  SWARM_PUBLIC_DHT: 'false',
+  SWARM_RELAY_MBPS: '0'
+}
+
 /**
  * Plans nodes with names, regions and addresses. Names and regions are derived from the seed, and the testnet's ID from
  * its directory.
  */
 export function planTestnet(options: TestnetOptions): TestnetPlan {
-  const { dir, providers, requesters, seed, homes } = options
+  const { dir, providers, requesters, seed, homes, sandbox } = options
   const id = createHash('sha256').update(dir).digest('hex').slice(0, 6)
   const rng = createRng(seed).fork('testnet')
-  const network =
-    homes === undefined ? planNetwork(id, providers + requesters) : planHomeNetwork(id, providers, requesters, homes)
+  const network = planTopology(id, options)
+  const hosts = network?.places ?? Array.from({ length: providers + requesters }, () => LOOPBACK_HOST)
   const taken = new Set<string>()
-  const nodes = network.places.map((host, index): NodePlan => {
+  const nodes = hosts.map((host, index): NodePlan => {
     const role: Role = index < providers ? 'provider' : index < providers + requesters ? 'requester' : 'meeting-point'
     const name =
       role !== 'requester'
@@ -137,7 +153,8 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
             SWARM_ALLOW: '*',
             SWARM_CPUS: String(options.cpus ?? 1),
             SWARM_MEMORY_MIB: String(options.memoryMib ?? 2048),
-            SWARM_REGION: region
+            SWARM_REGION: region,
+            ...(sandbox === undefined ? {} : { SWARM_SANDBOX: sandbox })
           }
         : { SWARM_OFFER: 'false' }
     const main = options.main?.(index, role)
@@ -146,6 +163,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       SWARM_NAME: name,
       SWARM_NETWORK: `testnet-${id}`,
       ...(homes === undefined ? privateSettings(host.address) : {}),
+      ...(network === undefined ? LOOPBACK_SETTINGS : {}),
       // The bridge would carry mDNS between public nodes, unlike the real internet.
       ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...roleSettings,
@@ -156,7 +174,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
     const node: NodePlan = { index, role, name, namespace: host.namespace, address: host.address, dataDir, env }
     return main === undefined ? node : { ...node, main }
   })
-  return { id, network, nodes }
+  return { id, network, sandbox, nodes }
 }
 
 /**
@@ -168,6 +186,12 @@ export function confineSetting(role: Role): Record<string, string> {
   if (!['', 'providers', 'all'].includes(scope))
     throw new TestnetError('ERR_TESTNET_START', `TESTNET_CONFINE: '${scope}' is not accepted; use providers or all`)
   return scope === 'all' || (scope === 'providers' && role !== 'requester') ? { SWARM_CONFINE: 'true' } : {}
+}
+
+function planTopology(id: string, options: TestnetOptions): NetworkPlan | undefined {
+  const { providers, requesters, homes, isLoopback } = options
+  if (homes !== undefined) return planHomeNetwork(id, providers, requesters, homes)
+  return isLoopback === true ? undefined : planNetwork(id, providers + requesters)
 }
 
 function planHomeNetwork(id: string, providers: number, requesters: number, options: HomeOptions): NetworkPlan {

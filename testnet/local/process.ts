@@ -1,8 +1,9 @@
-/** Starts and stops the node processes of a testnet, each in its own network namespace. */
+/** Starts and stops the node processes of a testnet. */
 import { fileURLToPath } from 'node:url'
 import { COMMANDS_FOLDER } from '../../node/core/installation.ts'
 import { isAlive, type ProcessId, signalProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { TestnetError } from './command.ts'
+import { HOST_NAMESPACE, namespacePath } from './namespaces.ts'
 
 /** Another clone whose code the nodes run, for `npm run bench -- --against`. */
 export const otherClone: string | undefined = process.env['TESTNET_CLONE']
@@ -29,7 +30,7 @@ export function testnetEnvironment(extra: Record<string, string>): Record<string
  * from outside.
  */
 export function inNamespace(namespace: string, argv: string[]): string[] {
-  return ['nsenter', `--net=/run/netns/${namespace}`, ...argv]
+  return namespace === HOST_NAMESPACE ? argv : ['nsenter', `--net=${namespacePath(namespace)}`, ...argv]
 }
 
 /**

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync
 import { join } from 'node:path'
 import { defaultDataDir } from '../../node/core/config/paths.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
+import { deleteFolder } from '../../node/machine/privileged/host/remove-folder.ts'
 import { TestnetError } from './command.ts'
 import type { TestnetPlan } from './plan.ts'
 
@@ -66,8 +67,8 @@ export function checkVacant(dir: string, plan: TestnetPlan): void {
 }
 
 /** Removes a stopped testnet's files, and its directory unless the user has other files there. */
-export function removeState(dir: string, plan: TestnetPlan): void {
-  for (const name of nodeFolders(dir, plan)) rmSync(join(dir, name), { recursive: true, force: true })
+export async function removeState(dir: string, plan: TestnetPlan): Promise<void> {
+  for (const name of nodeFolders(dir, plan)) await deleteFolder(join(dir, name))
   rmSync(statePath(dir), { force: true })
   try {
     rmdirSync(dir)

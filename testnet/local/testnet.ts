@@ -1,11 +1,14 @@
 /**
  * A Swarm network of real processes on this machine. Each node has its own network namespace, and a bridge connects
- * them. The plan is saved first, so that `down` can remove everything from any process, even after a crash.
+ * them; without privileges, all nodes run on loopback. The plan is saved first, so that `down` can remove everything
+ * from any process, even after a crash or a reboot.
  */
-import { existsSync, globSync, renameSync } from 'node:fs'
+import { existsSync, renameSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { responseJson, type ApiClient, apiClient } from '../../node/app/http/client.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
+import { shellWord } from '../../node/app/format/text.ts'
+import { SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import {
   identifyProcess,
@@ -14,20 +17,29 @@ import {
   type ProcessId,
   signalProcess
 } from '../../node/machine/privileged/host/process-table.ts'
-import { command, TestnetError } from './command.ts'
+import { TestnetError } from './command.ts'
 import { nextAddress } from './homes-plan.ts'
-import { createNetwork, destroyNetwork, routerOf, setConnected, setRouterUplink, setUplink } from './network.ts'
+import { canCreateNamespaces, namespaceExists, NAMESPACES_NEED } from './namespaces.ts'
+import {
+  createNetwork,
+  destroyNetwork,
+  type NetworkPlan,
+  routerOf,
+  setConnected,
+  setRouterUplink,
+  setUplink
+} from './network.ts'
 import { logTail, startNode } from './node-process.ts'
 import { type NodePlan, planTestnet, type TestnetOptions } from './plan.ts'
 import { waitForProviders } from './providers.ts'
-import { inNamespace, killProcess, stopProcess, testnetEnvironment, until } from './process.ts'
+import { killProcess, stopProcess, until } from './process.ts'
 import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 import { removeState, readState, type TestnetState, writeState } from './state.ts'
+import { hasJobFiles, sweepNode } from './sweep.ts'
 import { Watchdog } from './watchdog.ts'
 import { holderOf } from '../../node/core/store/holder.ts'
 
 const TESTNET_MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
-const SWEEP_MAIN = fileURLToPath(new URL('sweep-main.ts', import.meta.url))
 
 /** How long nodes may take to start and to find each other. Several start at once, and the machine may be busy. */
 const START_TIMEOUT_MS = 120_000
@@ -53,7 +65,10 @@ export class Testnet {
   static open(dir: string): Testnet {
     const state = readState(dir)
     if (state === undefined)
-      throw new TestnetError('ERR_TESTNET_NONE', `no testnet in ${dir}: start one with \`swarm-testnet up\``)
+      throw new TestnetError(
+        'ERR_TESTNET_NONE',
+        `no testnet in ${dir}: start one with \`swarm-testnet up\`. If you did, use the same user and --dir as then`
+      )
     return new Testnet(dir, state)
   }
 
@@ -62,31 +77,30 @@ export class Testnet {
    * @throws TestnetError ERR_TESTNET_EXISTS if the directory already has a testnet
    */
   static async up(options: TestnetOptions, progress: UpProgress = () => {}): Promise<Testnet> {
-    if (process.getuid?.() !== 0)
-      throw new TestnetError(
-        'ERR_TESTNET_ROOT',
-        'a testnet creates network namespaces and needs root: run it with sudo'
-      )
+    const plan = planTestnet(options)
+    if (plan.network !== undefined && !(await canCreateNamespaces()))
+      throw new TestnetError('ERR_TESTNET_ROOT', `this testnet has network namespaces, which need ${NAMESPACES_NEED}`)
     if (readState(options.dir) !== undefined) {
       throw new TestnetError(
         'ERR_TESTNET_EXISTS',
-        `a testnet is already running in ${options.dir}: stop it with \`swarm-testnet down --dir ${options.dir}\`, or choose another directory with --dir`
+        `there is already a testnet in ${options.dir}: remove it with ${downCommand(options.dir)}, or choose another directory with --dir`
       )
     }
-    const testnet = new Testnet(options.dir, { plan: planTestnet(options), processes: {} })
+    const testnet = new Testnet(options.dir, { plan, processes: {} })
     testnet.#save()
     if (options.isTemporary === true) {
       testnet.#watchdog = new Watchdog()
       testnet.#watchdog.add([process.execPath, TESTNET_MAIN, 'down', '--dir', options.dir])
     }
     try {
-      await createNetwork(testnet.#state.plan.network)
+      if (plan.network !== undefined) await createNetwork(plan.network)
       await options.prepare?.(testnet.nodes, testnet.dir)
       testnet.#save()
       await testnet.#startAll(progress)
       return testnet
     } catch (error) {
-      await testnet.down()
+      // A failed cleanup must not hide the cause.
+      await testnet.down().catch(() => {})
       throw error
     }
   }
@@ -96,6 +110,28 @@ export class Testnet {
   }
   get nodes(): readonly NodePlan[] {
     return this.#state.plan.nodes
+  }
+  get isLoopback(): boolean {
+    return this.#state.plan.network === undefined
+  }
+
+  /** @throws TestnetError ERR_TESTNET_STATE if a reboot has removed the node's network namespace */
+  checkNamespace({ namespace }: NodePlan): void {
+    if (namespaceExists(namespace)) return
+    throw new TestnetError(
+      'ERR_TESTNET_STATE',
+      `the testnet's network is gone, as after a reboot: remove the rest with ${downCommand(this.dir)}, and start a new one`
+    )
+  }
+
+  /** @throws TestnetError ERR_TESTNET_LOOPBACK, which names `action`, if the nodes have no namespaces */
+  requireNetwork(action = 'a change to the network'): NetworkPlan {
+    const { network } = this.#state.plan
+    if (network !== undefined) return network
+    throw new TestnetError(
+      'ERR_TESTNET_LOOPBACK',
+      `${action} needs network namespaces, and this testnet runs on loopback; \`kill\`, \`stop\` and \`start\` work here`
+    )
   }
 
   /**
@@ -148,12 +184,13 @@ export class Testnet {
         `${node.name} is running but not responding: kill it first with \`swarm-testnet kill ${node.name}\``
       )
     }
+    this.checkNamespace(node)
     // A network file lists the bootstrap nodes, so a node that has one needs no bootstrap address.
     const needsBootstrap = node.env['SWARM_NETWORK_FILE'] === undefined
     const id = startNode(node, needsBootstrap ? (bootstrap ?? (await this.#bootstrapFor(node))) : [])
     this.#state.processes[node.index] = id
     this.#save()
-    return await until(
+    const status = await until(
       `${node.name} to answer`,
       async () => {
         if (!isAlive(id))
@@ -167,6 +204,25 @@ export class Testnet {
         cause
       })
     })
+    if (this.#state.plan.sandbox !== undefined) await this.#introduce(node, status)
+    return status
+  }
+
+  /** A weaker sandbox may serve only its owner, so such providers mark the testnet's other nodes as their own. */
+  async #introduce(node: NodePlan, status: NodeStatus): Promise<void> {
+    const markAsOwn = async (at: NodePlan, { provider }: NodeStatus, who: string): Promise<void> => {
+      if (at.role !== 'provider' || provider.isolation?.sandbox === 'full') return
+      await responseJson(this.client(at).people.own[':who'].$put({ param: { who } }))
+    }
+    for (const other of this.nodes) {
+      const otherStatus = other.index === node.index ? undefined : await this.status(other)
+      if (otherStatus === undefined) continue
+      await markAsOwn(node, status, otherStatus.peer)
+      await markAsOwn(other, otherStatus, status.peer).catch(async (error: unknown) => {
+        // Churn may have stopped it meanwhile. It is introduced again when it starts.
+        if ((await this.status(other)) !== undefined) throw error
+      })
+    }
   }
 
   /** Finds a node's process, even if a user started it manually (`swarm-testnet exec NODE swarm start`). */
@@ -230,20 +286,20 @@ export class Testnet {
 
   /** Disconnects or reconnects a node. */
   async setConnected(node: NodePlan, connected: boolean): Promise<void> {
-    await setConnected(this.#state.plan.network, node.index, connected)
+    await setConnected(this.requireNetwork(), node.index, connected)
   }
 
   /** Partitions a group of nodes from all others, or heals the partition. */
   async setUplink(nodes: readonly NodePlan[], connected: boolean): Promise<void> {
     const indexes = nodes.map(({ index }) => index)
-    await setUplink(this.#state.plan.network, indexes, connected)
+    await setUplink(this.requireNetwork(), indexes, connected)
   }
 
   /** The router that a node is behind, if any. */
   routerOf({ index }: NodePlan): Router | undefined {
     const { network } = this.#state.plan
-    const host = network.places[index]
-    return host === undefined ? undefined : routerOf(network, host)
+    const host = network?.places[index]
+    return network && host && routerOf(network, host)
   }
 
   /**
@@ -252,7 +308,7 @@ export class Testnet {
    */
   async setHomeUplink(node: NodePlan, connected: boolean): Promise<void> {
     this.#requireRouter(node)
-    const { network } = this.#state.plan
+    const network = this.requireNetwork()
     await setRouterUplink(network, network.places[node.index]?.router ?? 0, connected)
   }
 
@@ -293,21 +349,29 @@ export class Testnet {
     )
   }
 
-  /** Stops all nodes gracefully and removes everything that was created. Idempotent. */
+  /**
+   * Stops all nodes gracefully and removes everything that was created. Idempotent. If a step fails, the others still
+   * run, and the first error is thrown at the end.
+   */
   async down(): Promise<void> {
     if (readState(this.dir) === undefined) return
+    const { plan } = this.#state
+    const errors: unknown[] = []
+    const collect = (error: unknown): void => void errors.push(error)
     await Promise.all(this.nodes.map(async (node) => await this.#processOf(node)))
     for (const node of this.nodes) this.signal(node, 'SIGCONT')
     const exitedCleanly = await Promise.all(
       this.nodes.map(async ({ index }) => {
         const id = this.#state.processes[index]
-        return id !== undefined && (await stopProcess(id))
+        return id !== undefined && (await stopProcess(id).catch(collect))
       })
     )
-    for (const node of this.nodes) if (!exitedCleanly[node.index] || hasJobFiles(node)) await sweepNode(node)
-    await destroyNetwork(this.#state.plan.network)
-    removeState(this.dir, this.#state.plan)
+    for (const node of this.nodes)
+      if (exitedCleanly[node.index] !== true || hasJobFiles(node)) await sweepNode(node).catch(collect)
+    if (plan.network !== undefined) await destroyNetwork(plan.network).catch(collect)
+    await removeState(this.dir, plan).catch(collect)
     this.#watchdog?.close()
+    if (errors.length > 0) throw errors[0]
   }
 
   /** Starts the bootstrap nodes first (or the first node, if there are none), then all others. */
@@ -368,19 +432,6 @@ export class Testnet {
   }
 }
 
-/**
- * Whether a node has left job records or files behind. A node removes a job's record last, so without one there is
- * nothing to clean up.
- */
-function hasJobFiles({ dataDir }: NodePlan): boolean {
-  return globSync(['host/*/*', 'host/*.json', 'work/*'], { cwd: dataDir }).length > 0
-}
-
-/**
- * Removes what a node's jobs left on the host. Runs in the node's network namespace, which holds their interfaces and
- * firewall tables.
- */
-async function sweepNode(node: NodePlan): Promise<void> {
-  const [file, ...args] = inNamespace(node.namespace, [process.execPath, SWEEP_MAIN, node.dataDir])
-  await command(file ?? 'nsenter', args, '', testnetEnvironment(node.env))
+function downCommand(dir: string): string {
+  return `\`${SUGGESTED_COMMANDS.testnet} down --dir ${shellWord(dir)}\``
 }
