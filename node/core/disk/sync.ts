@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { closeSync, constants, fsyncSync, openSync } from 'node:fs'
 import { lstat, open, readdir, rename } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { promisify } from 'node:util'
+import { getSystemErrorName, promisify } from 'node:util'
 
 /**
  * Errors to ignore: some file systems cannot sync a directory, and a writable directory may not be readable. Other
@@ -16,6 +16,10 @@ const REMOVED_CODES = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO']
 
 /** Each sync waits for the disk. For more files than this, one sync of their whole file system is faster. */
 const MAX_SINGLE_SYNCS = 200
+
+/** A Perl program that calls fsync(2) on each NUL-terminated path of its input. It prints the errno of a failed call. */
+const FSYNC_EACH = `use Fcntl; use IO::Handle;
+while (<STDIN>) { chomp; sysopen(my $file, $_, O_RDONLY | O_NONBLOCK) or die; $file->sync or print($! + 0), last }`
 
 function throwUnlessSyncUnsupported(error: unknown): void {
   if (!CANNOT_SYNC_CODES.includes((error as NodeJS.ErrnoException).code ?? '')) throw error
@@ -47,7 +51,7 @@ export function syncToDiskSync(path: string): void {
 
 /** Syncs files and directories under `folder`, skipping any that have been removed in the meantime. */
 export async function syncAll(folder: string, paths: ReadonlyArray<string | Buffer>): Promise<void> {
-  if (paths.length > MAX_SINGLE_SYNCS && (await syncFileSystem(folder))) return
+  if (paths.length > MAX_SINGLE_SYNCS && ((await syncFileSystem(folder)) || (await syncBatch(folder, paths)))) return
   for (const path of paths)
     await syncToDisk(path).catch((error: NodeJS.ErrnoException) => {
       if (!REMOVED_CODES.includes(error.code ?? '')) throw error
@@ -61,6 +65,27 @@ async function syncFileSystem(folder: string): Promise<boolean> {
     () => true,
     () => false
   )
+}
+
+/**
+ * On macOS, every sync of Node.js is an F_FULLFSYNC, which flushes the drive's whole cache. fcntl(2) promises that one
+ * such call persists all earlier plain fsyncs, and the system's Perl can make those. sync(8) would not wait for the
+ * writes. Resolves with false if the paths must be synced one by one.
+ */
+async function syncBatch(folder: string, paths: ReadonlyArray<string | Buffer>): Promise<boolean> {
+  if (process.platform !== 'darwin') return false
+  const perl = promisify(execFile)('/usr/bin/perl', ['-0', '-e', FSYNC_EACH], { env: {} })
+  perl.child.stdin?.on('error', () => {}).end(Buffer.concat(paths.flatMap((path) => [Buffer.from(path), Buffer.of(0)])))
+  const result = await perl.catch(() => undefined)
+  if (result === undefined) return false
+  if (result.stdout !== '') {
+    // A second fsync might succeed although the data is lost.
+    const code = getSystemErrorName(-Number(result.stdout))
+    throwUnlessSyncUnsupported(Object.assign(new Error(`${code}: fsync failed in ${folder}`), { code }))
+    return false
+  }
+  await syncToDisk(folder)
+  return true
 }
 
 /** Syncs a file, or a directory recursively. Symlinks are not followed. */
