@@ -1,13 +1,13 @@
 import * as fs from 'node:fs'
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 
 /** Makes a small clone with a module, a Python file and two packages, one of which only development needs. */
-function makeClone(t: ExecutionContext) {
-  const folder = fs.mkdtempSync(join(tmpdir(), 'swarm-copies-'))
+function makeClone(t: ExecutionContext, parent = tmpdir()) {
+  const folder = fs.mkdtempSync(join(parent, 'swarm-copies-'))
   t.teardown(() => fs.rmSync(folder, { recursive: true, force: true }))
   const root = join(folder, 'clone')
   const write = (path: string, text: string): void => {
@@ -27,10 +27,21 @@ function makeClone(t: ExecutionContext) {
   return { root, write, home: join(folder, 'home') }
 }
 
+/** Statements that make a process see another machine. */
+const MAC = "Object.defineProperty(process, 'platform', { value: 'darwin' });"
+const named = (name: string) => `os.hostname = () => '${name}';`
+const booted = (id: string) => `const read = fs.readFileSync;
+  fs.readFileSync = (path, ...rest) => (String(path).endsWith('/boot_id') ? '${id}' : read(path, ...rest));`
+
 /** Starts a process that uses a copy until it is ended, as a node does. */
-async function use(t: ExecutionContext, root: string, home: string) {
+async function use(t: ExecutionContext, root: string, home: string, machine = '') {
   const program = `
+    import fs from 'node:fs'
+    import os from 'node:os'
+    import { syncBuiltinESMExports } from 'node:module'
     const { useCopy } = await import(${JSON.stringify(new URL('copies.ts', import.meta.url).href)})
+    ${machine}
+    syncBuiltinESMExports()
     process.send(await useCopy({ root: ${JSON.stringify(root)}, isPackage: false }, ${JSON.stringify(home)}, () => '1'))
     process.on('message', () => process.exit())`
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
@@ -55,7 +66,8 @@ function filesIn(folder: string): string[] {
   return fs
     .readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter(
-      (entry) => entry.isFile() && !/(?:copied-from|stamps)\.json$|\/users$/.test(join(entry.parentPath, entry.name))
+      (entry) =>
+        entry.isFile() && !/(?:copied-from|stamps|integrity)\.json$|\/users$/.test(join(entry.parentPath, entry.name))
     )
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)))
     .filter((path) => !path.includes('users/'))
@@ -130,4 +142,71 @@ test('other users can read the copy of a clone that was made with a strict umask
     [root, copy].map((folder) => fs.statSync(join(folder, file)).mode & 0o777),
     [0o600, 0o644]
   )
+})
+
+const BUNDLER = "require('node:fs').writeFileSync(process.argv[2] + '/bundle.js', 'first')"
+
+test('a damaged copy is rebuilt, and one that Python has added bytecode to is not', async (t) => {
+  const { root, write, home } = makeClone(t)
+  write('scripts/bundle.ts', BUNDLER)
+  const paths = ['node/late.ts', 'bundle.js', '../../node_modules/used/index.js']
+  const damages: Array<(copy: string) => void> = [
+    (copy) => fs.truncateSync(join(copy, 'bundle.js')),
+    (copy) => fs.rmSync(join(copy, 'node'), { recursive: true }),
+    (copy) => fs.rmSync(join(copy, '../../node_modules/used/index.js')),
+    (copy) => ['integrity.json', 'node/late.ts'].map((path) => fs.truncateSync(join(copy, path)))
+  ]
+  let node = await use(t, root, home)
+  for (const damage of damages) {
+    await node.end('SIGKILL')
+    damage(node.copy)
+    node = await use(t, root, home)
+    t.deepEqual(paths.map(node.read), ['first', 'first', 'first'], String(damage))
+  }
+  fs.mkdirSync(join(node.copy, 'node/python/__pycache__'))
+  t.is((await use(t, root, home, booted('later'))).copy, node.copy)
+})
+
+for (const [system, before, after] of [
+  ['with', booted('first'), booted('second')],
+  ['without', booted(''), `${booted('')} os.uptime = () => 0;`]
+])
+  test(`after a reboot ${system} boot IDs, a file that kept only its metadata is copied again`, async (t) => {
+    const { root, home } = makeClone(t)
+    const first = await use(t, root, home, before)
+    await first.end('SIGKILL')
+    const file = join(first.copy, 'node/late.ts')
+    execFileSync('touch', ['-r', file, join(root, 'times')])
+    fs.writeFileSync(file, Buffer.alloc('first'.length))
+    execFileSync('touch', ['-r', join(root, 'times'), file])
+    t.is((await use(t, root, home, after)).read('node/late.ts'), 'first')
+  })
+
+test('a lock from before the boot does not delay a start, even if its pid is in use again', async (t) => {
+  const { root, write, home } = makeClone(t)
+  const first = await use(t, root, home)
+  fs.writeFileSync(join(first.copy, '../lock'), String(process.pid))
+  write('node/late.ts', 'second')
+  t.is((await use(t, root, home, 'os.uptime = () => 0;')).read('node/late.ts'), 'second')
+})
+
+test('a Mac keeps its copy when its host name changes', async (t) => {
+  const { root, home } = makeClone(t, '/var/tmp')
+  const first = await use(t, root, home, MAC + named('laptop.local'))
+  t.is((await use(t, root, home, MAC + named('laptop.lan'))).copy, first.copy)
+})
+
+test("another machine's copy is removed only if it was released long ago", async (t) => {
+  const { root, home } = makeClone(t)
+  const on = (name: string) => use(t, root, home, named(name))
+  const [running, stopped, gone] = await Promise.all([on('running'), on('stopped'), on('gone')])
+  // From here, a process on another machine looks like one that was killed.
+  await Promise.all([running.end('SIGKILL'), stopped.end(), gone.end()])
+  for (const { copy } of [running, gone]) fs.utimesSync(join(copy, '../../users'), 0, 0)
+  await on('here')
+  t.deepEqual(
+    [running, stopped, gone].map(({ copy }) => fs.existsSync(copy)),
+    [true, true, false]
+  )
+  t.is(fs.readdirSync(home).length, 3)
 })

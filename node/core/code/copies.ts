@@ -8,14 +8,15 @@
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readlinkSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { existsSync, mkdirSync, readlinkSync, statSync } from 'node:fs'
+import { rm, rmdir } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { namesIn } from '../../machine/privileged/host/read.ts'
 import { isUpToDate, stampListing } from './changes.ts'
 import * as files from './files.ts'
 import { readManifest, type Source, writeManifest, writeStamps } from './manifest.ts'
-import { type Content, foldersIn, releaseFolder, removeUnused, useFolder } from './shared-folder.ts'
+import { type Content, foldersIn, releaseFolder, removeReleased, removeUnused, useFolder } from './shared-folder.ts'
 import { areStampsCurrent } from './stamps.ts'
 
 /**
@@ -28,6 +29,8 @@ export const GIVEN_COPY = 'COPY_OF_SWARM'
 const BUNDLER = 'scripts/bundle.ts'
 /** The entry point of a node's process. */
 const ENTRY = 'node/app/cli/entry.ts'
+/** How long a copy under another machine name must be unused before it is removed. */
+const ABANDONED_AFTER_MS = 30 * 24 * 60 * 60_000
 
 /**
  * Returns the root of an up-to-date copy of `source`. The copy does not change until this process ends.
@@ -35,13 +38,15 @@ const ENTRY = 'node/app/cli/entry.ts'
  * @param version returns the version and commit for the manifest; called only if Swarm's own files must be copied
  */
 export async function useCopy(source: Source, copiesDir: string, version: () => string): Promise<string> {
-  const cacheFolder = join(copiesDir, machineFolder(), `${basename(source.root)}-${digest(source.root)}`)
+  mkdirSync(copiesDir, { recursive: true })
+  const cacheFolder = join(machineFolder(copiesDir), `${basename(source.root)}-${digest(source.root)}`)
   const packages = await useFolder(
     cacheFolder,
     copyContent(source, files.packageFiles, true, () => '')
   )
   // Remove the copies whose source no longer exists.
   await removeCopies(copiesDir, (root) => !existsSync(root)).catch(() => {})
+  await removeAbandoned(copiesDir).catch(() => {})
   return await useFolder(
     join(packages, 'swarm'),
     withBundling(source, copyContent(source, files.ownFiles, false, version))
@@ -104,21 +109,36 @@ function copyContent(
  * @param shouldRemove whether to remove the copies of the clone or package at this root
  */
 export async function removeCopies(copiesDir: string, shouldRemove: (root: string) => boolean): Promise<void> {
-  const legacyFolder = join(copiesDir, machineName())
-  const cacheFolders = [join(copiesDir, machineFolder()), legacyFolder].flatMap((folder) =>
-    existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []
-  )
-  for (const cacheFolder of cacheFolders) {
+  const ownFolder = machineFolder(copiesDir)
+  // Version 0.2.0 did not hash the name, and up to 0.6.0 every Mac used it.
+  const legacyFolders = [machineName(), digest(machineName())].map((name) => join(copiesDir, name))
+  for (const cacheFolder of [...new Set([ownFolder, ...legacyFolders])].flatMap(pathsIn)) {
     const [first] = foldersIn(cacheFolder)
     // An empty folder means that its first copy is still being made.
-    if (
-      first === undefined ||
-      !(dirname(cacheFolder) === legacyFolder || shouldRemove(readManifest(first)?.root ?? ''))
-    )
+    if (first === undefined || !(dirname(cacheFolder) !== ownFolder || shouldRemove(readManifest(first)?.root ?? '')))
       continue
     await removeUnused(cacheFolder)
     if (foldersIn(cacheFolder).length === 0) await rm(cacheFolder, { recursive: true, force: true })
   }
+}
+
+/** Removes what earlier host names and containers have left behind. */
+async function removeAbandoned(copiesDir: string): Promise<void> {
+  const ownFolder = machineFolder(copiesDir)
+  for (const folder of pathsIn(copiesDir).filter((path) => path !== ownFolder)) {
+    const cacheFolders = pathsIn(folder).filter((path) => namesIn(path).length > 0)
+    for (const cacheFolder of cacheFolders) {
+      await removeReleased(cacheFolder, Date.now() - ABANDONED_AFTER_MS)
+      // `rmdir` fails if anything is left, such as the lock of a starting node.
+      await rmdir(cacheFolder)
+        .then(() => rmdir(folder))
+        .catch(() => {})
+    }
+  }
+}
+
+function pathsIn(folder: string): string[] {
+  return namesIn(folder).map((name) => join(folder, name))
 }
 
 /** Machines and containers may share a home folder, but each sees only its own processes. */
@@ -130,9 +150,12 @@ function machineName(): string {
   }
 }
 
-/** The folder of this machine's copies. Jobs see its path, so the host name is hashed. Version 0.2.0 did not hash it. */
-function machineFolder(): string {
-  return digest(machineName())
+/** The folder of this machine's copies. Jobs see its path, so the host name is hashed. */
+function machineFolder(copiesDir: string): string {
+  const deviceOf = (path: string) => statSync(path, { throwIfNoEntry: false })?.dev
+  // A Mac's host name follows the network. It needs none on its startup disk, which is no other machine's.
+  const isOnOwnMac = process.platform === 'darwin' && deviceOf(copiesDir) === deviceOf('/var/tmp')
+  return join(copiesDir, isOnOwnMac ? 'this-mac' : digest(machineName()))
 }
 
 function digest(text: string): string {

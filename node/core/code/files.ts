@@ -27,6 +27,9 @@ const SWARM_EXCLUDES = /^(?:__pycache__|golden)$|\.golden\.txt$|\.test\.ts$|^_.*
 const PACKAGE_EXCLUDES =
   /^(?:\.bin|\.cache)$|^node-(?:bin-)?(?:linux|darwin)-|\.(?:map|[cm]?ts|h|cc?|md|wat|bare|gypi?)$/
 
+/** What changes in a copy while it is used: its users, nested copies, records about it, and Python's bytecode. */
+const COPY_EXCLUDES = /^\.\/(?:users$|swarm$|(?:stamps|integrity)\.json)|\/__pycache__$/
+
 /** Swarm's own files, without tests. */
 export function ownFiles({ root, isPackage }: Source): Listing {
   const { files, folders } = isPackage ? SWARM_PATHS.package : SWARM_PATHS.clone
@@ -41,6 +44,14 @@ export function packageFiles({ root }: Source): Listing {
   const listing: Listing = { files: [], links: [], folders: [] }
   listRecursively(root, 'node_modules', (name, path) => PACKAGE_EXCLUDES.test(name) || development.has(path), listing)
   return listing
+}
+
+/** The files of a copy, including its bundles. */
+export function copiedFiles(copy: string): Listing {
+  const listing: Listing = { files: [], links: [], folders: [] }
+  listRecursively(copy, '.', (_, path) => COPY_EXCLUDES.test(path), listing)
+  // The top folder changes along with the excluded entries.
+  return { ...listing, folders: listing.folders.slice(1) }
 }
 
 /** Reads the dev dependencies from npm's hidden lockfile. Without that file, all packages count as needed. */

@@ -6,13 +6,14 @@
  * Directories are named by number, so that paths are reused: the Node.js compile cache is keyed by path.
  */
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, renameSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isAlive as isPidAlive, withFileLock } from '../disk/file-lock.ts'
 import { identifyProcess, isAlive } from '../../machine/privileged/host/process-table.ts'
-import { moveIntoPlace } from '../disk/sync.ts'
+import { namesIn } from '../../machine/privileged/host/read.ts'
+import { isIntact, recordIntegrity } from './integrity.ts'
 
 /** The content that a shared directory should have. */
 export interface Content {
@@ -31,11 +32,11 @@ const REMOVED_PREFIX = 'removed-'
 /** Acquires a directory with this content, and holds it until this process exits. */
 export async function useFolder(parentDir: string, content: Content): Promise<string> {
   const folder =
-    acquireMatching(parentDir, (candidate) => content.isIn(candidate, false)) ??
+    acquireMatching(parentDir, (candidate) => content.isIn(candidate, false) && isIntact(candidate, false)) ??
     (await withFileLock(
       join(parentDir, 'lock'),
       async () =>
-        acquireMatching(parentDir, (candidate) => content.isIn(candidate, true)) ??
+        acquireMatching(parentDir, (candidate) => isIntact(candidate, true) && content.isIn(candidate, true)) ??
         (await createFolder(parentDir, content)),
       () => {}
     ))
@@ -61,10 +62,11 @@ async function createFolder(parentDir: string, content: Content): Promise<string
     if (attempt === MAX_ATTEMPTS) throw new Error('the files keep changing')
     await sleep(RETRY_MS)
   }
+  recordIntegrity(stagingDir)
   for (let number = 0; ; number++) {
     const folder = join(parentDir, String(number))
     try {
-      await moveIntoPlace(stagingDir, folder)
+      renameSync(stagingDir, folder)
       return folder
     } catch (error) {
       if (!['ENOTEMPTY', 'EEXIST'].includes(codeOf(error))) throw error
@@ -91,12 +93,23 @@ function tryFill(stagingDir: string, { fill }: Content): boolean {
  * which keeps the pid
  */
 export async function removeUnused(parentDir: string, currentFolder?: string): Promise<void> {
+  for (const folder of foldersIn(parentDir))
+    for (const name of namesIn(join(folder, 'users')))
+      if (!isRunning(name) || (name === processMarkerName() && folder !== currentFolder))
+        rmSync(join(folder, 'users', name), { force: true })
+  await removeReleased(parentDir)
+}
+
+/**
+ * Removes the directories that all their users have released. It checks no pids, so it is safe for those of another
+ * machine.
+ * @param beforeMs keeps the directories that were released after this time
+ */
+export async function removeReleased(parentDir: string, beforeMs = Infinity): Promise<void> {
   for (const folder of foldersIn(parentDir)) {
     const users = join(folder, 'users')
     try {
-      for (const name of readdirSync(users))
-        if (!isRunning(name) || (name === processMarkerName() && folder !== currentFolder))
-          rmSync(join(users, name), { force: true })
+      if (statSync(users).mtimeMs > beforeMs) continue
       rmdirSync(users)
     } catch (error) {
       // If `users` is missing, a process exited before it could rename the directory. Finish the removal.
@@ -117,10 +130,6 @@ export function foldersIn(parentDir: string): string[] {
   return namesIn(parentDir)
     .filter((name) => /^\d+$/.test(name))
     .map((name) => join(parentDir, name))
-}
-
-function namesIn(parentDir: string): string[] {
-  return existsSync(parentDir) ? readdirSync(parentDir) : []
 }
 
 /** Registers this process as a user of the directory. Returns false if it is being removed. */

@@ -2,7 +2,7 @@
  * Detects file changes from metadata, without reading contents. Every command run from a git clone loads this first, so
  * it has few imports.
  */
-import { lstatSync } from 'node:fs'
+import { lstatSync, readFileSync } from 'node:fs'
 
 /**
  * One `inode size mtime/path` string per file or directory. An array, because an object with 2,000 keys would
@@ -19,6 +19,15 @@ export function areStampsCurrent(root: string, stamps: Stamps): boolean {
 export function stamp(root: string, path: string): string {
   const stats = lstatSync(`${root}/${path}`, { throwIfNoEntry: false })
   return stats === undefined ? `/${path}` : `${stats.ino} ${stats.size} ${stats.mtimeMs}/${path}`
+}
+
+/** The stamps of unflushed files prove their content only while this stays the same. Empty except on Linux. */
+export function bootId(): string {
+  try {
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+  } catch {
+    return ''
+  }
 }
 
 export function pathOf(stamped: string): string {

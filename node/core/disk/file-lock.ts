@@ -3,6 +3,7 @@
  * lock.
  */
 import { mkdir, open, readFile, rm, stat, utimes } from 'node:fs/promises'
+import { uptime } from 'node:os'
 import { dirname } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 
@@ -74,7 +75,8 @@ async function holderPid(path: string): Promise<number | undefined> {
   try {
     const [text, { mtimeMs }] = await Promise.all([readFile(path, 'utf8'), stat(path)])
     const ageMs = Date.now() - mtimeMs
-    if (ageMs > STALE_MS) return undefined
+    // A lock can outlast a power loss, after which its pid belongs to another process.
+    if (ageMs > Math.min(STALE_MS, uptime() * 1000)) return undefined
     if (text === '') return ageMs < EMPTY_FILE_MS ? 0 : undefined
     return isCreatorAlive(Number(text), mtimeMs) ? Number(text) : undefined
   } catch (error) {

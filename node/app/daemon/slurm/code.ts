@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { isCopyOf, useCopy } from '../../../core/code/copies.ts'
 import type { Source } from '../../../core/code/manifest.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
+import { syncTree } from '../../../core/disk/sync.ts'
 import { versionLine } from '../../../core/installation.ts'
 import { MINUTE_MS } from '../../../core/text/duration.ts'
 
@@ -24,7 +25,10 @@ export async function shareCode(source: Source, folder: string, isInUse: () => P
   let copy = await sharedCodeDir(folder).catch(() => undefined)
   if (copy === undefined || !isCopyOf(source, copy)) {
     // Use a new directory: `useCopy` cannot see processes on other hosts, and would replace a copy that is in use.
-    copy = await useCopy(source, join(codeDir, randomUUID().slice(0, 8)), versionLine)
+    const copiesDir = join(codeDir, randomUUID().slice(0, 8))
+    copy = await useCopy(source, copiesDir, versionLine)
+    // Compute nodes neither check nor rebuild this copy.
+    await syncTree(copiesDir)
     await replaceFile(join(codeDir, CURRENT_COPY_FILE), copy)
   }
   if (await isInUse()) return
