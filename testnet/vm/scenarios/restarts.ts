@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createIdentity } from '../../../node/network/p2p/identity.ts'
 import type { ReceiptJson } from '../../../node/app/schema/receipts.ts'
+import { NODE_FLAGS } from '../addresses.ts'
 import { SMALL_JOB_FLAGS } from '../host.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Site } from '../site.ts'
@@ -57,9 +58,27 @@ async function receiveResult(site: Site): Promise<() => Promise<void>> {
   }
 }
 
+/** Starts a second node, which has to copy its code. Returns a check that it starts again, from an intact copy. */
+async function startFirstTime({ guest }: Site): Promise<() => Promise<void>> {
+  const swarm = 'XDG_STATE_HOME=/root/first/state SWARM_DATA_DIR=/root/first/data swarm'
+  // Under emulation, a first start can take longer than `--detach` waits.
+  const start = `: > /run/first.log
+    unshare --net sh -ec 'ip link set lo up; ${swarm} start --no-offer ${NODE_FLAGS.join(' ')}' &> /run/first.log &
+    until grep -q ^running /run/first.log; do kill -0 $! || { cat /run/first.log; exit 1; }; sleep 2; done`
+  const checksum = "find /root/first/state -path '*/dist/bundle/*' -type f | sort | xargs cat | cksum"
+  await guest.run(start)
+  const intact = await guest.run(checksum)
+  return async () => {
+    assert.notEqual(await guest.run(checksum), intact, 'the copy was flushed, so the power cut did not damage it')
+    await guest.run(`${start}; ${swarm} stop`)
+    assert.equal(await guest.run(checksum), intact)
+  }
+}
+
 export const powerCut: Scenario = {
   name: 'power-cut',
-  shows: 'a setting, a ban, and a result with its receipt survive a power cut; the lost job is reported and cleaned up',
+  shows:
+    'a setting, a ban, and a result with its receipt survive a power cut; the lost job is reported and cleaned up, and damaged code is copied again',
   spoilsGuest: 'failure',
   async run(site) {
     const { guest, host } = site
@@ -67,6 +86,7 @@ export const powerCut: Scenario = {
     // From here on, data reaches the disk only on an explicit sync, however long the guest takes.
     await guest.run('sync; sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /')
     const expectResult = await receiveResult(site)
+    const expectCodeRebuilt = await startFirstTime(site)
     const expectStateKept = await changePersistentState(site)
     await guest.cutPower()
     await guest.boot()
@@ -77,5 +97,6 @@ export const powerCut: Scenario = {
     assert.equal(code, 123, all)
     await site.expectNothingLeft()
     await site.expectWorking()
+    await expectCodeRebuilt()
   }
 }
