@@ -15,6 +15,7 @@ import { listUploadedFiles } from '../../lease/environment/project/packages.ts'
 import { KNOWN_MODULES, packageOf, packageProvides } from '../../lease/environment/project/program/python-modules.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
+import { lineEndingsAdvice } from './line-endings.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 import { NUMPY_1_BUILD } from './program-advice.ts'
 import { verifiedRecipe } from '../connection/own-recipes.ts'
@@ -65,6 +66,8 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
 
 /** @param error the program's final error line */
 export async function localAdvice(error: string, local: LocalRun): Promise<string | undefined> {
+  const lineEndingsHint = lineEndingsAdvice(error, local.dir, local.command)
+  if (lineEndingsHint !== undefined) return lineEndingsHint
   const imported = FAILED_IMPORT.exec(error)?.[1]
   const environmentHint =
     imported && !isUploaded(imported, local) && (await environmentAdvice(local.dir, [imported], local.env))

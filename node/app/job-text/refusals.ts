@@ -60,7 +60,7 @@ const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string,
       : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``
   },
   [RefusalCode.packages]: () =>
-    'does not install Debian 12 packages: it runs without root, its OS is older or different, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
+    'does not install Debian 12 packages: it runs without root, its OS is older or different, its CPU is not x86-64, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
   [RefusalCode.only]: () =>
     'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
   [RefusalCode.isolation]: (_, example) =>
