@@ -125,7 +125,7 @@ function writeClientTypes(): void {
 rmSync(DIST, { recursive: true, force: true })
 compile('--project', 'scripts/tsconfig.build.json')
 for (const file of globSync('**/*.js', { cwd: DIST })) rewriteScriptUrls(join(DIST, file))
-for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__/**', '**/golden/**'] })) {
+for (const file of globSync(COPIED_FILES, { cwd: ROOT, exclude: ['**/__pycache__/**', '**/golden/**', '**/_*.mjs'] })) {
   mkdirSync(dirname(join(DIST, file)), { recursive: true })
   cpSync(join(ROOT, file), join(DIST, file))
 }

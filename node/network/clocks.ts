@@ -10,6 +10,9 @@ import { RecentMap } from '../core/recent-map.ts'
 import { duration } from '../core/text/duration.ts'
 import type { ClockSchema } from './schema.ts'
 
+/** The command that sets this machine's clock. */
+export const SET_CLOCK = process.platform === 'darwin' ? 'sudo sntp -sS time.apple.com' : 'sudo timedatectl set-ntp true'
+
 /** Smaller skew is not reported, because messages can be delayed by seconds. */
 const TOLERANCE_MS = 15_000
 /** How long a reading stays valid. */
@@ -117,11 +120,11 @@ export function clockWarnings({ verdict, aheadMs, compared, peers }: ClockView):
   const consequence = 'nodes drop messages that are off by more than 30 s'
   if (verdict === 'own')
     return [
-      `this machine's clock is ${skewText(aheadMs)}, as ${compared - peers.length} of ${compared} peers agree, and ${consequence}; set it with: sudo timedatectl set-ntp true`
+      `this machine's clock is ${skewText(aheadMs)}, as ${compared - peers.length} of ${compared} peers agree, and ${consequence}; set it with: ${SET_CLOCK}`
     ]
   if (verdict === 'unclear')
     return [
-      `this machine's clock and that of ${peerList} differ, and ${consequence}; compare both with \`date -u\`, and set the wrong one with: sudo timedatectl set-ntp true`
+      `this machine's clock and that of ${peerList} differ, and ${consequence}; compare both with \`date -u\`, and set the wrong one with: ${SET_CLOCK}`
     ]
   if (peers.length === 0) return []
   return [

@@ -68,7 +68,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/daemon': ['node/app/cli/start', ...cli('node'), ...local('leaving')],
   'node/app/daemon/slurm': ['testnet/clusters/slurm'],
   'node/app/dashboard': local('dashboard'),
-  'node/app/doctor': [...cli('own-node/doctor-report'), ...rootless('levels', 'gpu-doctor')],
+  'node/app/doctor': [...cli('own-node/doctor-report', 'macos'), ...rootless('levels', 'gpu-doctor')],
   'node/app/engines': ENGINE_TESTS,
   'node/app/engines/training': [...local('finetune'), 'testnet/examples/large-model', 'node/app/dashboard'],
   'node/app/format': cli('commands'),
@@ -91,7 +91,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   ],
   'node/app/terminal': cli('strangers', 'network/questions'),
 
-  'node/core': [...cli('node', 'commands'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
+  'node/core': [...cli('node', 'commands', 'macos'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],
   'node/core/chain': local('payment'),
   'node/core/code': [...cli('update/update'), ...NPM_PACKAGE_TESTS, 'scripts/bundle-cli.system.test.ts'],
   'node/core/config': [REFUSAL_TEST],

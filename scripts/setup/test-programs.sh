@@ -20,6 +20,7 @@ declare -A PACKAGES=(
   [g++]=g++
   [git]=git
   [iptables]=iptables-legacy
+  [lsof]=lsof
   [musl]=/lib/ld-musl-$(uname -m).so.1
   [openssh-client]=ssh
   [openssh-server]=/usr/sbin/sshd

@@ -8,6 +8,7 @@ import { writableByOthers } from '../../core/store/folder-access.ts'
 import { type Check, defineCheck, fail, pass, warn } from './check.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { ownershipProblem } from '../../core/store/ownership.ts'
+import { SET_CLOCK } from '../../network/clocks.ts'
 
 const execute = promisify(execFile)
 
@@ -52,7 +53,7 @@ export const dataFolder = defineCheck('data-folder', 'data folder', 'requester',
   const freeBytes = bavail * bsize
   if (freeBytes < LOW_DISK_BYTES) {
     const text = `${dataDir} has ${Math.round(freeBytes / 2 ** 20)} MiB free`
-    const fix = `du -xh --max-depth=2 ${dataDir} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`
+    const fix = `du -xh -d 2 ${dataDir} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`
     findings.push(
       ...(freeBytes < CRITICAL_DISK_BYTES
         ? fail(`${text}: too little for the node to save its state`, fix)
@@ -88,7 +89,7 @@ export const clock = defineCheck('clock', 'clock', 'requester', async ({ config:
   const { verdict, aheadMs = 0, compared } = status?.clock ?? {}
   if (verdict === 'own') {
     const offsetText = `${Math.ceil(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`
-    return fail(`${now} UTC is ${offsetText} the time of ${compared} peers`, 'sudo timedatectl set-ntp true')
+    return fail(`${now} UTC is ${offsetText} the time of ${compared} peers`, SET_CLOCK)
   }
   const writtenAt = await stat(join(dataDir, 'events.ndjson')).then(
     ({ mtimeMs }) => mtimeMs,
@@ -98,13 +99,13 @@ export const clock = defineCheck('clock', 'clock', 'requester', async ({ config:
   if (behindMs > ALLOWED_SKEW_SECONDS * 1000)
     return fail(
       `${now} UTC is wrong: this node's log was last written ${Math.ceil(behindMs / 60_000)} min later, so the clock was set back`,
-      'sudo timedatectl set-ntp true'
+      SET_CLOCK
     )
   const synchronised = await ntpState()
   if (synchronised === false) {
     return warn(
       `${now} UTC, not synchronized; other nodes ignore this one if its clock is off by more than ${ALLOWED_SKEW_SECONDS} s`,
-      'sudo timedatectl set-ntp true'
+      SET_CLOCK
     )
   }
   return pass(`${now} UTC${synchronised === true ? ', synchronized' : ' (synchronization status unknown)'}`)

@@ -53,15 +53,20 @@ export interface Report {
 /** Runs one check. If the check throws, the error is reported as a warning. */
 export async function runCheck(check: Check, context: CheckContext): Promise<Report> {
   const { id, title, purpose } = check
-  // A pool runs no jobs itself, so skip the provider checks except `offer` and `reach`.
-  if (context.config.pool !== undefined && purpose === 'provider' && check !== offer && check !== reach)
-    return { id, title, purpose, findings: [] }
+  if (!applies(check, context)) return { id, title, purpose, findings: [] }
   try {
     return { id, title, purpose, findings: await check.run(context) }
   } catch (error) {
     const text = `could not be checked: ${error instanceof Error ? error.message : String(error)}`
     return { id, title, purpose, findings: [{ severity: Severity.warning, text, fix: '' }] }
   }
+}
+
+/** Neither a pool nor a machine without Linux runs jobs itself, so most provider checks do not apply to them. */
+function applies(check: Check, { config }: CheckContext): boolean {
+  if (check.purpose === 'requester' || check === reach) return true
+  if (config.pool !== undefined) return check === offer
+  return process.platform === 'linux' || check === system
 }
 
 /** Whether the checks for a purpose found no error. A provider must also pass the requester checks. */

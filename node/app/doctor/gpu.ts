@@ -50,7 +50,7 @@ export async function examineGpus(context: CheckContext, onCheck: (title: string
   const checks: Report[] = []
   const check = createCheckRunner(checks, deadline, onCheck)
   await check('system', system.title, () => system.run(context))
-  await check('python-environment', python.title, () => python.run(context))
+  if (process.platform === 'linux') await check('python-environment', python.title, () => python.run(context))
   onCheck('driver')
   const resources = await detectResources(config.dataDir, { gpuIds: config.gpuIds })
   const gpus = await examineDriver(resources, context, check)

@@ -29,10 +29,11 @@ async function tryAddress(address: string): Promise<Finding[]> {
   const error = await listenOnce(createServer(), host, port)
   if (error === undefined) return []
   const anyPortAddress = address.replace(/\/tcp\/\d+/, '/tcp/0')
+  const findListener = process.platform === 'linux' ? `ss -ltnp 'sport = :${port}'` : `lsof -nP -iTCP:${port}`
   if (error === 'EADDRINUSE')
     return fail(
       `${address}: port ${port} is in use by another program`,
-      `swarm start --listen ${anyPortAddress}   (or find it: ss -ltnp 'sport = :${port}')`
+      `swarm start --listen ${anyPortAddress}   (or find it: ${findListener})`
     )
   if (error === 'EACCES')
     return fail(
