@@ -5,10 +5,12 @@
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { homedir, userInfo } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { say, SetupError } from '../node/app/setup/progress.mjs'
-import { handOver } from './setup/exec.mjs'
+import { say, SetupError, USE_WSL } from '../node/app/setup/progress.mjs'
+import { isRootInUsersFolder, returnToOwner, SUDO_PATH, sudoFinds } from '../node/core/sudo.mjs'
+import { handOver, runAsChild } from './setup/exec.mjs'
 import { findNode, installPackages } from './setup/packages.mjs'
 
 // This signal would open Node's inspector to every local user, and Node 20 has no flag against it.
@@ -73,18 +75,21 @@ async function main(name, args) {
   if (command === undefined) {
     throw new SetupError(`unknown command '${name ?? ''}'; accepted: ${Object.keys(COMMANDS).join(', ')}`)
   }
+  if (process.platform === 'win32') throw new SetupError(USE_WSL)
   if (command.root === true && process.platform === 'linux' && process.getuid?.() !== 0) {
     const words = [name, ...(args.length === 0 ? [] : ['--', ...args])].join(' ')
+    const sudo = sudoFinds('node', process.execPath) ? 'sudo' : 'sudo env "PATH=$PATH"'
     throw new SetupError(
-      `this makes a network of several nodes here and needs root; type:\n\n  sudo npm run ${words}\n`
+      `this makes a network of several nodes here and needs root; type:\n\n  ${sudo} npm run ${words}\n`
     )
   }
+  if (process.getuid?.() === 0 && process.env.SUDO_UID !== undefined) mendSudoEnvironment(name)
   await installPackages(root)
   const node = findNode(root)
   const needsProvider = command.needs !== 'packages' && (process.platform === 'linux' || command.anySandbox !== true)
   if (needsProvider && !isSetUp(node, command.anySandbox === true)) {
-    if (command.needs === 'provider')
-      throw new SetupError('not everything that this needs could be installed; see above')
+    // The set-up has said what is missing.
+    if (command.needs === 'provider') process.exit(1)
     say('  ! what needs the missing parts is skipped')
   }
   if (command.testPrograms === true)
@@ -92,28 +97,47 @@ async function main(name, args) {
   if (command.run === undefined) return say('  ✓ everything is installed')
   const [target, ...first] = command.run
   const file = join(root, '.env')
+  const isUsersClone = isRootInUsersFolder(root)
   const env = {
     ...process.env,
-    NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'node'),
+    NODE_COMPILE_CACHE: isUsersClone ? join(homedir(), '.cache', 'swarm', 'node') : join(root, 'node_modules', '.cache', 'node'),
     ...(command.settings === true && existsSync(file) ? { SWARM_DOT_ENV: file } : {})
   }
-  handOver(node, ['--disable-sigusr1', join(root, target), ...first, ...args], env)
+  const words = ['--disable-sigusr1', join(root, target), ...first, ...args]
+  if (isUsersClone) runAsChild(node, words, env, () => returnToOwner(root))
+  else handOver(node, words, env)
+}
+
+/**
+ * `sudo -E` and macOS keep the user's home, which must get no files of root's. A user's PATH lacks root's programs.
+ * @param {string} script
+ */
+function mendSudoEnvironment(script) {
+  const { env } = process
+  env.PATH = `${env.PATH}:${SUDO_PATH}`
+  if (!isRootInUsersFolder(homedir())) return
+  env.npm_config_cache = join(userInfo().homedir, '.npm')
+  // These must find the same data directory as the other commands of `swarm`.
+  if (script === 'start' || script === 'setup') return
+  env.XDG_CONFIG_HOME ??= join(homedir(), '.config')
+  env.HOME = userInfo().homedir
+  for (const kind of ['DATA', 'STATE', 'CACHE']) delete env[`XDG_${kind}_HOME`]
 }
 
 /** The settings that matter to the set-up. */
-const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_DATA_DIR', 'SWARM_SANDBOX']
+const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_CONDA_MIRROR', 'SWARM_DATA_DIR', 'SWARM_SANDBOX']
 
 /**
- * Runs `swarm setup`, which shows its progress and what is missing on stderr. Its stdout is for programs. Variables that
+ * Runs the set-up, which shows its progress and what is missing on stderr. Its stdout is for programs. Variables that
  * are for the script alone, such as SWARM_SEEDS for tests, are left out: Swarm refuses those that it does not know.
  * @param {string} node
  * @param {boolean} anySandbox
  */
 function isSetUp(node, anySandbox) {
-  const args = ['--disable-sigusr1', join(root, 'node', 'app', 'cli', 'main.ts'), 'setup']
+  const program = anySandbox ? [join(root, 'scripts/setup/any-sandbox.ts')] : [join(root, 'node/app/cli/main.ts'), 'setup']
+  const args = ['--disable-sigusr1', ...program]
   const isKept = ([name]) => !name.startsWith('SWARM_') || SETUP_VARIABLES.includes(name)
   const env = Object.fromEntries(Object.entries(process.env).filter(isKept))
-  if (anySandbox) env.SWARM_SANDBOX = 'auto'
   return spawnSync(node, args, { env, stdio: ['ignore', 'ignore', 'inherit'] }).status === 0
 }
 

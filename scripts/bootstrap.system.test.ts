@@ -76,7 +76,7 @@ test('an unknown command is refused with the names of all commands', async (t) =
   t.regex(out, /unknown command 'tset'; accepted: start, demo, example, soak, test, /)
 })
 
-test('without root a script that needs it fails at once, with the command to type', async (t) => {
+test('without root a script that needs it fails at once, with a command that finds this Node.js', async (t) => {
   const ordinary = ['--import', 'data:text/javascript,process.getuid=()=>1000']
   const { code, out } = await run(process.execPath, [
     ...ordinary,
@@ -85,7 +85,7 @@ test('without root a script that needs it fails at once, with the command to typ
     '--keep'
   ]).ended
   t.is(code, 1)
-  t.regex(out, /^\s*this makes .* needs root; type:\n\n {2}sudo npm run soak -- --keep\n/)
+  t.regex(out, /^\s*this makes .* needs root; type:\n\n {2}sudo env "PATH=\$PATH" npm run soak -- --keep\n/)
 })
 
 test('scripts/swarm runs the CLI on Node 24 from any folder, through a link, with any Node in the shell', async (t) => {
@@ -110,4 +110,13 @@ test('variables that are for tests do not stop the set-up', async (t) => {
   const env = { ...process.env, SWARM_SEEDS: '5000' }
   const { out } = await run(process.execPath, [join(ROOT, 'scripts', 'bootstrap.mjs'), 'setup'], { env }).ended
   t.notRegex(out, /SWARM_SEEDS/)
+})
+
+test('on Windows, npm scripts and the CLI name WSL 2', async (t) => {
+  const windows = "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})"
+  for (const program of ['scripts/bootstrap.mjs', 'node/app/cli/main.ts']) {
+    const { code, out } = await run(process.execPath, [windows, join(ROOT, program), 'start', '--help']).ended
+    t.not(code, 0)
+    t.regex(out.trim(), /^On Windows, .*WSL 2.*$/)
+  }
 })

@@ -1,8 +1,9 @@
 /** Detects whether Swarm runs from a git clone or an npm package, and derives paths and versions from that. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readManifest } from './code/manifest.ts'
+import { sudoFinds } from './sudo.mjs'
 
 /** The folder with `node/` and `testnet/` in it: the clone, or `dist` of the package. */
 export const CODE_FOLDER = join(import.meta.dirname, '../..')
@@ -40,20 +41,11 @@ export function resolveShippedPath(path: string): string {
   return existsSync(shippedPath) ? shippedPath : path
 }
 
-/** Where sudo looks for commands on most systems. It does not use the caller's PATH. */
-const SUDO_SECURE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
-
 /** Builds a command such as `sudo swarm doctor`, with the full path of `swarm` if sudo would not find it. */
 export function asRoot(subcommand: string): string {
   const command = join(COMMANDS_FOLDER, 'swarm')
-  const isFound = SUDO_SECURE_PATH.some((folder) => {
-    try {
-      return realpathSync(join(folder, 'swarm')) === command
-    } catch {
-      return false
-    }
-  })
-  return `sudo ${isFound || !IS_PACKAGE ? SUGGESTED_COMMANDS.swarm : command} ${subcommand}`
+  if (!IS_PACKAGE || sudoFinds('swarm', command)) return `sudo ${SUGGESTED_COMMANDS.swarm} ${subcommand}`
+  return `sudo ${command.includes(' ') ? `"${command}"` : command} ${subcommand}`
 }
 
 /** The state of the repository from which this code comes. */
@@ -96,8 +88,9 @@ function archivedCommit(): string | undefined {
 /** Undefined if this is not a clone or git is not installed. */
 function git(...gitArgs: string[]): string | undefined {
   try {
-    // Without `safe.directory`, git run as root refuses to read another user's clone.
-    const args = ['-c', 'safe.directory=*', ...gitArgs]
+    // Without `safe.directory`, git run as root refuses to read another user's clone. With optional locks, it
+    // would replace that user's index.
+    const args = ['--no-optional-locks', '-c', 'safe.directory=*', ...gitArgs]
     return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()
   } catch {
     return undefined

@@ -13,6 +13,17 @@ const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2']
  */
 export function handOver(command, args, env) {
   if (typeof process.execve === 'function') process.execve(command, [command, ...args], env)
+  runAsChild(command, args, env)
+}
+
+/**
+ * Like `handOver`, but this process stays until the command has ended.
+ * @param {string} command
+ * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} env
+ * @param {() => void} [onEnd]
+ */
+export function runAsChild(command, args, env, onEnd) {
   const child = spawn(command, args, { stdio: 'inherit', env })
   for (const signal of PASSED_ON) {
     process.on(signal, () => {
@@ -21,6 +32,7 @@ export function handOver(command, args, env) {
     })
   }
   child.on('exit', (code, signal) => {
+    onEnd?.()
     if (signal === null) process.exit(code ?? 1)
     process.removeAllListeners(signal)
     process.kill(process.pid, signal)

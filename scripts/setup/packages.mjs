@@ -1,7 +1,8 @@
 /** Installs the npm packages, one of which is Node 24. Plain JavaScript for Node 20. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { quietly, SetupError, step } from '../../node/app/setup/progress.mjs'
+import { quietly, say, SetupError, step } from '../../node/app/setup/progress.mjs'
+import { returnToOwner } from '../../node/core/sudo.mjs'
 
 /** The oldest Node that runs TypeScript without a flag or a warning. */
 const NODE_MAJOR = 24
@@ -36,7 +37,16 @@ export function packagesInstalled(root) {
 export async function installPackages(root) {
   if (packagesInstalled(root)) return
   const args = ['ci', '--no-audit', '--no-fund', '--ignore-scripts']
-  await step('npm ci: the packages of package-lock.json', () => quietly('npm', args, { cwd: root }))
+  say(`  installing npm packages and Node.js 24: about 700 MB in ${join(root, 'node_modules')}, 300 MB in npm's cache`)
+  // Ctrl+C also reaches npm. Outlive it, so that even half an installation goes to the clone's owner.
+  const outlive = () => {}
+  process.once('SIGINT', outlive)
+  try {
+    await step('npm ci: the packages of package-lock.json', () => quietly('npm', args, { cwd: root }))
+  } finally {
+    process.off('SIGINT', outlive)
+    returnToOwner(root, ['node_modules'])
+  }
 }
 
 /**

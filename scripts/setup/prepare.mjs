@@ -4,6 +4,9 @@
  * JavaScript for Node 20.
  */
 import { existsSync } from 'node:fs'
+import { say, USE_WSL } from '../../node/app/setup/progress.mjs'
+
+if (process.platform === 'win32') say(USE_WSL)
 
 if (process.env['npm_package_resolved'] !== undefined) {
   // For a global installation from git, npm 11 and older install a link to a temporary folder, which they then remove.

@@ -3,12 +3,17 @@
  * update cannot change), a prebuilt bundle, or the sources.
  */
 import '../../core/no-inspector.ts'
+import { statSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { findCliBundle } from '../../core/code/cli-bundle.ts'
 import { mendUserFolders } from '../../core/disk/user-folders.ts'
 
+if (process.platform === 'win32') {
+  console.error((await import('../setup/progress.mjs')).USE_WSL)
+  process.exit((await import('../command/exit-codes.ts')).ExitCode.internal)
+}
 mendUserFolders()
 enableCompileCache()
 // A small buffer retains the entire pool that it was sliced from, which is 64 KiB by default.
@@ -33,6 +38,12 @@ if (needsCopy && process.getuid?.() === 0) process.umask(0o022)
 // Only for `start`: changing V8's flags invalidates the code cache of Node's built-in modules, which would slow down
 // every other command.
 if (command === 'start') await import('../daemon/v8-settings.ts')
+const codeFolder = join(import.meta.dirname, '../../..')
+// In a user's clone, results and caches go to that user. A node leaves this to the other commands.
+if (command !== 'start' && process.getuid?.() === 0 && statSync(codeFolder).uid !== 0) {
+  const { returnToOwner } = await import('../../core/sudo.mjs')
+  process.on('exit', () => returnToOwner(codeFolder))
+}
 const { runCommand } = await importEntry()
 await runCommand(argv, command === 'start')
 
@@ -46,7 +57,7 @@ async function importEntry(): Promise<typeof import('./entry.ts')> {
   }
   const bundled = UNBUNDLED_COMMANDS.has(command ?? '')
     ? undefined
-    : findCliBundle(join(import.meta.dirname, '../../..'))
+    : findCliBundle(codeFolder)
   if (bundled === undefined) return await import('./entry.ts')
   return (await import(pathToFileURL(bundled).href)) as typeof import('./entry.ts')
 }

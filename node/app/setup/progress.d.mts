@@ -6,3 +6,4 @@ export class SetupError extends Error {
 export function say(line: string): void
 export function step<T>(name: string, work: () => Promise<T>): Promise<T>
 export function quietly(command: string, args: readonly string[], options?: SpawnOptions): Promise<void>
+export const USE_WSL: string

@@ -10,6 +10,8 @@ import { spawn } from 'node:child_process'
  */
 const SHOWN_LINES = 20
 
+export const USE_WSL = 'On Windows, Swarm runs only in WSL 2: run `wsl --install -d Debian`, and install Swarm there.'
+
 /** A step of the set-up failed. The message ends with what to do next. */
 export class SetupError extends Error {
   name = 'SetupError'

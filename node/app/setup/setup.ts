@@ -5,14 +5,15 @@ import { join } from 'node:path'
 import { removeCopies } from '../../core/code/copies.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
-import { ensureEnvironment, otherPythonWarning } from '../../lease/environment/environment.ts'
-import type { PythonEnvironment } from '../../lease/environment/python.ts'
+import { ensureEnvironment, findEnvironment, isCurrent, otherPythonWarning } from '../../lease/environment/environment.ts'
+import { findPython, type PythonEnvironment } from '../../lease/environment/python.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { installSshPackage } from '../../lease/environment/install.ts'
+import { MIN_RATTLER_PYTHON_MINOR } from '../../lease/environment/standalone.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { say, SetupError } from './progress.mjs'
-import { installSystem, removeSystem } from './system.ts'
+import { basicPackagesAdvice, installBasicPackages, installSystem, removeSystem } from './system.ts'
 import type { Config } from '../../core/config/index.ts'
 import { USE_LOCAL_DISK } from '../../core/disk/shared-folder.ts'
 import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
@@ -44,6 +45,7 @@ const installedPackages = (): string[] => readLists(setupRecordFile(), { package
 
 /**
  * Installs what is missing. Progress goes to stderr.
+ * @param systemPackages `basic` leaves out those that only the stronger sandboxes or some jobs need
  * @throws SetupError that lists each part that could not be installed, with the command to install it
  */
 export async function setUp({
@@ -51,7 +53,7 @@ export async function setUp({
   condaMirror,
   sandbox = 'full',
   dataDir: nodeDataDir = defaultDataDir()
-}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {}): Promise<SetUp> {
+}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {}, systemPackages: 'all' | 'basic' = 'all'): Promise<SetUp> {
   if (process.platform !== 'linux')
     throw new SetupError(
       `only Linux can host jobs: this machine can request jobs (\`${SUGGESTED_COMMANDS.start}\`, \`swarm run\`)`
@@ -65,13 +67,22 @@ export async function setUp({
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
     problems.push(error.message)
   }
-  const installed = (await installSystem(sandbox === 'full' && process.getuid?.() === 0).catch(recordProblem)) ?? []
+  const installation = systemPackages === 'basic' ? installBasicPackages() : installSystem(sandbox === 'full' && process.getuid?.() === 0)
+  const installed = (await installation.catch(recordProblem)) ?? []
   if (installed.length > 0) {
     await makeFolder(defaultDataDir(), 0o700)
     const packages = [...new Set([...installedPackages(), ...installed])]
     saveLists(setupRecordFile(), { packages })
   }
   const onProgress = (line: string): void => say(`  ${line}`)
+  const existing = await findEnvironment({ dataDir, python })
+  if (existing === undefined && python === undefined && systemPackages === 'basic') {
+    // Even the download of another Python needs one with venv.
+    const advice = await findPython(undefined, MIN_RATTLER_PYTHON_MINOR).then(() => undefined, basicPackagesAdvice)
+    if (advice !== undefined) throw new SetupError([...problems, advice].join('\n\n'))
+  }
+  if (existing === undefined || !isCurrent(existing))
+    onProgress(`installing Ray and its Python packages: about 500 MB in ${join(dataDir, 'environments')}`)
   const environment = await ensureEnvironment({ dataDir, python, condaMirror, onProgress }).catch(recordProblem)
   if (environment === undefined || problems.length > 0) throw new SetupError(problems.join('\n\n'))
   const warning = python === undefined ? otherPythonWarning(environment) : undefined

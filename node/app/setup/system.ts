@@ -1,7 +1,9 @@
 /** Detects, installs and removes the system packages that a provider needs. */
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { findTool } from '../../machine/privileged/host/command.ts'
+import { findCompiler } from '../../machine/privileged/shared-network/build.ts'
+import { SUDO_PATH } from '../../core/sudo.mjs'
 import { quietly, say, SetupError, step } from './progress.mjs'
 
 /** On Debian, `python3 -m venv` needs an extra package, so this checks that the modules can be imported. */
@@ -29,6 +31,30 @@ const REQUIRED_PACKAGES: ReadonlyArray<{ name: string; isPresent: () => boolean;
   { name: 'g++', isPresent: () => findTool('g++') !== undefined, isOptional: true },
   { name: 'python3-dev', isPresent: hasPythonHeaders, isOptional: true }
 ]
+
+/** What even the process sandbox needs in a clone, which has to compile its network library. */
+const BASIC_PACKAGES: typeof REQUIRED_PACKAGES = [
+  { name: 'python3-venv', isPresent: hasVenv },
+  { name: 'gcc', isPresent: () => findCompiler() !== undefined },
+  { name: 'libc6-dev', isPresent: () => distroFamily() !== 'debian' || existsSync('/usr/include/stdio.h') }
+]
+
+const missingBasics = (): string[] => BASIC_PACKAGES.filter(({ isPresent }) => !isPresent()).map(({ name }) => name)
+const canInstall = (): boolean => distroFamily() === 'debian' && process.getuid?.() === 0
+
+/** Installs the basic packages if this process can, and returns their names. A provider may work without them. */
+export async function installBasicPackages(): Promise<string[]> {
+  const missing = canInstall() ? missingBasics() : []
+  if (missing.length > 0) await aptInstall(missing)
+  return missing
+}
+
+/** Names all missing basic packages at once, so that a user has to ask an administrator only once. */
+export function basicPackagesAdvice(): string | undefined {
+  const missing = missingBasics()
+  if (missing.length === 0) return undefined
+  return `this machine cannot host jobs without ${missing.join(', ')}; as an administrator, ${installAdvice(missing)}`
+}
 
 type DistroFamily = 'debian' | 'fedora' | 'arch'
 
@@ -80,7 +106,9 @@ function installAdvice(missing: readonly string[]): string {
 
 /** Skips recommended packages, because wireguard-tools would otherwise pull in a kernel. */
 async function aptInstall(missing: readonly string[]): Promise<void> {
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
+  say('  installing system packages: up to 350 MB with their dependencies; `swarm setup --remove` removes them')
+  // dpkg needs the programs in sbin, which a user's PATH lacks.
+  const env = { ...process.env, PATH: `${process.env['PATH']}:${SUDO_PATH}`, DEBIAN_FRONTEND: 'noninteractive' }
   const update = (): Promise<void> => step('apt-get update', () => quietly('apt-get', ['update'], { env }))
   const install = (): Promise<void> =>
     step(`apt-get install ${missing.join(' ')}`, () =>
@@ -108,7 +136,7 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
   const missing = missingPackages.map(({ name }) => name)
   if (missing.length === 0) return []
   try {
-    if (distroFamily() !== 'debian' || process.getuid?.() !== 0)
+    if (!canInstall())
       throw new SetupError(`missing packages: ${missing.join(', ')}; ${installAdvice(missing)}`)
     await aptInstall(missing)
     return missing

@@ -19,7 +19,7 @@ export const NO_MIRROR = 'none'
  * The library behind the conda tools pixi and rattler-build. One wheel per architecture supports Python 3.10 and later.
  */
 export const RATTLER = `py-rattler==0.30.0 --hash=sha256:01f325df4a174af9f7ebdc286f2c8dcda71f9719d2c3a96c8d6768aa76714a6d --hash=sha256:30b3a85d4b722cf4337834ccc6d614484de10ae95cb84e00582531f09147ed0a`
-const MIN_RATTLER_PYTHON_MINOR = 10
+export const MIN_RATTLER_PYTHON_MINOR = 10
 
 const INSTALL_SCRIPT = fileURLToPath(new URL('conda_install.py', import.meta.url))
 

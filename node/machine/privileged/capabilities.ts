@@ -123,7 +123,7 @@ function hasTun(): boolean {
   }
 }
 
-function hasPrivilege(): boolean {
+export function hasPrivilege(): boolean {
   if (process.getuid?.() !== 0) return false
   try {
     const match = /^CapEff:\t([0-9a-f]+)$/m.exec(readFileSync('/proc/self/status', 'latin1'))

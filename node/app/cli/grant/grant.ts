@@ -13,6 +13,7 @@ import {
   type RequestedGrant
 } from '../../../machine/privileged/monitor/grants/grant.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
+import { asRoot } from '../../../core/installation.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { findNode, nodeNotRunningError } from '../../connection/connect.ts'
@@ -87,7 +88,7 @@ function printGrants(output: Output, all: readonly Grant[]): void {
     endsAt: holder ? undefined : endsAt
   }))
   if (output.json) printJson(output, { grants })
-  else if (grants.length === 0) output.err.line('no grants; `sudo swarm run` grants what a job needs')
+  else if (grants.length === 0) output.err.line(`no grants; \`${asRoot('run')}\` grants what a job needs`)
   else
     printTable(output.out, grants, [
       { head: 'PATH', cell: ({ path }) => plain(path) },

@@ -1,4 +1,5 @@
 /** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: manage who can run jobs on this machine. */
+import { asRoot } from '../../../core/installation.ts'
 import { LET_FRIENDS_IN, servesFriends } from '../../../core/offering/allowed.ts'
 import { type Friend, FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { isDirect } from '../../../network/direct.ts'
@@ -78,7 +79,7 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { offering, allow } = provider.settings
   const reason = offering
     ? `this machine accepts only your jobs; allow friends with: ${LET_FRIENDS_IN}`
-    : plain(provider.notOffered ?? 'start the node as root with: sudo swarm start')
+    : plain(provider.notOffered ?? `start the node as root with: ${asRoot('start')}`)
   output.err.line(
     offering && servesFriends(allow)
       ? `${name} can run jobs here; to change that: swarm friend remove ${name}`
