@@ -100,7 +100,9 @@ async function main(name, args) {
   const isUsersClone = isRootInUsersFolder(root)
   const env = {
     ...process.env,
-    NODE_COMPILE_CACHE: isUsersClone ? join(homedir(), '.cache', 'swarm', 'node') : join(root, 'node_modules', '.cache', 'node'),
+    NODE_COMPILE_CACHE: isUsersClone
+      ? join(homedir(), '.cache', 'swarm', 'node')
+      : join(root, 'node_modules', '.cache', 'node'),
     ...(command.settings === true && existsSync(file) ? { SWARM_DOT_ENV: file } : {})
   }
   const words = ['--disable-sigusr1', join(root, target), ...first, ...args]
@@ -134,7 +136,9 @@ const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_CONDA_MIRROR', 'SWARM_DATA_DIR',
  * @param {boolean} anySandbox
  */
 function isSetUp(node, anySandbox) {
-  const program = anySandbox ? [join(root, 'scripts/setup/any-sandbox.ts')] : [join(root, 'node/app/cli/main.ts'), 'setup']
+  const program = anySandbox
+    ? [join(root, 'scripts/setup/any-sandbox.ts')]
+    : [join(root, 'node/app/cli/main.ts'), 'setup']
   const args = ['--disable-sigusr1', ...program]
   const isKept = ([name]) => !name.startsWith('SWARM_') || SETUP_VARIABLES.includes(name)
   const env = Object.fromEntries(Object.entries(process.env).filter(isKept))

@@ -11,8 +11,17 @@ export const SUDO_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
  * because it may hold root's data directory or settings.
  */
 const WRITTEN_FOLDERS = [
-  'node_modules/.cache', '.mypy_cache', '.ruff_cache', 'node', 'scripts', 'testnet',
-  'dist', 'out', 'demo-output', 'example-output', 'swarm-results'
+  'node_modules/.cache',
+  '.mypy_cache',
+  '.ruff_cache',
+  'node',
+  'scripts',
+  'testnet',
+  'dist',
+  'out',
+  'demo-output',
+  'example-output',
+  'swarm-results'
 ]
 
 /**

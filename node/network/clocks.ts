@@ -11,7 +11,8 @@ import { duration } from '../core/text/duration.ts'
 import type { ClockSchema } from './schema.ts'
 
 /** The command that sets this machine's clock. */
-export const SET_CLOCK = process.platform === 'darwin' ? 'sudo sntp -sS time.apple.com' : 'sudo timedatectl set-ntp true'
+export const SET_CLOCK =
+  process.platform === 'darwin' ? 'sudo sntp -sS time.apple.com' : 'sudo timedatectl set-ntp true'
 
 /** Smaller skew is not reported, because messages can be delayed by seconds. */
 const TOLERANCE_MS = 15_000

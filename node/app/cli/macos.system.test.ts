@@ -23,7 +23,8 @@ const PROVIDER = {
 
 function machine(t: ExecutionContext, settings: NodeJS.ProcessEnv) {
   const place = makePlace(t)
-  const run = (...args: string[]) => swarm(args, { cwd: place.workDir, env: { ...place.env, ...LOOPBACK, ...settings } })
+  const run = (...args: string[]) =>
+    swarm(args, { cwd: place.workDir, env: { ...place.env, ...LOOPBACK, ...settings } })
   t.teardown(async () => void (await run('stop', '--force')))
   async function succeed(...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await run(...args)

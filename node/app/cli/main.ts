@@ -55,9 +55,7 @@ async function importEntry(): Promise<typeof import('./entry.ts')> {
     await bundling
     return entry
   }
-  const bundled = UNBUNDLED_COMMANDS.has(command ?? '')
-    ? undefined
-    : findCliBundle(codeFolder)
+  const bundled = UNBUNDLED_COMMANDS.has(command ?? '') ? undefined : findCliBundle(codeFolder)
   if (bundled === undefined) return await import('./entry.ts')
   return (await import(pathToFileURL(bundled).href)) as typeof import('./entry.ts')
 }

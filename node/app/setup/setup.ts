@@ -5,7 +5,12 @@ import { join } from 'node:path'
 import { removeCopies } from '../../core/code/copies.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
-import { ensureEnvironment, findEnvironment, isCurrent, otherPythonWarning } from '../../lease/environment/environment.ts'
+import {
+  ensureEnvironment,
+  findEnvironment,
+  isCurrent,
+  otherPythonWarning
+} from '../../lease/environment/environment.ts'
 import { findPython, type PythonEnvironment } from '../../lease/environment/python.ts'
 import { EnvironmentError } from '../../lease/environment/errors.ts'
 import { installSshPackage } from '../../lease/environment/install.ts'
@@ -48,12 +53,15 @@ const installedPackages = (): string[] => readLists(setupRecordFile(), { package
  * @param systemPackages `basic` leaves out those that only the stronger sandboxes or some jobs need
  * @throws SetupError that lists each part that could not be installed, with the command to install it
  */
-export async function setUp({
-  python,
-  condaMirror,
-  sandbox = 'full',
-  dataDir: nodeDataDir = defaultDataDir()
-}: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {}, systemPackages: 'all' | 'basic' = 'all'): Promise<SetUp> {
+export async function setUp(
+  {
+    python,
+    condaMirror,
+    sandbox = 'full',
+    dataDir: nodeDataDir = defaultDataDir()
+  }: Partial<Pick<Config, 'python' | 'condaMirror' | 'sandbox' | 'dataDir'>> = {},
+  systemPackages: 'all' | 'basic' = 'all'
+): Promise<SetUp> {
   if (process.platform !== 'linux')
     throw new SetupError(
       `only Linux can host jobs: this machine can request jobs (\`${SUGGESTED_COMMANDS.start}\`, \`swarm run\`)`
@@ -67,7 +75,8 @@ export async function setUp({
     if (!(error instanceof SetupError) && !(error instanceof EnvironmentError)) throw error
     problems.push(error.message)
   }
-  const installation = systemPackages === 'basic' ? installBasicPackages() : installSystem(sandbox === 'full' && process.getuid?.() === 0)
+  const installation =
+    systemPackages === 'basic' ? installBasicPackages() : installSystem(sandbox === 'full' && process.getuid?.() === 0)
   const installed = (await installation.catch(recordProblem)) ?? []
   if (installed.length > 0) {
     await makeFolder(defaultDataDir(), 0o700)

@@ -136,8 +136,7 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
   const missing = missingPackages.map(({ name }) => name)
   if (missing.length === 0) return []
   try {
-    if (!canInstall())
-      throw new SetupError(`missing packages: ${missing.join(', ')}; ${installAdvice(missing)}`)
+    if (!canInstall()) throw new SetupError(`missing packages: ${missing.join(', ')}; ${installAdvice(missing)}`)
     await aptInstall(missing)
     return missing
   } catch (error) {
