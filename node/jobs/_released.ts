@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
+import { Level } from 'level'
 import { extract } from 'tar'
+import type { Clock } from '../core/clock.ts'
 import { type Config, loadConfig } from '../core/config/index.ts'
 import { createNode } from './create.ts'
 import type { SwarmNode } from './node.ts'
@@ -15,7 +17,8 @@ const START_AT = {
   '0.2.0': Date.UTC(2026, 11, 22, 1, 43, 30),
   '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58),
   '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44),
-  '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41)
+  '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41),
+  '0.6.0': Date.UTC(2027, 0, 1, 9, 55, 9)
 }
 export type Release = keyof typeof START_AT
 
@@ -23,7 +26,8 @@ export type Release = keyof typeof START_AT
 const NETWORKS: Partial<Record<Release, string>> = {
   '0.1.0': 'testnet-ae9e62',
   '0.2.0': 'testnet-ae9e62',
-  '0.5.0': 'lab'
+  '0.5.0': 'lab',
+  '0.6.0': 'lab'
 }
 
 /** The project of the user who had these nodes. */
@@ -47,7 +51,15 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
     'printed/ann-steps-steps.json',
     'printed/ann-studies-rates.json'
   ],
-  '0.5.0': []
+  '0.5.0': [],
+  '0.6.0': ['ann/jobs/j-57867e753c6f3f42/deferred/submission.json', 'printed/ann-jobs.json']
+}
+
+/** Changes the project's folder in a store's JSON records, so that unfinished jobs write their results there. */
+async function moveProject(storeDir: string, project: string): Promise<void> {
+  await using store = new Level(storeDir)
+  for await (const [key, value] of store.iterator())
+    if (value.includes(`"${PROJECT}`)) await store.put(key, value.replaceAll(PROJECT, project))
 }
 
 /** Unpacks the data folders of a release, and returns the folder that they are in. */
@@ -63,7 +75,16 @@ export async function unpackOld(t: ExecutionContext, release: Release): Promise<
   }
   for (const file of WITH_PROJECT_PATH[release].map((name) => join(dir, name)))
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll(PROJECT, project))
+  if (release === '0.6.0') await moveProject(join(dir, 'ann', 'store'), project)
   return dir
+}
+
+export function clockOf(release: Release): Clock {
+  const startMono = performance.now()
+  return {
+    monoMs: () => Math.floor(performance.now()),
+    wallMs: () => Math.floor(START_AT[release] + performance.now() - startMono)
+  }
 }
 
 /** Starts a node of this version with a data folder. It reaches no others than those of `bootstrap`, on this machine. */
@@ -88,12 +109,7 @@ export async function startOld(
     },
     {}
   )
-  const startMono = performance.now()
-  const clock = {
-    monoMs: () => Math.floor(performance.now()),
-    wallMs: () => Math.floor(START_AT[release] + performance.now() - startMono)
-  }
-  const node = await createNode({ config, version: '0.2.0', overrides: { clock } })
+  const node = await createNode({ config, version: '0.2.0', overrides: { clock: clockOf(release) } })
   t.teardown(async () => await node.close())
   return { node, config }
 }
