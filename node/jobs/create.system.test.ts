@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { resolveConfig } from '../core/config/index.ts'
+import { hasPrivilege } from '../machine/privileged/capabilities.ts'
 import { createNode } from './create.ts'
 import { findEnvironment } from '../lease/environment/environment.ts'
 import type { SwarmNode } from './node.ts'
@@ -48,7 +49,7 @@ const REQUESTER_STEPS = new Set([
 
 /** What this machine lacks for these tests. Empty if they can run. */
 async function missingCapabilities(): Promise<string> {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'root'
+  if (!hasPrivilege()) return 'root'
   const { missing } = await createPrivileged({
     owner: 'probe',
     stateDir: join(tmpdir(), 'swarm-probe-none')

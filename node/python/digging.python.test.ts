@@ -14,6 +14,6 @@ with tempfile.TemporaryDirectory() as root:
         with digging.Digger(str(file.parent)).open(str(file), (0, 0), 1 << 60) as dig: dig(0, 1)
         print(file.read_bytes().hex())`
 
-test('[Linux] packing results on a full disk leaves the files of volumes intact', (t) => {
+test('[needs Linux] packing results on a full disk leaves the files of volumes intact', (t) => {
   t.is(execFileSync('python3', ['-B', '-c', PROGRAM], { cwd: import.meta.dirname, encoding: 'utf8' }), '78\n00\n')
 })

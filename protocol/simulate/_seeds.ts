@@ -1,6 +1,6 @@
 /** Runs seeds for the property tests, and says how to repeat a failing one. */
 import { createHash } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
@@ -42,7 +42,7 @@ export function runSeed(t: ExecutionContext, seed: number, faulty: boolean, scen
   const keepLog = ONE_SEED !== undefined
   const report = simulate(seed, { hash, faulty, keepLog, ...(scenario === undefined ? {} : { scenario }) })
   if (keepLog) {
-    const file = join(tmpdir(), `swarm-seed-${seed}-${faulty ? 'faulty' : 'clean'}.ndjson`)
+    const file = join(mkdtempSync(join(tmpdir(), 'swarm-seed-')), `${seed}-${faulty ? 'faulty' : 'clean'}.ndjson`)
     writeFileSync(file, `${report.log.map((line) => JSON.stringify(line)).join('\n')}\n`)
     t.log(`event log of ${report.log.length} lines: ${file}`)
   }

@@ -136,7 +136,7 @@ test('an interrupted run continues, --failed repeats only what failed, and the t
 
   const continued = run({ continue: true })
   t.is(continued.status, 0)
-  t.regex(continued.stdout, /they need:\n {2}a › \[needs a GPU\] trains\n\n3 passed, 0 failed, 1 skipped\n$/)
+  t.regex(continued.stdout, /skipped tests:\n {2}1 needs a GPU\n\n3 passed, 0 failed, 1 skipped\n$/)
   t.is(readFileSync(join(root, 'ran'), 'utf8'), 'a b c b c ')
 })
 

@@ -34,11 +34,12 @@ export function readTapLine(line: string): TapLine {
 }
 
 /**
- * A skipped test's prerequisites, from a tag in its title such as `[needs root, wireguard]`. Undefined if there is no
- * tag.
+ * A skipped test's prerequisites, from the tags in its title such as `[needs root, wireguard]`. Undefined if there is
+ * no tag.
  */
 export function skipReason(title: string): string | undefined {
-  return /\[(needs [^\]]+)\]/.exec(title)?.[1]
+  const needs = title.match(/(?<=\[needs )[^\]]+(?=\])/g)
+  return needs === null ? undefined : `needs ${needs.join('; ')}`
 }
 
 /** Adds the totals of several suites. */

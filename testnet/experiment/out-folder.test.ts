@@ -15,7 +15,7 @@ test('an existing folder is used, and a missing one is made', async (t) => {
 
 // Not even root can make a folder in /proc.
 const withProc = existsSync('/proc/self') ? test : test.skip
-withProc('a folder that cannot be made is refused before anything runs', async (t) => {
+withProc('[needs Linux] a folder that cannot be made is refused before anything runs', async (t) => {
   const message = /^--out: \/proc\/swarm-out cannot be created \(E[A-Z]+\)$/
   await t.throwsAsync(
     prepareOutFolder('/proc/swarm-out/below', () => {}),

@@ -9,7 +9,7 @@ import { responseJson, responseBytes, serverEvents } from '../../node/app/http/c
 import type { ReceiptJson } from '../../node/app/schema/receipts.ts'
 import type { LogEvent } from '../../node/core/events/events.ts'
 import type { JobView } from '../../node/jobs/job.ts'
-import { findPrerequisites } from '../../node/machine/privileged/capabilities.ts'
+import { findPrerequisites, hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import type { ProcessId } from '../../node/machine/privileged/host/process-table.ts'
 import { checkHistory, describeViolation, type LogLine } from '../../protocol/checker/checker.ts'
 import { NO_RAY } from '../../protocol/fit/versions.ts'
@@ -26,10 +26,9 @@ import { Testnet } from './testnet.ts'
 
 /** Found here, because a test file cannot await anything once `_shared-stage.ts` has declared its hooks. */
 export const ENVIRONMENT = await findEnvironment()
-const missing =
-  process.platform === 'linux' && process.getuid?.() === 0
-    ? [...(await findPrerequisites()).missing, ...(ENVIRONMENT === undefined ? ['Ray is not installed'] : [])]
-    : ['not root on Linux']
+const missing = hasPrivilege()
+  ? [...(await findPrerequisites()).missing, ...(ENVIRONMENT === undefined ? ['Ray is not installed'] : [])]
+  : ['no right to create namespaces']
 
 /** AVA's serial test, which is skipped if this host cannot run jobs. */
 export const test = missing.length === 0 ? ava.serial : ava.serial.skip

@@ -2,13 +2,13 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava from 'ava'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import type { ChurnEvent, Schedule } from '../sim/churn/schedule.ts'
 import { type ExecutedEvent, playSchedule } from './churn.ts'
 import { eventLines } from './history.ts'
 import { Testnet } from './testnet.ts'
 
-const isRoot = process.platform === 'linux' && process.getuid?.() === 0
-const test = isRoot ? ava.serial : ava.serial.skip
+const test = hasPrivilege() ? ava.serial : ava.serial.skip
 
 function schedule(
   nodes: number,

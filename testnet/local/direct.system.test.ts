@@ -10,7 +10,7 @@ import { createHomes } from './homes.ts'
 import { inNamespace } from './process.ts'
 import type { Nat } from './router.ts'
 
-const why = process.getuid?.() === 0 ? await unavailableReason() : 'not root'
+const why = await unavailableReason()
 const it = why === '' ? test.serial : test.serial.skip
 const NEEDS = `[needs root and nftables${why === '' ? '' : `: ${why}`}]`
 const PROGRAM = fileURLToPath(new URL('../../node/network/p2p/direct/_peer.ts', import.meta.url))

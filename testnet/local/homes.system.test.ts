@@ -10,7 +10,7 @@ import { createHomes } from './homes.ts'
 import { until } from './process.ts'
 import type { Nat } from './router.ts'
 
-const why = process.getuid?.() === 0 ? await unavailableReason() : 'not root'
+const why = await unavailableReason()
 const it = why === '' ? test : test.skip
 const NEEDS = `[needs root and nftables${why === '' ? '' : `: ${why}`}]`
 

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ava from 'ava'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { until } from './process.ts'
 import { Testnet } from './testnet.ts'
 
-const isRoot = process.platform === 'linux' && process.getuid?.() === 0
-const test = isRoot ? ava.serial : ava.serial.skip
+const test = hasPrivilege() ? ava.serial : ava.serial.skip
 
 test('[needs root] nodes of one local network find each other by mDNS, without a bootstrap address', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-mdns-'))

@@ -4,11 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
 import { Testnet } from './testnet.ts'
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = hasPrivilege() ? test : test.skip
 
 asRoot('[needs root] a node that runs is not started again, and one that was started by hand is found', async (t) => {
   const dir = join(mkdtempSync(join(tmpdir(), 'swarm-testnet-')), 'net')

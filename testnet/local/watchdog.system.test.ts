@@ -4,10 +4,11 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { until } from './process.ts'
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = hasPrivilege() ? test : test.skip
 
 /** Runs a module that starts a node and sends its `pid` and a `path`. Both have to go when the module is killed. */
 async function expectCleanup(t: ExecutionContext, module: string): Promise<void> {

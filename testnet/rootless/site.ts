@@ -6,6 +6,7 @@ import { chmodSync, existsSync, mkdtempSync } from 'node:fs'
 import { mkdir, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { defaultDataDir, stateDir } from '../../node/core/config/paths.ts'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import { Watchdog } from '../local/watchdog.ts'
 import { output, type Variables } from './command.ts'
 import { Containerd } from './containerd.ts'
@@ -27,7 +28,7 @@ export interface MachineOptions {
 /** The prerequisites for a site that this host lacks. */
 export function missingSitePrerequisites(): string[] {
   const programs = ['containerd', 'tini', 'python3'].filter((name) => !existsSync(`/usr/bin/${name}`))
-  return process.getuid?.() === 0 ? programs : ['root', ...programs]
+  return hasPrivilege() ? programs : ['root', ...programs]
 }
 
 export class Site {

@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
+import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
 import { createNetwork, destroyNetwork, planNetwork } from '../local/network.ts'
 import { inNamespace } from '../local/process.ts'
 import { Collector } from '../sim/metrics/collector.ts'
@@ -60,7 +61,7 @@ const MAX_TIMER_DELAY_MS = 20
 /** The reason why this machine cannot run real processes, or undefined if it can. */
 export function whyNoProcesses(): string | undefined {
   if (process.platform !== 'linux') return 'needs Linux: real processes run in network namespaces'
-  return process.getuid?.() === 0 ? undefined : 'needs root: real processes run in network namespaces'
+  return hasPrivilege() ? undefined : 'needs root: real processes run in network namespaces'
 }
 
 /** Runs a scenario without churn in real time. @throws VirtualError if a process fails or the machine is too busy */

@@ -4,9 +4,9 @@ import { chmodSync, chownSync, existsSync, readFileSync, statSync, writeFileSync
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { hasPrivilege } from '../../machine/privileged/capabilities.ts'
 import { makePlace, start, swarm } from './_harness.ts'
 
-const isRoot = process.getuid?.() === 0
 /** The user and the group `nobody` of Debian, with no home and no rights. */
 const NOBODY = 65_534
 
@@ -64,7 +64,7 @@ test('a node in the background is ready when start --detach returns, and leaves 
   t.is((JSON.parse((await run('status', '--json')).stdout) as { peer: string }).peer, peer)
 })
 
-const root = isRoot ? test : test.skip
+const root = hasPrivilege() ? test : test.skip
 
 root(
   '[needs root] a node whose public address is on its own link announces it, and prints a line to join by it',
@@ -201,7 +201,7 @@ test("a program's variables are not written to the log or the event log", async 
 })
 
 // A folder of `mktemp -d`, for example, lets nobody else in.
-const isOpen = isRoot && spawnSync(process.execPath, ['--version'], { uid: NOBODY, gid: NOBODY }).error === undefined
+const isOpen = spawnSync(process.execPath, ['--version'], { uid: NOBODY, gid: NOBODY }).error === undefined
 const asNobody = isOpen ? test : test.skip
 asNobody(
   '[needs root and a checkout that others can read] a user without rights, Python, WireGuard or any program on the path can request jobs',

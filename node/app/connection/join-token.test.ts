@@ -5,6 +5,7 @@ import { execa } from 'execa'
 import { listConfig, loadConfig } from '../../core/config/index.ts'
 import { type Membership, readMembership, saveMembership } from '../../core/config/membership.ts'
 import { writeToken } from '../../jobs/tokens/token.ts'
+import { canSwitchUser } from '../../machine/privileged/_other-user.ts'
 import { selectFiles } from '../backup/contents.ts'
 import { processOutput } from '../terminal/output.ts'
 import { takeJoinToken } from './join-token.ts'
@@ -60,7 +61,7 @@ test('bad input is refused without printing or saving the token', async (t) => {
   t.false(await take({ SWARM_JOIN_TOKEN_FILE: file }))
 })
 
-const asRoot = process.getuid?.() === 0 ? test : test.skip
+const asRoot = canSwitchUser() ? test : test.skip
 
 asRoot('[needs root] a pod without root reads a secret as Kubernetes mounts it', async (t) => {
   const { folder, dataDir } = setUp(t)

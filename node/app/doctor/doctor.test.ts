@@ -80,7 +80,7 @@ test('a listen port that another program uses is an error with a command that av
 const hasIpv6 = Object.values(networkInterfaces()).some((rows) => rows?.some(({ address }) => address === '::1'))
 const withIpv6 = hasIpv6 ? test : test.skip
 
-withIpv6('one port for IPv4 and IPv6 is no conflict', async (t) => {
+withIpv6('[needs IPv6] one port for IPv4 and IPv6 is no conflict', async (t) => {
   const port = await freePort()
   const listen = `/ip4/127.0.0.1/tcp/${port},/ip6/::/tcp/${port}`
   t.deepEqual(await listenPort.run(context({ listen })), pass(listen.replace(',', ', ')))

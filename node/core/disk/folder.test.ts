@@ -25,12 +25,12 @@ test('a folder is made with its missing parents, also by several callers at once
 })
 
 const onLinux = process.platform === 'linux' ? test : test.skip
-onLinux('a folder that cannot be made is an error and not an endless loop', async (t) => {
+onLinux('[needs Linux] a folder that cannot be made is an error and not an endless loop', async (t) => {
   await t.throwsAsync(makeFolder('/proc/x/y'), { code: 'ENOENT' })
   t.throws(() => makeFolderSync('/proc/x/y', 0o700), { code: 'ENOENT' })
 })
 
-onLinux('a result folder that cannot be made is an error that says what to do next', async (t) => {
+onLinux('[needs Linux] a result folder that cannot be made is an error that says what to do next', async (t) => {
   await t.throwsAsync(makeResultFolder('/proc/x/y'), {
     code: 'ERR_OUTPUT_BLOCKED',
     message: /^results cannot be written to \/proc\/x\/y \(ENOENT.*\): name another directory with --output$/

@@ -243,7 +243,7 @@ test('the error names a folder that cannot be created', async (t) => {
 })
 
 const onLinux = process.platform === 'linux' ? test : test.skip
-onLinux('creating a folder below /proc fails at once', async (t) => {
+onLinux('[needs Linux] creating a folder below /proc fails at once', async (t) => {
   await t.throwsAsync(openStore({ dir: '/proc/swarm' }), { code: 'ERR_STORE_ACCESS', message: /\/proc\/swarm/ })
 })
 

@@ -3,6 +3,7 @@ import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { canSwitchUser } from '../../machine/privileged/_other-user.ts'
 import { selectEntries } from './select.ts'
 import { asCaller } from '../../core/caller-env.ts'
 import { packDirectory } from './pack.ts'
@@ -217,7 +218,7 @@ test("worktrees, submodules and another user's repository have their rules, whic
     writeFileSync(join(root, name), 'a')
   t.deepEqual((await upload('tree')).files, listed('tree'))
   t.deepEqual((await upload('p/lib')).files, listed('p/lib'))
-  if (process.getuid?.() === 0) chownSync(join(root, 'p'), 65534, 65534)
+  if (canSwitchUser()) chownSync(join(root, 'p'), 65534, 65534)
   t.deepEqual((await upload('p')).files, ['.gitmodules', 'kept.own', 'lib/kept.own', 'notes'])
 })
 
@@ -282,9 +283,9 @@ test('the refusal of a link to another directory advises --data', async (t) => {
   await t.throwsAsync(selectEntries(join(root, 'p'), { maxEntries: 9 }), { message: /--data input=\/.*\/disk`/ })
 })
 
-const asRoot = process.getuid?.() === 0 ? test.serial : test.serial.skip
+const asRoot = canSwitchUser() ? test.serial : test.serial.skip
 
-asRoot("a node under sudo runs no program that a user's repository configures", async (t) => {
+asRoot("[needs root] a node under sudo runs no program that a user's repository configures", async (t) => {
   const files = { 'p/.gitignore': '*.pt', 'p/.gitattributes': 'a.pt filter=a\nb.pt filter=b' }
   const { root, git, upload } = repository(t, { ...files, 'p/a.pt': '1', 'p/b.pt': '1', 'p/c.pt': '1' })
   git('p', 'add -f .')

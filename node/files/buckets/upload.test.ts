@@ -23,7 +23,7 @@ test('nothing is written if a name would leave the prefix', async (t) => {
 
 const onLinux = process.platform === 'linux' ? test : test.skip
 
-onLinux('a name that is not UTF-8 is refused with that reason (Linux only)', async (t) => {
+onLinux('[needs Linux] a name that is not UTF-8 is refused with that reason', async (t) => {
   await using folder = await mkdtempDisposable(`${tmpdir()}/swarm-upload-`)
   await writeFile(Buffer.from([...Buffer.from(`${folder.path}/n`), 0xe9]), '')
   await t.throwsAsync(findFiles([{ folder: folder.path, prefix: '' }]), { message: /is not UTF-8/ })

@@ -47,15 +47,18 @@ function provider(t: ExecutionContext, units: number, change = (line: string): s
   return near
 }
 
-withNumpy('all units multiply at the same time, and a random row of each is computed again', async (t) => {
-  const { units, teraflops } = await measure(provider(t, 2))
-  t.is(units, 2)
-  t.is(teraflops.length, 3)
-  t.true(teraflops.every((value) => value > 0))
-})
+withNumpy(
+  '[needs numpy] all units multiply at the same time, and a random row of each is computed again',
+  async (t) => {
+    const { units, teraflops } = await measure(provider(t, 2))
+    t.is(units, 2)
+    t.is(teraflops.length, 3)
+    t.true(teraflops.every((value) => value > 0))
+  }
+)
 
 withNumpy(
-  'a provider that gives a wrong product, or one that was computed after the time was taken, is found out',
+  '[needs numpy] a provider that gives a wrong product, or one that was computed after the time was taken, is found out',
   async (t) => {
     const wrongRow = (line: string): string => line.replace(/"row": "..../, '"row": "AAAA')
     await t.throwsAsync(measure(provider(t, 1, wrongRow)), { instanceOf: WrongProductError })
@@ -65,7 +68,7 @@ withNumpy(
 )
 
 withNumpy(
-  'a stranger is measured once before the first job there, and a processor does not pass for an H100',
+  '[needs numpy] a stranger is measured once before the first job there, and a processor does not pass for an H100',
   async (t) => {
     const file = join(mkdtempSync(join(tmpdir(), 'swarm-measured-')), 'file')
     const emitted: SwarmEvent[] = []

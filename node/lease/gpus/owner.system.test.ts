@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import test from 'ava'
+import { hasPrivilege } from '../../machine/privileged/capabilities.ts'
 import { Cgroups } from '../../machine/privileged/cgroup.ts'
 import { spawnClosed } from '../../machine/privileged/sandbox/spawn-closed.ts'
 import { whoRuns } from './owner.ts'
 
-const onRoot = process.getuid?.() === 0 ? test : test.skip
+const onRoot = hasPrivilege() ? test : test.skip
 
 onRoot('[needs root] a process in the cgroup of a job is of that job, and of no job for another node', async (t) => {
   const cgroups = new Cgroups()

@@ -40,7 +40,7 @@ async function open(t: ExecutionContext, more: Partial<VolumeStoreOptions> = {})
   return { dir, store, start, run, names, onDisk: () => globSync('*/files/*', { cwd: dir }).length }
 }
 
-test('[Linux] requesters have separate volumes of the same name, and an empty one leaves nothing', async (t) => {
+test('[needs Linux] requesters have separate volumes of the same name, and an empty one leaves nothing', async (t) => {
   const { dir, store, start, run } = await open(t)
   await store.acquire({ job: 'j0', requester: 'anna' }, 'v', 'j0')
   await store.release('j0')
@@ -51,7 +51,7 @@ test('[Linux] requesters have separate volumes of the same name, and an empty on
   t.deepEqual(readdirSync(await start('j3', 'v')), ['j1', 'j3'])
 })
 
-test('[Linux] the least recently used volume goes, but not for a stranger or one that is too large', async (t) => {
+test('[needs Linux] the least recently used volume goes, but not for a stranger or one that is too large', async (t) => {
   const { run, names, onDisk } = await open(t)
   await run('j1', 'a', 400_000)
   await run('j2', 'b', 400_000)
@@ -62,7 +62,7 @@ test('[Linux] the least recently used volume goes, but not for a stranger or one
   t.deepEqual([await names(), await names('stranger'), onDisk()], [['a', 'c'], [], 3])
 })
 
-test('[Linux] volumes give way to a full disk, and expire', async (t) => {
+test('[needs Linux] volumes give way to a full disk, and expire', async (t) => {
   let spare = 0
   let now = 0
   const { store, run, names } = await open(t, { spareBytes: async () => spare, now: () => ++now })
@@ -77,7 +77,7 @@ test('[Linux] volumes give way to a full disk, and expire', async (t) => {
   t.deepEqual(await names(), [])
 })
 
-test('[Linux] idle volumes give way to a job that outgrows both the quota and the disk', async (t) => {
+test('[needs Linux] idle volumes give way to a job that outgrows both the quota and the disk', async (t) => {
   let spare = Infinity
   const { store, start, run, names } = await open(t, { spareBytes: async () => spare })
   await run('j1', 'idle', 400_000)
@@ -87,7 +87,7 @@ test('[Linux] idle volumes give way to a job that outgrows both the quota and th
   t.deepEqual(await names(), [])
 })
 
-test('[Linux] a deletion waits for a running job, which keeps all files while new jobs get none', async (t) => {
+test('[needs Linux] a deletion waits for a running job, which keeps all files while new jobs get none', async (t) => {
   const { store, start, run, names, onDisk } = await open(t)
   await run('j0', 'other')
   await run('j1', 'v')
@@ -100,7 +100,7 @@ test('[Linux] a deletion waits for a running job, which keeps all files while ne
   t.deepEqual([await names(), onDisk()], [['other', 'v'], 2])
 })
 
-test('[Linux] a crash keeps what was not evicted, and a power cut only what was synced', async (t) => {
+test('[needs Linux] a crash keeps what was not evicted, and a power cut only what was synced', async (t) => {
   const { dir, store, start, run } = await open(t)
   await run('j1', 'idle')
   await run('j2', 'used')
@@ -112,7 +112,7 @@ test('[Linux] a crash keeps what was not evicted, and a power cut only what was 
   t.deepEqual(await (await open(t, { dir, bootId: 'second' })).names(), ['idle'])
 })
 
-test('[Linux] only a change of what bids say is announced', async (t) => {
+test('[needs Linux] only a change of what bids say is announced', async (t) => {
   let changes = 0
   const { store, run } = await open(t, { onChange: () => void changes++ })
   await store.sweep()
@@ -122,7 +122,7 @@ test('[Linux] only a change of what bids say is announced', async (t) => {
   t.is(changes, 1)
 })
 
-test("[Linux] accelerate's configuration does not pass to later jobs, and no link is followed to it", async (t) => {
+test("[needs Linux] accelerate's configuration does not pass to later jobs, and no link is followed to it", async (t) => {
   const { dir, store, start, run } = await open(t)
   const settings = join(await start('j1', 'home-cache'), 'huggingface/accelerate')
   mkdirSync(settings, { recursive: true })

@@ -1,11 +1,11 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { hasPrivilege } from './capabilities.ts'
 import { Cgroups } from './cgroup.ts'
 import { detectLayout } from './host/cgroup-layout.ts'
-import { isRoot } from './host/user.ts'
 
-const cpu = isRoot() && process.platform === 'linux' ? detectLayout().controllers.cpu : undefined
+const cpu = hasPrivilege() ? detectLayout().controllers.cpu : undefined
 const onV1 = cpu?.version === 1 ? test : test.skip
 
 onV1('[needs root, cgroup v1] a job may ask for more CPUs than the container of its node has', (t) => {

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GIVEN_COPY } from '../../../node/core/code/copies.ts'
+import { hasPrivilege } from '../../../node/machine/privileged/capabilities.ts'
 import { until } from '../../local/process.ts'
 import { output, type Variables } from '../../rootless/command.ts'
 import { setUpHome } from '../../rootless/home.ts'
@@ -54,7 +55,7 @@ const MUNGED = 'munged --force --key-file /etc/slurm/munge.key --seed-file /run/
 /** The prerequisites for a cluster that this machine lacks. */
 export function slurmMissing(): string[] {
   return [
-    ...(process.getuid?.() === 0 ? [] : ['root']),
+    ...(hasPrivilege() ? [] : ['root']),
     ...['/usr/bin/tini', '/usr/bin/python3', '/usr/sbin/nft'].filter((path) => !existsSync(path)),
     ...(existsSync(SLURM_PACKAGES_DIR) ? [] : ['Slurm (run testnet/clusters/slurm/unpack.sh)'])
   ]

@@ -21,7 +21,7 @@ import { probeHost } from '../../../node/jobs/running/host/host.ts'
  * cleanup would also kill a running build, so a file lock serializes builds.
  */
 const OWNER = 'example-environment'
-const BUILD_LOCK_PATH = join(tmpdir(), `swarm-${OWNER}.lock`)
+const BUILD_LOCK_PATH = join(tmpdir(), `swarm-${OWNER}-${process.getuid?.()}.lock`)
 
 /**
  * Builds the environment for a requirements file, unless it exists. Resolves with its folder, or with '' if Ray's own

@@ -28,9 +28,9 @@ import type { JobView } from '../../../jobs/job.ts'
 import { configuredSocket } from '../../connection/connect.ts'
 import { localAdviceFor } from '../../job-text/local-advice.ts'
 
-const canMount = process.getuid?.() === 0 && spawnSync('unshare', ['--mount', 'true']).status === 0
+const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0
 const test = (title: string, body: (t: ExecutionContext) => Promise<void>): void =>
-  canMount ? ava.serial(title, body) : ava.serial.skip(`${title} (needs root that can mount)`, body)
+  canMount ? ava.serial(title, body) : ava.serial.skip(`${title} [needs root]`, body)
 
 const JOB = 'j-00112233445566aa'
 const SECRET = 'CANARY=untouched\n'

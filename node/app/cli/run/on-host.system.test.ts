@@ -3,10 +3,11 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { hasPrivilege } from '../../../machine/privileged/capabilities.ts'
 import { MAIN, makePlace, start } from '../_harness.ts'
 
 const SSHD = '/usr/sbin/sshd'
-const withSshd = process.getuid?.() === 0 && existsSync(SSHD) ? test.serial : test.serial.skip
+const withSshd = hasPrivilege() && existsSync(SSHD) ? test.serial : test.serial.skip
 const SMALL = ['--ray', 'none', '--cpus', '1', '--memory', '300MB']
 const OFFLINE = {
   SWARM_NETWORK: 'on-host',

@@ -1,10 +1,10 @@
 /** How long `swarm start` waits for the GPUs' driver. */
 import test from 'ava'
 import { standIn } from '../../../machine/gpu/_smi.ts'
+import { hasPrivilege } from '../../../machine/privileged/capabilities.ts'
 import { makePlace, swarm } from '../_harness.ts'
 
-const isRoot = process.getuid?.() === 0
-const asRoot = isRoot ? test : test.skip
+const asRoot = hasPrivilege() ? test : test.skip
 
 type Models = Array<{ model: string }>
 

@@ -23,12 +23,12 @@ function parse(line: string, text: string | Buffer): string | undefined {
 
 const NETWORK = 'read_network file && echo $address $gateway $dns $mac'
 
-onLinux('a static network is read, also with the line ends of Windows', (t) => {
+onLinux('[needs Linux] a static network is read, also with the line ends of Windows', (t) => {
   const text = 'address=10.0.0.2/24\r\n\r\ngateway=10.0.0.1\r\ndns=10.0.0.3\r\ndns=10.0.0.4\r\nmac=52:54:00:AB:00:01'
   t.is(parse(NETWORK, text), '10.0.0.2/24 10.0.0.1 10.0.0.3 10.0.0.4 52:54:00:ab:00:01')
 })
 
-onLinux('any other line refuses the whole network file', (t) => {
+onLinux('[needs Linux] any other line refuses the whole network file', (t) => {
   const lines = [
     'SWARM_SANDBOX=process',
     'address=10.0.0.2',
@@ -45,7 +45,7 @@ onLinux('any other line refuses the whole network file', (t) => {
   t.is(parse(NETWORK, 'gateway=10.0.0.1\n'), undefined)
 })
 
-onLinux('a token file has a token and nothing else', (t) => {
+onLinux('[needs Linux] a token file has a token and nothing else', (t) => {
   t.is(parse('is_token file', 'swarm-token-3xYz\r\n'), '')
   for (const encoding of ['utf8', 'utf16le'] as const)
     t.is(parse('is_token file', Buffer.from('\ufeffswarm-token-3xYz \r\n', encoding)), '', encoding)

@@ -3,12 +3,13 @@ import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { jobName, sandboxSpec } from '../_lab.ts'
+import { canSwitchUser } from '../_other-user.ts'
 import { identifyProcess, isAlive, type ProcessId } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
 import { type Level, Provider, type Ran, type TestJob } from '../levels/_provider.ts'
 import type { JobUsage } from '../usage.ts'
 
-const test = process.getuid?.() === 0 && existsSync('/usr/bin/python3') ? ava.serial : ava.serial.skip
+const test = canSwitchUser() && existsSync('/usr/bin/python3') ? ava.serial : ava.serial.skip
 
 /** With the oldest Landlock, the supervisor has the most to do. */
 const LEVELS: Record<string, Level> = {

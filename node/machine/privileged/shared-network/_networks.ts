@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import ava, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
+import { canSwitchUser } from '../_other-user.ts'
 import { findTool } from '../host/command.ts'
 import { findCompiler } from './build.ts'
 import { SharedNetwork } from './shared-network.ts'
 
-const canRun = process.geteuid?.() === 0 && findCompiler() !== undefined && findTool('python3') !== undefined
+const canRun = canSwitchUser() && findCompiler() !== undefined && findTool('python3') !== undefined
 export const test = canRun ? ava.serial : ava.serial.skip
 export const NEEDS = '[needs root, cc, python3]'
 

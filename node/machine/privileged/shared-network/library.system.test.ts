@@ -1,7 +1,9 @@
 /** What programs see through the preloaded library. */
 import { mkdtempSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import ava from 'ava'
 import { execa } from 'execa'
+import { hasPrivilege } from '../capabilities.ts'
 import { A, B, HEAD, member, NEEDS, PRELUDE, pair, python, stateDir, test } from './_networks.ts'
 import { loadNative } from './build.ts'
 import { SharedNetwork, sharedNetworkProblem } from './shared-network.ts'
@@ -56,7 +58,9 @@ const HOST = `${PRELUDE}
 servers = [create_server(at) for at in (("127.0.0.53", 53), ("192.0.2.1", 80))]
 sys.exit(subprocess.call([sys.executable, "-c", sys.argv[1]], env={"LD_PRELOAD": sys.argv[2]}))`
 
-test(`socket calls give what the kernel gives in a network namespace ${NEEDS}`, async (t) => {
+const withNamespaces = hasPrivilege() ? test : ava.serial.skip
+
+withNamespaces(`socket calls give what the kernel gives in a network namespace ${NEEDS}`, async (t) => {
   const [{ network }] = await pair(t)
   const inNamespace = async (steps: string[], preload: string): Promise<string[]> => {
     const script = [...['link set lo up', ...steps].map((step) => `ip ${step}`), 'exec python3 -c "$@"'].join(' && ')

@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
+import { hasPrivilege } from '../../../machine/privileged/capabilities.ts'
 import { findTool } from '../../../machine/privileged/host/command.ts'
 
 const run = promisify(execFile)
 const nft = findTool('nft')
-const isRoot = process.platform === 'linux' && process.getuid?.() === 0
-const it = isRoot && nft !== undefined ? test : test.skip
+const it = hasPrivilege() && nft !== undefined ? test : test.skip
 const DROP = 'table inet dead { chain input { type filter hook input priority 0; policy drop; }; }'
 
 /** Runs in a network of its own. Sends on a line that has just died, and prints what the kernel counts before and after. */
