@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import { defaultDataDir, expandPath } from '../config/index.ts'
-import { absoluteTarget } from '../notify/target.ts'
+import { absoluteTarget, parseTarget } from '../notify/target.ts'
 import { cacheFolder, homeFolder, mendUserFolders } from './user-folders.ts'
 
 const MAIN = fileURLToPath(new URL('../../app/cli/main.ts', import.meta.url))
@@ -18,7 +18,7 @@ test('an empty or relative home folder never leads into the current one', (t) =>
     t.is(expandPath('~/data', { HOME }), join(home, 'data'))
   }
   t.is(expandPath('~', { HOME: '/home/ann' }), '/home/ann')
-  t.is(absoluteTarget('~/bin/tell me'), `${home}/bin/tell me`)
+  t.like(parseTarget(absoluteTarget('~/bin/tell me') ?? ''), { words: [`${home}/bin/tell`, 'me'] })
 })
 
 test('the cache directory is an absolute XDG_CACHE_HOME, or else ~/.cache', (t) => {

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { systemClock } from '../../../core/clock.ts'
+import { scratch } from '../../../files/data/_sets.ts'
 import type { Host } from './host.ts'
 import { Hosting, type HostingOptions } from './hosting.ts'
 
@@ -57,7 +58,7 @@ test('on a machine with AMD GPUs alone, no job gets one before its test', async 
       meshPorts: { first: 1, last: 2 },
       egress: 'none',
       images: ['off'],
-      dataDir: '/nonexistent',
+      dataDir: await scratch(t),
       powerLimit: ''
     },
     version: '0.1.0',
