@@ -1,6 +1,8 @@
 /** Sanitises untrusted text, such as names, log lines and reasons, before it is printed to a terminal. */
 import { stripVTControlCharacters } from 'node:util'
 
+export { shellWord } from '../../core/text/shell-word.ts'
+
 /** Control characters except tabs. They could move the cursor, set a title or write to the clipboard. */
 const CONTROL = /(?!\t)\p{Cc}/gu
 
@@ -23,11 +25,6 @@ export function coloured(text: string): string {
 
 export function capitalised(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
-}
-
-/** Quotes a word for a shell if it needs quotes. */
-export function shellWord(word: string): string {
-  return /^[\p{L}\p{M}\p{N}_./:=,@%+-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
 /** Replaces "here" in a provider's error message with "at NAME", or removes it if the name is empty. */

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
+import { shellWord } from '../../core/text/shell-word.ts'
 import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
 import { launchdAgent, type ServiceOptions, systemdUnit } from './files.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
@@ -203,7 +204,7 @@ export class Service {
     if (this.#isMac || (this.#os.platform === 'linux' && this.#os.hasSystemd())) return
     throw new ServiceError(
       'systemd is needed to start services at boot, and this machine does not have it',
-      `start the node now: ${swarm} start --detach --data-dir ${dataDir}   (to start at boot: add "@reboot" and this command to \`crontab -e\`)`
+      `start the node now: ${shellWord(swarm)} start --detach --data-dir ${shellWord(dataDir)}   (to start at boot: add "@reboot" and this command to \`crontab -e\`)`
     )
   }
 }

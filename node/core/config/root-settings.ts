@@ -6,6 +6,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { tryParseJsonObject, readJsonSync, stringOrEmpty } from '../text/json.ts'
+import { shellWord } from '../text/shell-word.ts'
 import { ConfigError } from './errors.ts'
 import type { ConfigKey } from './table.ts'
 import { makeFolderSync } from '../disk/folder.ts'
@@ -58,7 +59,7 @@ export function checkSocket(socket: string, dataDir: string): void {
   const socketDataDir = confinedDirAbove(socket) ?? stringOrEmpty(readJsonSync(`${socket}.confined`))
   if (socketDataDir === '' || !hasRootSettings(socketDataDir)) return
   if (hasRootSettings(dataDir) && realpathSync(socketDataDir) === realpathSync(dataDir)) return
-  throw new ConfigError('--api-socket', socket, `it with --data-dir ${socketDataDir}`, {
+  throw new ConfigError('--api-socket', socket, `it with --data-dir ${shellWord(socketDataDir)}`, {
     problem: `${socket} belongs to a confined node`
   })
 }

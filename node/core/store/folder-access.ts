@@ -3,6 +3,7 @@
  * API socket.
  */
 import { stat } from 'node:fs/promises'
+import { shellWord } from '../text/shell-word.ts'
 
 /** The problem and a command that solves it; undefined if only the owner can write to the folder. */
 export async function writableByOthers(dir: string): Promise<{ problem: string; fix: string } | undefined> {
@@ -10,6 +11,6 @@ export async function writableByOthers(dir: string): Promise<{ problem: string; 
   if ((mode & 0o022) === 0) return undefined
   return {
     problem: `${dir} is writable by other users (mode ${(mode & 0o777).toString(8)}); it holds this node's identity`,
-    fix: `chmod go-w ${dir}`
+    fix: `chmod go-w ${shellWord(dir)}`
   }
 }

@@ -1,0 +1,4 @@
+/** Quotes a word for a shell if it needs quotes. */
+export function shellWord(word: string): string {
+  return /^[\p{L}\p{M}\p{N}_./:=,@%+-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+}
