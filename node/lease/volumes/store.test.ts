@@ -1,4 +1,14 @@
-import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomBytes } from 'node:crypto'
@@ -16,7 +26,8 @@ async function open(t: ExecutionContext, more: Partial<VolumeStoreOptions> = {})
     now: () => ++time,
     isStranger: (peer) => peer === 'stranger',
     onChange() {},
-    onError: (error) => t.fail(error.message),
+    // On a busy machine, a periodic sweep may still run when the teardown removes the directory.
+    onError: (error) => void (existsSync(dir) && t.fail(error.message)),
     bootId: 'first',
     spareBytes: async () => Infinity,
     ...more
