@@ -4,7 +4,6 @@ import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node
 import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
 import { isAtLeast } from '../../../protocol/fit/nvidia.ts'
-import { swarmVersion } from '../../core/installation.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
 import { NodeAnswerError } from '../http/client.ts'
@@ -22,6 +21,8 @@ const SSH_WRAPPER =
   'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
 /** Allows time to type a password, and for the host's node to start. */
 const GREETING_TIMEOUT_MS = 5 * 60_000
+/** A node ignores job fields that it does not know, so a job with a newer field needs its own check. */
+const OLDEST_HOST = '0.6.0'
 
 export interface HostResponse {
   status: number
@@ -66,9 +67,9 @@ export class SshLink implements Disposable {
     const line = await greeting.promise.finally(() => clearTimeout(deadline))
     ssh.stdout.off('data', onData).pause()
     const { version, root } = JSON.parse(line) as Greeting
-    if (!isAtLeast(releaseOf(version), releaseOf(swarmVersion()))) {
+    if (!isAtLeast(releaseOf(version), OLDEST_HOST)) {
       endSsh()
-      throw hostTooOldError(host, `its node runs ${plain(version)}, and this command is ${swarmVersion()}`)
+      throw hostTooOldError(host, `its node runs ${plain(version)}, and this command needs ${OLDEST_HOST}`)
     }
     return new SshLink(host, root, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
   }
