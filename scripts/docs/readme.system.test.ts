@@ -56,7 +56,7 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
   // The nodes are stopped, and the README's commands use their networks, addresses and data folders.
   for (const node of [one, two, user]) await testnet.stop(node)
 
-  const offer = commandsOf(readmeBlock(/^sudo npm run setup/m))
+  const offer = commandsOf(readmeBlock(/^sudo scripts\/swarm setup/m)).filter((command) => command !== 'npm ci')
   const invitations: string[] = []
   for (const { env, namespace } of [one, two]) {
     const { SWARM_OFFER: _, ...own } = env
