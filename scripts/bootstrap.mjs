@@ -83,7 +83,7 @@ async function main(name, args) {
       `this makes a network of several nodes here and needs root; type:\n\n  ${sudo} npm run ${words}\n`
     )
   }
-  if (process.getuid?.() === 0 && process.env.SUDO_UID !== undefined) mendSudoEnvironment(name)
+  if (process.getuid?.() === 0 && process.env.SUDO_UID !== undefined) mendSudoEnvironment()
   await installPackages(root)
   const node = findNode(root)
   const needsProvider = command.needs !== 'packages' && (process.platform === 'linux' || command.anySandbox !== true)
@@ -101,7 +101,7 @@ async function main(name, args) {
   const env = {
     ...process.env,
     NODE_COMPILE_CACHE: isUsersClone
-      ? join(homedir(), '.cache', 'swarm', 'node')
+      ? join(userInfo().homedir, '.cache', 'swarm', 'node')
       : join(root, 'node_modules', '.cache', 'node'),
     ...(command.settings === true && existsSync(file) ? { SWARM_DOT_ENV: file } : {})
   }
@@ -110,20 +110,11 @@ async function main(name, args) {
   else handOver(node, words, env)
 }
 
-/**
- * `sudo -E` and macOS keep the user's home, which must get no files of root's. A user's PATH lacks root's programs.
- * @param {string} script
- */
-function mendSudoEnvironment(script) {
+/** A user's PATH lacks root's programs. `sudo -E` and macOS keep the user's home, whose npm cache must stay theirs. */
+function mendSudoEnvironment() {
   const { env } = process
   env.PATH = `${env.PATH}:${SUDO_PATH}`
-  if (!isRootInUsersFolder(homedir())) return
-  env.npm_config_cache = join(userInfo().homedir, '.npm')
-  // These must find the same data directory as the other commands of `swarm`.
-  if (script === 'start' || script === 'setup') return
-  env.XDG_CONFIG_HOME ??= join(homedir(), '.config')
-  env.HOME = userInfo().homedir
-  for (const kind of ['DATA', 'STATE', 'CACHE']) delete env[`XDG_${kind}_HOME`]
+  if (isRootInUsersFolder(homedir())) env.npm_config_cache = join(userInfo().homedir, '.npm')
 }
 
 /** The settings that matter to the set-up. */

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readManifest } from './code/manifest.ts'
 import { sudoFinds } from './sudo.mjs'
+import { shellWord } from './text/shell-word.ts'
 
 /** The folder with `node/` and `testnet/` in it: the clone, or `dist` of the package. */
 export const CODE_FOLDER = join(import.meta.dirname, '../..')
@@ -45,7 +46,7 @@ export function resolveShippedPath(path: string): string {
 export function asRoot(subcommand: string): string {
   const command = join(COMMANDS_FOLDER, 'swarm')
   if (!IS_PACKAGE || sudoFinds('swarm', command)) return `sudo ${SUGGESTED_COMMANDS.swarm} ${subcommand}`
-  return `sudo ${command.includes(' ') ? `"${command}"` : command} ${subcommand}`
+  return `sudo ${shellWord(command)} ${subcommand}`
 }
 
 /** The state of the repository from which this code comes. */

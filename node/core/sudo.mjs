@@ -50,6 +50,8 @@ export function isRootInUsersFolder(folder) {
 export function returnToOwner(clone, folders = WRITTEN_FOLDERS) {
   if (!isRootInUsersFolder(clone)) return
   const { uid, gid } = statSync(clone)
+  // Another administrator's results are not the owner's.
+  if (Number(process.env.SUDO_UID ?? uid) !== uid) return
   // -P follows no links, which a job's result may contain. Folders that do not exist are no reason to complain.
   const args = ['-RP', ...(process.platform === 'linux' ? ['--from=0'] : []), `${uid}:${gid}`, ...folders]
   spawnSync('chown', args, { cwd: clone, env: { PATH: SUDO_PATH }, stdio: 'ignore', timeout: 120_000 })
