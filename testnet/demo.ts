@@ -18,7 +18,8 @@ import { type PairView, describePairPath } from '../node/network/paths/view.ts'
 import { execute } from '../node/app/command/command.ts'
 import { shellWord } from '../node/app/format/text.ts'
 import { SANDBOX_SETTINGS } from '../node/core/offering/sandbox.ts'
-import { chooseMode, describeMode } from './cli/mode.ts'
+import { returnToOwner } from '../node/core/sudo.mjs'
+import { chooseMode, describeMode, requireRuntime } from './cli/mode.ts'
 import { eventLines } from './local/history.ts'
 import { NAT_MIXES } from './local/homes-plan.ts'
 import { type NodePlan, planTestnet, type TestnetOptions } from './local/plan.ts'
@@ -91,8 +92,10 @@ async function startTestnet(): Promise<Testnet> {
   const mode = await chooseMode({
     // The demo's own program needs no consent, but a network that stays up runs any program.
     sandbox: choiceOf('sandbox', SANDBOX_SETTINGS) ?? (options.keep ? undefined : 'auto'),
+    withNat: true,
     namespaceFlags: { '--nat': nat, '--kill-relay': options['kill-relay'] }
   })
+  const python = process.env['SWARM_PYTHON']
   const testnetOptions: TestnetOptions = {
     ...mode,
     dir,
@@ -100,6 +103,9 @@ async function startTestnet(): Promise<Testnet> {
     requesters: 1,
     seed: 7,
     isTemporary: !options.keep,
+    // The set-up has installed Ray for this Python.
+    env: () => (python === undefined ? {} : { SWARM_PYTHON: python }),
+
     ...(mode.isLoopback ? {} : { homes: { nat: nat ?? 'easy' } })
   }
   checkVacant(dir, planTestnet(testnetOptions))
@@ -117,8 +123,7 @@ async function startTestnet(): Promise<Testnet> {
 }
 
 async function checkProviders(testnet: Testnet, requester: NodePlan): Promise<void> {
-  const missing = (await testnet.status(testnet.node(0)))?.provider.settings.runtimeMissing
-  if (missing) throw new Error(`this machine cannot run jobs: ${missing}`)
+  await requireRuntime(testnet)
   const limits = await describeMode(testnet)
   if (limits !== undefined) print(`  ${pc.yellow('!')} ${limits}`)
   await waitForProviders(testnet, [requester], FIND_PROVIDERS_TIMEOUT_MS)
@@ -292,4 +297,6 @@ async function simulate(): Promise<number> {
   return code
 }
 
+// Under sudo, results in the clone are its owner's, whatever `--output` says.
+if (output.startsWith(root)) process.on('exit', () => returnToOwner(root, [output]))
 process.exitCode = await (process.platform === 'linux' ? runOnTestnet() : simulate()).catch(fail)

@@ -13,6 +13,8 @@ export interface ModeRequest {
   sandbox: SandboxSetting | undefined
   /** The values of the flags that need network namespaces, by flag. Undefined if a flag was not given. */
   namespaceFlags: Record<string, unknown>
+  /** Whether the nodes would be behind NAT routers. */
+  withNat: boolean
   json?: boolean
 }
 
@@ -21,13 +23,13 @@ const RISK =
 
 /** @throws TestnetError if this machine cannot do what was asked, or the user does not accept a weaker sandbox */
 export async function chooseMode(request: ModeRequest): Promise<Pick<TestnetOptions, 'isLoopback' | 'sandbox'>> {
-  const { sandbox, namespaceFlags, json = false } = request
+  const { sandbox, namespaceFlags, withNat, json = false } = request
   if (process.platform !== 'linux')
     throw new TestnetError(
       'ERR_TESTNET_ROOT',
       `a testnet has providers, which need Linux. The simulator runs here: ${SUGGESTED_COMMANDS.testnet} sim --help`
     )
-  if (await canCreateNamespaces()) return sandbox === undefined ? {} : { sandbox }
+  if (await canCreateNamespaces(withNat)) return sandbox === undefined ? {} : { sandbox }
   const refused = Object.keys(namespaceFlags).filter((flag) => namespaceFlags[flag] !== undefined)
   if (sandbox === 'full') refused.push('--sandbox full')
   if (refused.length > 0)
@@ -48,6 +50,12 @@ async function requireConsent(json: boolean): Promise<void> {
   const question = 'Start the testnet with a weaker sandbox? [y/N]'
   if ((await askConsent(output.err, question, YES_NO, false, new AbortController().signal)) !== true)
     throw new TestnetError('ERR_TESTNET_ROOT', `nothing was started; ${advice}`)
+}
+
+/** @throws TestnetError ERR_TESTNET_START with the reason, if the providers can run no jobs */
+export async function requireRuntime(testnet: Testnet): Promise<void> {
+  const missing = (await testnet.status(testnet.node(0)))?.provider.settings.runtimeMissing
+  if (missing) throw new TestnetError('ERR_TESTNET_START', `this machine cannot run jobs: ${missing}`)
 }
 
 /** One line on what a testnet does not show. Undefined if it has namespaces, the full sandbox and WireGuard. */

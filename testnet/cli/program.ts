@@ -9,7 +9,7 @@ import { shellWord } from '../../node/app/format/text.ts'
 import { COMMANDS_FOLDER, SUGGESTED_COMMANDS } from '../../node/core/installation.ts'
 import { SANDBOX_SETTINGS, type SandboxSetting } from '../../node/core/offering/sandbox.ts'
 import { addChurn } from './churn.ts'
-import { chooseMode, describeMode } from './mode.ts'
+import { chooseMode, describeMode, requireRuntime } from './mode.ts'
 import { NAT_MIXES, type NatMix } from '../local/homes-plan.ts'
 import { TestnetError } from '../local/command.ts'
 import { type HomeOptions, type NodePlan, planTestnet, type TestnetOptions } from '../local/plan.ts'
@@ -108,7 +108,12 @@ withCommonOptions(program.command('up').description('start a testnet'))
       '--rate': options.rate,
       '--delay': options.delay
     }
-    const mode = await chooseMode({ sandbox: options.sandbox, namespaceFlags, json: options.json === true })
+    const mode = await chooseMode({
+      sandbox: options.sandbox,
+      namespaceFlags,
+      withNat: options.homes !== undefined && options.nat !== 'open',
+      json: options.json === true
+    })
     const started = performance.now()
     const homes = homeOptions(options)
     const testnetOptions: TestnetOptions = {
@@ -126,10 +131,16 @@ withCommonOptions(program.command('up').description('start a testnet'))
     const testnet = await Testnet.up(testnetOptions, ({ node }) =>
       log(`  ${pc.green('✓')} ${node.name} at ${node.address}`)
     )
-    // On a busy machine, the providers' advertisements may be stored in the DHT several seconds after the nodes
-    // connect.
-    const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
-    await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
+    try {
+      // Without `--sandbox`, a testnet that runs no jobs still serves to study the network.
+      if (mode.sandbox !== undefined) await requireRuntime(testnet)
+      // On a busy machine, the providers' adverts may reach the DHT several seconds after the nodes connect.
+      const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
+      await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
+    } catch (error) {
+      await testnet.down().catch(() => {})
+      throw error
+    }
     log(`${testnet.nodes.length} nodes up after ${((performance.now() - started) / 1000).toFixed(1)} s`)
     const limits = await describeMode(testnet)
     if (limits !== undefined) log(pc.yellow(limits))

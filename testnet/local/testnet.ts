@@ -23,6 +23,7 @@ import { canCreateNamespaces, namespaceExists, NAMESPACES_NEED } from './namespa
 import {
   createNetwork,
   destroyNetwork,
+  namespacesOf,
   type NetworkPlan,
   routerOf,
   setConnected,
@@ -369,7 +370,17 @@ export class Testnet {
     for (const node of this.nodes)
       if (exitedCleanly[node.index] !== true || hasJobFiles(node)) await sweepNode(node).catch(collect)
     if (plan.network !== undefined) await destroyNetwork(plan.network).catch(collect)
-    await removeState(this.dir, plan).catch(collect)
+    // Without the plan, a later `down` could not find what remains.
+    const hasNamespaces = plan.network !== undefined && namespacesOf(plan.network).some(namespaceExists)
+    if (!hasNamespaces && !this.nodes.some((node) => this.running(node)))
+      await removeState(this.dir, plan).catch(collect)
+    else
+      collect(
+        new TestnetError(
+          'ERR_TESTNET_STATE',
+          `the testnet is still up: run ${downCommand(this.dir)} as the user who started it`
+        )
+      )
     this.#watchdog?.close()
     if (errors.length > 0) throw errors[0]
   }

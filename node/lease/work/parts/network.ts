@@ -191,9 +191,10 @@ export class LeaseNetwork {
       const listenPort = await ports.take()
       try {
         if (!this.#mode.hasWireguard) {
-this.#reservation = (await bindUdp(listenPort))?.on('error', () => {})
-if (this.#reservation === undefined) throw new PrivilegedError('port-in-use', `port ${listenPort} is in use: widen --mesh-ports`)
-}
+          this.#reservation = (await bindUdp(listenPort))?.on('error', () => {})
+          if (this.#reservation === undefined)
+            throw new PrivilegedError('port-in-use', `port ${listenPort} is in use: widen --mesh-ports`)
+        }
         await privileged.createNetwork({ name, privateKey, listenPort })
         this.#port = listenPort
         if (this.#mode.hasWireguard) await this.#openProbes()
