@@ -11,7 +11,8 @@ const RELEASES = {
   '0.2.0': 'b63b89d5',
   '0.3.0': 'ce02738c',
   '0.4.0': '79889712',
-  '0.5.0': 'ecfb8f60'
+  '0.5.0': 'ecfb8f60',
+  '0.6.0': '894a05f0f'
 }
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))

@@ -1,6 +1,6 @@
 /** Nodes of earlier releases in one network with nodes of this version. Their code comes from the repository's history. */
 import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import ava, { type ExecutionContext } from 'ava'
@@ -272,6 +272,12 @@ const volumeAndIncrementalUpload: Check = async (t, { stage, from, to }) => {
   t.true(changes < whole / 4, `${whole} bytes, then ${changes}`)
 }
 
+/** Follows an incremental upload. A patch changes the provider's cached tree, whereas a delta would replace it. */
+const uploadWasPatch: Check = async (t, { to }) => {
+  const patches = join(to.dataDir, 'upload-cache', 'tree-*', 'patch')
+  await t.notThrowsAsync(until('the patch in the upload cache', async () => globSync(patches)[0], TIMEOUT_MS))
+}
+
 /** Runs a command that must succeed, and returns its JSON. */
 async function jsonOf<T>(t: ExecutionContext, stage: Stage, node: NodePlan, args: string[]): Promise<T> {
   const { code, stdout, stderr } = await stage.swarm(node, ...args, '--json')
@@ -351,4 +357,14 @@ it(`${TITLE} a node of 0.5.0 appears in the list of machines with its advert`, a
 
 it(`${TITLE} differences from a project are reported between 0.5.0 and new nodes, whoever asks`, async (t) => {
   await bothWays(t, '0.5.0', [packageDifferences])
+})
+
+it(`${TITLE} nodes of 0.6.0 run jobs, maps and pipelines with new ones, and upload patches, whoever asks`, async (t) => {
+  await bothWays(t, '0.6.0', [volumeAndIncrementalUpload, uploadWasPatch], [jobMapAndPipeline])
+})
+
+it(`${TITLE} nodes of 0.6.0 and new ones pay by statement and channel, whoever asks`, async (t) => {
+  const anvil = await startAnvil()
+  t.teardown(anvil.close)
+  await bothWays(t, '0.6.0', [paidByStatement], [paidByChannel(anvil)])
 })
