@@ -105,7 +105,8 @@ test.serial('a program that has died is started again', async (t) => {
   const folder = await replayNvidiaSmi(t, { gpus: GPU_ROWS, processes: PROCESSES })
   const sampler = new SmiSampler({ gpus: GPUS, clock: systemClock, firstPauseMs: 10 })
   t.teardown(() => sampler.close())
-  await next(sampler, (all) => all.length === 4)
+  // Only a sample with processes shows that both programs have started.
+  await next(sampler, (all) => all[0]?.processes !== undefined)
   const first = await startedIn(t, folder)
   for (const pid of first) process.kill(pid, 'SIGKILL')
   while ((await startedIn(t, folder)).length < 4) await next(sampler, () => true)
