@@ -3,7 +3,7 @@ import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { canSwitchUser } from '../../machine/privileged/_other-user.ts'
+import { canSwitchUser } from '../../machine/privileged/host/_other-user.ts'
 import { selectEntries } from './select.ts'
 import { asCaller } from '../../core/caller-env.ts'
 import { packDirectory } from './pack.ts'

@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node
 import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { jobName, sandboxSpec } from '../_lab.ts'
-import { canSwitchUser } from '../_other-user.ts'
+import { canSwitchUser } from '../host/_other-user.ts'
 import { identifyProcess, isAlive, type ProcessId } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
 import { type Level, Provider, type Ran, type TestJob } from '../levels/_provider.ts'
