@@ -176,6 +176,17 @@ test('what would change the result is refused, unless a flag replaces it', (t) =
   }
 })
 
+test('Slurm: --after replaces every dependency that a success meets, and warns if it differs', (t) => {
+  const withAfter = (dependency: string) => converted(t, `#SBATCH -d ${dependency}`, { after: ['prepare'] })
+  for (const dependency of ['afterany:1', 'singleton', 'afterok:1,singleton', 'afterok:1?afterok:2']) {
+    t.regex(converted(t, `#SBATCH -d ${dependency}`).refusals.join(), /with --after/)
+    t.deepEqual(withAfter(dependency).refusals, [])
+    t.regex(withAfter(dependency).warnings.join(), /only if all the named jobs succeed/)
+  }
+  t.deepEqual(withAfter('afterok:1').warnings, [])
+  t.is(withAfter('afterany:1,afternotok:2').refusals.length, 1)
+})
+
 test('a converted file keeps --only and --forget, and is a job file', (t) => {
   const file = printed(converted(t, 'run: x\nenvs: {A: a}', { only: 'mine', forget: true, env: ['A=b'] }))
   t.like(readJobFile(file, {}), { flags: { only: 'mine', forget: true, workingDir: 'none' }, env: { A: 'b' } })

@@ -36,7 +36,7 @@ export function convertSlurm(task: Conversion): void {
     UNCONVERTED_OPTIONS,
     at
   )
-  if ('dependency' in options) refuseDependency(task, at('dependency'), options['dependency'])
+  if ('dependency' in options) checkDependency(task, at('dependency'), options['dependency'])
   const name = typed.flags.name ?? options['job-name'] ?? basename(file)
   task.setName(name)
   const folder = typed.flags.workingDir ?? localPath(options['chdir'] ?? '.')
@@ -197,15 +197,16 @@ function convertArray(task: Conversion, { options: { array }, at, text }: BatchS
 }
 
 /**
- * `--after` corresponds only to Slurm's `afterok`. Substituted for `afternotok`, it would run a recovery script after a
- * success.
+ * `--after` is Slurm's `afterok`. The other kinds also start after a success, except for `afternotok`: its recovery
+ * script must not run then.
  */
-function refuseDependency(task: Conversion, location: string, value = ''): void {
-  if (value.split(',').every((part) => /^afterok:[^?]+$/.test(part)))
-    task.refuse(location, 'name the earlier job with --after', 'after')
-  else
-    task.refuse(
+function checkDependency(task: Conversion, location: string, value = ''): void {
+  if (value.includes('afternotok'))
+    return task.refuse(
       location,
       'a job can only wait until all others have succeeded; remove this line, and use --after for that'
     )
+  task.refuse(location, 'name the earlier job with --after', 'after')
+  if (task.typed.flags.after !== undefined && !value.split(',').every((part) => /^afterok:[^?]+$/.test(part)))
+    task.warnings.push(`${location}: --after replaces it, so this job starts only if all the named jobs succeed`)
 }
