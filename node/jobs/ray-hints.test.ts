@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { mentionsRay } from './ray-hints.ts'
+import { mentionsRay, needsRayAtOnce } from './ray-hints.ts'
 
 async function guess(t: ExecutionContext, command: string, files: Record<string, string>, more = {}): Promise<boolean> {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-ray-hints-'))
@@ -36,4 +36,14 @@ test('Ray is found in the command, the variables and the packages', async (t) =>
   t.true(await guess(t, 'make', {}, { env: { RAY_DEDUP_LOGS: '1' } }))
   t.true(await guess(t, 'make', {}, { requirementsText: 'ray[tune]' }))
   t.false(await guess(t, 'make', {}, { requirementsText: 'xarray' }))
+})
+
+test("on several providers, only ranks of the job's Python begin without Ray", (t) => {
+  const ranks = { nodes: 2, perNode: true }
+  for (const program of ['java', './client', 'bash', '/usr/bin/python3']) {
+    t.true(needsRayAtOnce([program], ranks))
+    t.false(needsRayAtOnce([program], { nodes: 1 }))
+  }
+  t.true(needsRayAtOnce(['python'], { nodes: 2 }))
+  t.false(needsRayAtOnce(['torchrun'], ranks))
 })

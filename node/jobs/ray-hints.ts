@@ -11,6 +11,7 @@ const MAX_BYTES = 2 ** 20
 
 /** Matches a mention of Ray, but not `ray/`: `/ray/output` is only a path in the sandbox. */
 const RAY_MENTION = /\bray\b(?!\/)|\bRAY_|\bswarm\.(train|tune)\b/
+const PYTHON_LAUNCHER = /^(python3?|torchrun|accelerate|deepspeed)$/
 const SCRIPT_PATH = /\b[\w./-]{1,200}\.(?:py|sh)\b/g
 /** As in `import a.b`, `from a.b import c`, `python -m a.b` and `serve run a.b:app`. */
 const MODULE_REFERENCE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
@@ -28,6 +29,18 @@ export async function mentionsRay(job: Job): Promise<boolean> {
   if (packages?.conda?.usesRay === true || RAY_MENTION.test(texts.join('\n'))) return true
   const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
   return dir !== '' && (await filesMentionRay(dir, commands))
+}
+
+/**
+ * Whether a job may have a Ray client that cannot start Ray on demand. On several providers only the job's Python can,
+ * so only Python ranks begin without Ray there. A program that runs once needs Ray to reach the other providers.
+ */
+export function needsRayAtOnce(
+  command: readonly string[],
+  needs: { nodes: number; perNode?: boolean | undefined }
+): boolean {
+  const isPython = PYTHON_LAUNCHER.test(command[0] ?? '')
+  return needs.nodes > 1 && !(isPython && needs.perNode === true)
 }
 
 async function filesMentionRay(dir: string, commands: string): Promise<boolean> {

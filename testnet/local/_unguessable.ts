@@ -5,9 +5,11 @@ export function unguessable(program: string): string {
   return `exec(bytes.fromhex("${Buffer.from(program).toString('hex')}"))`
 }
 
-/** Prints whether Ray has started on this member, and then on how many nodes its tasks run. */
+/** Prints whether Ray has started on the first member, and then on how many nodes its tasks run. */
 export const TASKS_ON_ALL_NODES = unguessable(`
 import os
+if os.environ.get("SWARM_NODE_RANK", "0") != "0":
+    raise SystemExit
 print("started before:", os.path.exists(os.path.expanduser("~/t/session_latest")), flush=True)
 import ray
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy as On

@@ -12,7 +12,7 @@ async function run(t: ExecutionContext, program: string, ...flags: string[]): Pr
 }
 
 it(`${NEEDS} two providers start Ray at the program's ray.init, which sees both`, async (t) => {
-  t.regex(await run(t, TASKS_ON_ALL_NODES, '--nodes', '2'), /started before: False\n.*nodes: 2$/ms)
+  t.regex(await run(t, TASKS_ON_ALL_NODES, '--nodes', '2', '--per-node'), /started before: False\n.*nodes: 2$/ms)
 })
 
 it(`${NEEDS} a task gets its runtime environment on each provider, whose agent for that starts on demand`, async (t) => {
@@ -56,6 +56,15 @@ task = "import ray; print('answer:', ray.get(ray.remote(lambda: 42).remote()))"
 subprocess.run([sys.executable, "-c", task], env=env, check=True)
 `)
   t.regex(await run(t, program), /answer: 42$/m)
+})
+
+it(`${NEEDS} on two providers, a Python without Swarm's hooks finds the whole cluster`, async (t) => {
+  const program = unguessable(`
+import os, subprocess, sys
+env = {name: value for name, value in os.environ.items() if not name.startswith("SWARM_")}
+subprocess.run([sys.executable, "-c", "import ray; ray.init(); print('nodes:', len(ray.nodes()))"], env=env, check=True)
+`)
+  t.regex(await run(t, program, '--nodes', '2'), /nodes: 2$/m)
 })
 
 it(`${NEEDS} a job that can lose a provider has Ray from the beginning`, async (t) => {

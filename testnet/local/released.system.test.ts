@@ -221,7 +221,10 @@ const jobMapAndPipeline: Check = async (t, { stage, from, to }) => {
 
 /** The release cannot start Ray on demand, so both members start it before the program. */
 const unexpectedRay: Check = async (t, { stage, from }) => {
-  const job = await stage.swarm(from, ...stage.program(TASKS_ON_ALL_NODES, ['--nodes', '2'], { ray: true }))
+  const job = await stage.swarm(
+    from,
+    ...stage.program(TASKS_ON_ALL_NODES, ['--nodes', '2', '--per-node'], { ray: true })
+  )
   t.is(job.code, 0, job.stderr)
   t.regex(job.stdout, /started before: True\n.*nodes: 2$/ms)
 }

@@ -300,7 +300,7 @@ feature(
   { 'main.py': TASKS_ON_ALL_NODES },
   async (t, { only, job }) => {
     const nodes = only.split(',').length
-    const said = await job('--nodes', String(nodes), '--memory', '2GB', '--', 'python', 'main.py')
+    const said = await job('--nodes', String(nodes), '--memory', '2GB', '--per-node', '--', 'python', 'main.py')
     t.regex(said, new RegExp(`started before: False\n.*nodes: ${nodes}$`, 'ms'))
   },
   ['lab', 'box,lab', 'full,lab']

@@ -35,7 +35,7 @@ import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
-import { mentionsRay } from '../../ray-hints.ts'
+import { mentionsRay, needsRayAtOnce } from '../../ray-hints.ts'
 import { packSource, type SourceOptions } from './source.ts'
 import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
@@ -260,7 +260,8 @@ function withStrict(submission: JobSubmission): JobSubmission {
 /** Lets providers start Ray on demand, unless the job specifies a Ray version or appears to use Ray. */
 async function withRayOnDemand(submission: JobSubmission): Promise<JobSubmission> {
   const { needs } = submission
-  if (needs.ray !== '' || (await mentionsRay(submission))) return submission
+  if (needs.ray !== '' || needsRayAtOnce(submission.command, needs) || (await mentionsRay(submission)))
+    return submission
   return { ...submission, needs: { ...needs, rayOnDemand: true } }
 }
 
