@@ -98,6 +98,8 @@ test('advice names the local environment first, and never leads to versions that
   const cases: Array<[files: Record<string, string>, error: string, advice: RegExp]> = [
     [{}, missing, /^if the program runs in \.venv, add `--requirements local`/],
     [{}, "ImportError: cannot import name 'Env' from 'gym.core' (/env/gym/core.py)", /--requirements local/],
+    [{}, "AttributeError: module 'gym' has no attribute 'make_vec'", /^if \.venv is outdated, add `--ignore-local`/],
+    [{ 'p/uv.lock': '' }, "AttributeError: module 'gym' has no attribute 'make_vec'", /^$/],
     [{}, "ImportError: Missing optional dependency 'gym'.", /--requirements local/],
     [{}, "ModuleNotFoundError: No module named 'other'", /^[^`]*add `--with other`/],
     [{ 'p/requirements.txt': '-c limits.txt', 'p/limits.txt': 'gym<1.3' }, missing, /^(?!.*local)/],

@@ -8,6 +8,7 @@ import { isLocal } from '../../jobs/fields/kinds.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { normalName } from '../../lease/environment/packages/requirements.ts'
 import { fittingEnvironment, projectExcludes } from '../../lease/environment/check/advice.ts'
+import { findEnvironment, isTooOld } from '../../lease/environment/project/local/environment.ts'
 import { projectNeeds } from '../../lease/environment/project/pyproject.ts'
 import { hasSetupDependencies } from '../../lease/environment/project/requirement.ts'
 import { programNeeds } from '../../lease/environment/project/program/imports.ts'
@@ -22,6 +23,8 @@ import { verifiedRecipe } from '../connection/own-recipes.ts'
 
 const UNSET_VARIABLE_ERROR = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const FAILED_IMPORT = /(?:No module named|Missing optional dependency|cannot import name '\w+' from) '?(\w+)/
+const OUTDATED_API = /cannot import name|module '[\w.]+' has no attribute|unexpected keyword argument/
+const LOCK_FILES = ['uv.lock', 'poetry.lock', 'pdm.lock', 'Pipfile.lock', 'pylock.toml', 'pixi.lock']
 const FAILED_PACKAGES = /cannot be installed|conflict|unsatisfiable|requirements/
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const REQUIREMENT_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
@@ -32,6 +35,8 @@ export interface LocalRun extends LocalFiles {
   /** The names of this shell's variables that the job did not receive. */
   unsent: readonly string[]
   hasImage: boolean
+  /** Whether the job's flags turned the local environment off. */
+  ignoresLocal?: boolean
   /** The values of `--with`. */
   added?: readonly unknown[]
   /** This shell's environment. Undefined if the job already used `--requirements local`, or an image. */
@@ -59,6 +64,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     ),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
     added: [flags['with']].flat(),
+    ignoresLocal: flags['ignoreLocal'] === true || flags['requirements'] === 'none',
     hasImage: view.image !== undefined,
     env
   })
@@ -71,7 +77,8 @@ export async function localAdvice(error: string, local: LocalRun): Promise<strin
   const imported = FAILED_IMPORT.exec(error)?.[1]
   const environmentHint =
     imported && !isUploaded(imported, local) && (await environmentAdvice(local.dir, [imported], local.env))
-  if (environmentHint) return environmentHint
+  const hints = [environmentHint, OUTDATED_API.test(error) && staleEnvironmentAdvice(local)].filter(Boolean)
+  if (hints.length > 0) return hints.join('; ')
   if (NUMPY_1_BUILD.test(error) && (await projectExcludes(local.dir, [{ name: 'numpy', version: '1.26.4' }])))
     return 'a package was built for NumPy 1, which the project excludes: use a newer version of that package'
   const module = /No module named '?(\w+)'?$/.exec(error)?.[1]
@@ -86,6 +93,13 @@ export async function localAdvice(error: string, local: LocalRun): Promise<strin
 async function environmentAdvice(dir: string, modules: string[], env?: NodeJS.ProcessEnv): Promise<string | undefined> {
   const label = env && (await fittingEnvironment(dir, modules, env))
   return label && `if the program runs in ${label}, add \`--requirements local\` to install the same packages`
+}
+
+/** Without a lock a job gets the local versions, and no metadata shows whether the program has outgrown them. */
+function staleEnvironmentAdvice({ dir, env, ignoresLocal }: LocalRun): string | undefined {
+  const environment = ignoresLocal === true || hasAny(dir, LOCK_FILES) ? undefined : env && findEnvironment(dir, env)
+  if (environment === undefined || isTooOld(environment)) return undefined
+  return `if ${environment.label} is outdated, add \`--ignore-local\` to get newer packages`
 }
 
 /** The directories in which the program looks for its own modules. */

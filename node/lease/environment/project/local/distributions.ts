@@ -137,7 +137,12 @@ function parseOrigin(json: string): Origin | undefined {
   const { url, subdirectory, vcs_info: vcs, archive_info: archive } = data
   if (vcs !== undefined) return vcs.vcs === 'git' ? { git: url, ref: vcs.commit_id, subdirectory } : {}
   const hashes = Object.entries(archive?.hashes ?? {}).map((pair) => pair.join(':'))
-  return { ...(url.startsWith('file:') ? { path: fileURLToPath(url) } : { url }), subdirectory, hashes }
+  // A `file:` URL with a host is a Windows share, which has no path here.
+  return {
+    ...(/^file:(?!\/\/(?!localhost\/)[^/])/.test(url) ? { path: fileURLToPath(url) } : { url }),
+    subdirectory,
+    hashes
+  }
 }
 
 /**
@@ -165,5 +170,10 @@ function initFileOf(folder: string, name: string): string {
 }
 
 function listDirectory(folder: string): string[] {
-  return isAbsolute(folder) && existsSync(`${folder}/`) ? readdirSync(folder) : []
+  try {
+    return isAbsolute(folder) ? readdirSync(folder) : []
+  } catch {
+    // The source of an editable install may be gone, or belong to another user.
+    return []
+  }
 }

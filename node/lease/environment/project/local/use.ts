@@ -87,7 +87,9 @@ export async function withLocalVersions(
     ...constraintsAmong(file.options).map((line) => ({ name: requirementName(line), line }))
   ]
   const { label, python } = environment
-  const differs = [...versionLimits, ...addedLines].some((each) => excludesInstalledVersion(each, all))
+  // A release that the project began to require after the environment was made may need a newer Python.
+  const lacksRelease = projectLines.some(({ name, line }) => !all.has(name) && /^[^;@]*[>=~]=[^;]*$/.test(line))
+  const differs = lacksRelease || [...versionLimits, ...addedLines].some((each) => excludesInstalledVersion(each, all))
   const local: LocalEnvironmentUsage = {
     takes: 'versions',
     label,
