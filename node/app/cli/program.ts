@@ -1,5 +1,6 @@
 /** Defines all commands and their flags. A command's implementation is imported lazily, when it runs. */
 import { Command, Option } from 'commander'
+import { only } from '../../jobs/fields/kinds.ts'
 import { ROOTLESS_LEVELS } from '../../machine/privileged/isolation.ts'
 import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
 import { MACHINE_FIELDS } from '../../jobs/fields/table.ts'
@@ -305,7 +306,7 @@ function addDataCommands(program: Command): void {
     .option(
       '--only <who>',
       "providers that may get it and results derived from it: mine, friends, or friends' names",
-      rejectRepeatedList('--only')
+      rejectRepeatedList('--only', only.isAsStrict)
     )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')
   add('login', "give the node this shell's AWS settings, to renew the keys of running jobs")

@@ -19,6 +19,7 @@ import { readStepsFile } from '../submit/pipeline/steps-file.ts'
 import { requestedJob } from '../submit/requests.ts'
 import { readStudyFile } from '../submit/study/study-file.ts'
 import { convert } from '../submit/task-files/convert.ts'
+import { makePlace, start } from './_harness.ts'
 import { addMapFlags, type MapFlags, parseMapArguments } from './map/flags.ts'
 import { createProgram } from './program.ts'
 
@@ -78,8 +79,38 @@ for (const [name, addFlags] of Object.entries({ run: addRunFlags, serve: addServ
     }
   })
 
-test('a second --adapter is refused', (t) => {
-  t.throws(() => parsed(['--adapter', 'a', '--adapter', 'b'], addServeFlags), { message: /Pass --adapter once/ })
+test('the last of two values that cannot be combined wins, with a warning', async (t) => {
+  const { workDir, env } = makePlace(t)
+  for (const [command, name, first, second] of [
+    ['serve', 'adapter', 'a', 'b'],
+    ['finetune', 'validation', 'a.jsonl', 'b.jsonl'],
+    ['run', 'requirements', 'a.txt', 'none'],
+    ['run', 'requirements', 'none', 'a.txt'],
+    ['run', 'requirements', 'a.yml', 'b.yml']
+  ] as const) {
+    const words = [`--${name}`, first, `--${name}`, second]
+    const parser = (await createProgram([])).commands.find((each) => each.name() === command)!
+    parser.parseOptions(words)
+    t.is(parser.opts()[name], second)
+    if (command !== 'serve') continue
+    const { stderr } = await start([command, ...words, '--help'], { cwd: workDir, env }).ended
+    t.is(stderr, 'warning: --adapter b replaces --adapter a\n')
+  }
+})
+
+test('a second restriction can be stricter, but not looser', (t) => {
+  const fromLooseToStrict = [
+    ['isolation', 'any', 'network', 'user,network', 'full'],
+    ['only', 'anyone', 'anna,ben', 'ben'],
+    ['only', 'friends', 'mine']
+  ]
+  for (const [name = '', ...values] of fromLooseToStrict)
+    for (const [i, first] of values.entries())
+      for (const [j, second] of values.entries())
+        t.is(
+          outcome(name, () => parsed([`--${name}`, first, `--${name}`, second])),
+          j >= i ? second : REFUSED
+        )
 })
 
 test('setup scripts run in order, each as it would alone, until one fails', (t) => {

@@ -9,7 +9,7 @@ import {
   SERVICE_FIELDS
 } from '../../jobs/fields/table.ts'
 import type { ServicePlan } from '../../workloads/serving/setup.ts'
-import { addFlags, rejectRepeated, withPrivacyQuestion } from '../submit/job/flags.ts'
+import { addFlags, warnIfRepeated, withPrivacyQuestion } from '../submit/job/flags.ts'
 import type { RunFlags } from '../submit/job/submission.ts'
 import { fieldsFor, unsetOption } from '../submit/job/unset.ts'
 
@@ -31,7 +31,7 @@ export function addServeFlags<C extends Command>(serve: C): C {
     .option(
       '--adapter <DIR>',
       'LoRA adapter to apply to the model, as `swarm finetune` or PEFT saves it',
-      rejectRepeated('Pass --adapter once, and start another service for the second adapter.')
+      warnIfRepeated('--adapter')
     )
     .addOption(
       unsetOption([...fieldsFor('service'), ...Object.keys(SERVICE_FIELDS), 'name', 'replicas'], 'the service file')

@@ -33,10 +33,10 @@ export type Form =
   | { type: 'fields'; fields: Readonly<Record<string, DescribedField>> }
 
 /**
- * What happens if a flag is repeated. `refused` is for restrictions: the user may mean to combine them, and keeping
- * only the last would loosen the restriction.
+ * What happens if a flag is repeated. `only stricter` is for restrictions: the user may mean to combine them, so the
+ * last value must not loosen the one before.
  */
-export type Repeat = 'adds' | 'last wins' | 'refused'
+export type Repeat = 'adds' | 'last wins' | 'only stricter'
 
 /** Describes how user input (`Written`) is parsed into a value for the node. */
 export interface Kind<Written, Value> {
@@ -49,6 +49,10 @@ export interface Kind<Written, Value> {
   repeat: Repeat
   /** How a repeated flag adds its value. Default: the values form a list, even a single one. */
   add?: (value: string, previous: StringOrList | undefined) => StringOrList
+  /** For `adds`: whether a value cannot be combined with others, so that the last flag wins. */
+  standsAlone?: (value: string) => boolean
+  /** For `only stricter`: whether a value allows nothing that the previous one forbids. */
+  isAsStrict?: (value: string, previous: string) => boolean
   /** The form of the parsed value. Default: the same as `written`. */
   value?: Form
   /** Parses the input, and returns undefined if it is invalid. Absent if dedicated code parses the field. */
@@ -220,7 +224,16 @@ export const jobName: Kind<string, string> = {
 export const plainName = text(DATASET_PATTERN, '1 to 32 Latin letters, digits, dots, dashes or underscores', 'NAME')
 
 /** The value of `--only`: which providers may see a job. */
-export const only: Kind<string, string> = { ...text(ONLY_PATTERN, ONLY, 'WHO'), repeat: 'refused' }
+export const only: Kind<string, string> = {
+  ...text(ONLY_PATTERN, ONLY, 'WHO'),
+  repeat: 'only stricter',
+  isAsStrict: (value, previous) =>
+    previous === 'anyone' || isSublist(value, previous === 'friends' ? 'friends,mine' : previous)
+}
+
+function isSublist(list: string, other: string): boolean {
+  return list.split(',').every((name) => other.split(',').includes(name))
+}
 
 const GUARANTEE = `(${GUARANTEES.join('|')})`
 export const isolation: Kind<string, string> = {
@@ -229,7 +242,8 @@ export const isolation: Kind<string, string> = {
     `any, full, or some of ${GUARANTEES.join()}`,
     'WHAT'
   ),
-  repeat: 'refused'
+  repeat: 'only stricter',
+  isAsStrict: (value, previous) => previous === 'any' || value === 'full' || isSublist(previous, value)
 }
 
 const REGION = /^(?=.{1,64}$)[a-z0-9]+(-[a-z0-9]+)*$/
@@ -289,7 +303,12 @@ export const requirements: OneOrSeveral<never> = {
       return typeof written === 'string' ? resolvePath(written) : written.map(resolvePath)
     }
   ),
-  add: oneOrSeveral
+  add: oneOrSeveral,
+  standsAlone: (value) => isNone(value) || isCondaFile(value)
+}
+
+export function isCondaFile(requirements: string | undefined): boolean {
+  return /\.ya?ml$|(^|\/)pixi\.lock$/i.test(requirements ?? '')
 }
 
 /** Matches the file names of image archives, as written by `docker save` and similar tools. */

@@ -1,7 +1,7 @@
 /** Defines `swarm finetune`. */
 import { Command } from 'commander'
 import { subcommandAdder } from '../../command/command.ts'
-import { addFlags, addRunFlags, rejectRepeated, rejectRepeatedList, collectRepeated } from '../../submit/job/flags.ts'
+import { addFlags, addRunFlags, warnIfRepeated, rejectRepeatedList, collectRepeated } from '../../submit/job/flags.ts'
 import { TRAINING_FIELDS } from '../../engines/training/flags.ts'
 
 /** `swarm run` flags that apply only to a user's own program. */
@@ -29,7 +29,7 @@ export function addFinetuneCommand(program: Command): void {
     .option(
       '--validation <FILE|N%>',
       'held-out examples, whose loss is reported during training: a file, a hub dataset, or a share of the examples like 5%',
-      rejectRepeated('Pass --validation once, with all examples in one file.')
+      warnIfRepeated('--validation')
     )
     .option(
       '--columns <NAME=COLUMN,…>',

@@ -1,6 +1,7 @@
 /** The flags of `swarm run`, which are also accepted after a job file. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Field, FIELD_HEADINGS, JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { processOutput, warn } from '../../terminal/output.ts'
 import { flagLabel } from './needs.ts'
 import type { RunFlags } from './submission.ts'
 import { unsetOption } from './unset.ts'
@@ -10,17 +11,39 @@ export function collectRepeated(value: string, previous?: string[]): string[] {
   return [...(previous ?? []), value]
 }
 
-/** Returns a flag parser that rejects a second, different value, which would otherwise silently replace the first. */
-export function rejectRepeated(advice: string): (value: string, previous?: string) => string {
+type FlagParser = (value: string, previous?: string) => string
+
+function warnOfReplaced(flag: string, value: string, previous: string | string[] = []): void {
+  for (const dropped of [previous].flat().filter((each) => each !== value))
+    warn(processOutput(false).err, `${flag} ${value} replaces ${flag} ${dropped}`)
+}
+
+/** Returns a parser for a flag that looks as if it could be repeated. The last value wins, with a warning. */
+export function warnIfRepeated(flag: string): FlagParser {
   return (value, previous) => {
-    if (previous === undefined || previous === value) return value
-    throw new InvalidArgumentError(advice)
+    warnOfReplaced(flag, value, previous)
+    return value
   }
 }
 
-/** Like `rejectRepeated`, for a flag that takes a comma-separated list. */
-export function rejectRepeatedList(flag: string): ReturnType<typeof rejectRepeated> {
-  return rejectRepeated(`Pass ${flag} once, and separate names with commas.`)
+/** Returns a parser for a comma-separated list. It rejects a second, different value, unless that `mayReplace` it. */
+export function rejectRepeatedList(
+  flag: string,
+  mayReplace?: (value: string, previous: string) => boolean
+): FlagParser {
+  return (value, previous) => {
+    if (previous === undefined || previous === value || mayReplace?.(value, previous) === true) return value
+    throw new InvalidArgumentError(`Pass ${flag} once, and separate names with commas.`)
+  }
+}
+
+function addingParser(flag: string, { add, standsAlone }: Field['kind']) {
+  return (value: string, previous?: string | string[]): string | string[] => {
+    if (![value, previous ?? []].flat().some((each) => standsAlone?.(each)))
+      return add?.(value, previous) ?? [previous ?? [], value].flat()
+    warnOfReplaced(flag, value, previous)
+    return value
+  }
 }
 
 /** Adds a flag for each field, under the heading of its topic. */
@@ -31,9 +54,8 @@ export function addFlags<C extends Command>(command: C, fields: Readonly<Record<
     const value = kind.placeholder === '' ? '' : ` <${kind.placeholder}>`
     const flags = `${short === undefined ? '' : `${short}, `}${flagLabel(name)}${value}`
     const option = new Option(flags, kind.repeat === 'adds' ? `${meaning}; can be repeated` : meaning)
-    if (kind.repeat === 'adds')
-      option.argParser<string[]>((kind.add as typeof collectRepeated | undefined) ?? collectRepeated)
-    if (kind.repeat === 'refused') option.argParser(rejectRepeatedList(flagLabel(name)))
+    if (kind.repeat === 'adds') option.argParser(addingParser(flagLabel(name), kind))
+    if (kind.repeat === 'only stricter') option.argParser(rejectRepeatedList(flagLabel(name), kind.isAsStrict))
     command.addOption(topic === undefined ? option : option.helpGroup(FIELD_HEADINGS[topic]))
   }
   return command
