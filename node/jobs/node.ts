@@ -167,6 +167,10 @@ export interface SwarmNode {
   submit(job: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob>
   /** The job with this id, or the latest with this name. Undefined if there is none. */
   findNamed(idOrName: string): Promise<JobId | undefined>
+  /** Like `findJob`, but a map's worker has the phase and the result directory of its map. */
+  findAwaited(job: JobId): Promise<JobView>
+  /** Lets jobs wait for maps, which a layer above manages. */
+  useMaps(maps: MapSource): void
   /**
    * Resolves a container image to a pinned name that is unaffected by later changes to its tag. Rejects with
    * ImageError.
@@ -309,4 +313,18 @@ export interface SwarmNode {
   close(): Promise<void>
   /** Resolves when the node is closed. Rejects if it failed on its own, for example because its journal cannot be written. */
   readonly closed: Promise<void>
+}
+
+export interface MapProgress {
+  state: string
+  /** The number of failed pieces. */
+  failed: number
+  output: string
+}
+
+/** Both methods resolve with undefined if there is no such map. */
+export interface MapSource {
+  progress(name: string): Promise<MapProgress | undefined>
+  /** Also resolves when the signal aborts. */
+  ended(name: string, signal: AbortSignal): Promise<MapProgress | undefined>
 }

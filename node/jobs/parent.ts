@@ -22,6 +22,10 @@ const STORAGE_BY_KIND: ReadonlyArray<{ kind: Parent['kind']; folder: string; acc
 const PINS_PATH = /^([^/]+)\/([^/]+)\//
 const ARCHIVE_PATH = /\/([^/]+)\/([^/]+)\/(?:program|programs\/\w+)\.tar\.zst$/
 
+export function isMapWorker({ command }: { command: readonly string[] }): boolean {
+  return command.includes('_swarm_map.py')
+}
+
 /** Such as `map/render`. Workloads of different kinds can have the same name. */
 export function parentKey({ kind, name }: Parent): string {
   return `${kind}/${name}`

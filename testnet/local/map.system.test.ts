@@ -24,6 +24,23 @@ test.after.always(async () => {
   await (stage as Stage | undefined)?.down()
 })
 
+it(`${NEEDS} --after and swarm job wait take a map's name, and wait for all its pieces`, async (t) => {
+  const swarm = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await stage.swarm(stage.requester, ...args)
+    t.is(code, 0, stderr)
+    return stdout
+  }
+  const output = stage.output()
+  const flags = ['--detach', '--working-dir', stage.folder('import sys, time; time.sleep(1); print(sys.argv[1])')]
+  await swarm('map', ...flags, '--name', 'first', '--output', output, '1..4', '--', 'python', 'main.py', '{}')
+  const reader = 'import os; print(open(os.environ["SWARM_DATA"] + "/in/results.txt").read())'
+  const outputs = await Promise.all([
+    swarm(...stage.program(reader, ['--after', 'first', '--data', `in=${output}`, '--wait', '1m'])),
+    swarm('job', 'wait', 'first')
+  ])
+  for (const text of outputs) t.regex(text, /1\n2\n3\n4\n/)
+})
+
 it(`${NEEDS} a provider and the map’s own node are killed at once, and each piece comes back once, in its place`, async (t) => {
   const { requester, testnet } = stage
   const folder = stage.folder(PROGRAM)

@@ -1,5 +1,6 @@
 /** Formats the table cells of the job and workload list, for the terminal and the dashboard. */
 import type { JobView } from '../../jobs/job.ts'
+import { isMapWorker } from '../../jobs/parent.ts'
 import { isWorkload, type Row } from '../../workloads/list/page.ts'
 import { isActive, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { plain } from './text.ts'
@@ -22,10 +23,6 @@ export function commandOf(row: Row): string[] {
 export function commandPlaceholder(row: Row): string | undefined {
   if (isWorkload(row)) return row.steps && plain(`(steps: ${row.steps.join(', ')})`)
   return isMapWorker(row) ? '(map worker)' : undefined
-}
-
-export function isMapWorker({ command }: JobView): boolean {
-  return command.includes('_swarm_map.py')
 }
 
 /**

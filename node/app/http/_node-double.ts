@@ -173,6 +173,8 @@ export function createNodeDouble(): NodeDouble {
     acceptPlans: async (job) => void node.calls.push(['acceptPlans', job]),
     quote: async () => [],
     pinImage: async (asked) => asked,
+    useMaps: () => {},
+    findAwaited: async (job) => await node.findJob(job),
     findNamed: async () => undefined,
     pinPackages: async (asked) => asked,
     async forecast(intended) {

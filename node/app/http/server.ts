@@ -103,6 +103,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   // its state.
   hold.start(() => {
     for (const manager of [studies, maps, steps]) void manager.open().catch(onFault)
+    node.useMaps(maps)
     void services
       .open()
       .catch(onFault)

@@ -97,6 +97,10 @@ export class FakeNode implements ReplicaNode {
     return this.job(job)
   }
 
+  async findAwaited(job: string): Promise<JobView> {
+    return await this.findJob(job)
+  }
+
   async findNamed(word: string): Promise<string | undefined> {
     return this.jobs().findLast(({ job, name }) => job === word || name === word)?.job
   }

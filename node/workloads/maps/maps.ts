@@ -209,6 +209,18 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
     })
   }
 
+  /** Undefined if there is no such map. */
+  async progress(name: string): Promise<MapView | undefined> {
+    return (await this.folders()).includes(name) ? await this.view(name) : undefined
+  }
+
+  /** Resolves once a map has ended, or the signal aborts. */
+  async ended(name: string, signal: AbortSignal): Promise<MapView | undefined> {
+    // A map only appears to have stopped while its command is run again, or while the node shuts down.
+    const read = async () => await this.runExclusive(name, async () => await this.progress(name))
+    return await this.changes.until(read, (view) => !this.isClosed && view?.state !== MapState.running, signal)
+  }
+
   /** The inputs of a map's last run. Empty if the map does not exist. */
   async lastSources(name: string): Promise<Source[]> {
     return (await this.folder(name).read())?.sources ?? []

@@ -39,7 +39,7 @@ export interface PackedPipeline {
 }
 
 export interface PackingOptions {
-  node: PinningNode & RulesNode & Pick<SwarmNode, 'findJob'>
+  node: PinningNode & RulesNode & Pick<SwarmNode, 'findAwaited'>
   maps: Pick<StepMaps, 'lastSources'>
   programs: StepPrograms
   /** A directory for unfinished archives, which is removed afterwards. */

@@ -30,7 +30,7 @@ import { MapState } from '../maps/state.ts'
 export interface StepRunOptions {
   node: Pick<
     SwarmNode,
-    'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'result' | 'costs'
+    'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'events' | 'logs' | 'findJob' | 'findAwaited' | 'result' | 'costs'
   >
   /** Reports whether an intermediate result is no longer needed by any step. A re-run can need it again. */
   releaseResult?: ((job: JobId, isReleased: boolean) => Promise<void>) | undefined

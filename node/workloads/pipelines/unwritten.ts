@@ -18,14 +18,14 @@ import type { SavedStep } from './setup.ts'
  * @throws WorkloadError ORDER if an input overlaps the result directory of such a job
  */
 export async function checkUnwritten(
-  node: Pick<SwarmNode, 'findJob'>,
+  node: Pick<SwarmNode, 'findAwaited'>,
   steps: ReadonlyArray<Pick<SavedStep, 'name' | 'after' | 'job' | 'map'>>,
   inputs: readonly string[]
 ): Promise<string[]> {
   const dependencies = steps.flatMap((step) => [...step.after, ...resultsReadBy(step)])
   const externalJobs = dependencies.filter((dependency) => !steps.some(({ name }) => name === dependency))
   const inputPaths = [...steps.flatMap(({ job }) => job.data ?? []).flatMap(({ path }) => path ?? []), ...inputs]
-  const unfinished = await unfinishedAmong(externalJobs, async (job) => await node.findJob(job))
+  const unfinished = await unfinishedAmong(externalJobs, async (job) => await node.findAwaited(job))
   return unfinished.flatMap(({ name, output }) => {
     const path = inputPaths.find((inputPath) => isAbsolute(inputPath) && overlap(inputPath, output))
     if (path !== undefined) {

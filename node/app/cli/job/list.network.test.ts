@@ -11,6 +11,7 @@ import type { Parent } from '../../../jobs/parent.ts'
 import type { JobPage } from '../../../jobs/job.ts'
 import { TestNetwork, unit } from '../../../jobs/running/_network.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
 import { makePlace, start } from '../_harness.ts'
@@ -153,9 +154,10 @@ test.serial('the name of a map or study does not stand for one of its jobs', asy
   await until(() => node.jobs().length > 0, TIMEOUT_MS, 20)
   await swarm('map stop m')
   await until(() => node.jobs().every(({ phase }) => phase === 'ended'), TIMEOUT_MS, 20)
-  for (const line of ['job result m -o got', 'job wait m'])
+  await swarm('job wait m', ExitCode.stopped)
+  for (const line of ['job result m -o got', 'job again m'])
     t.regex(await swarm(line, 2), /'m' is a map, not a job.*swarm map show m.*results are in .*swarm ps m/s)
-  t.regex(await swarm('run --detach --after m -- true', 2), /is a map, not a job/)
+  t.regex(await swarm('run --detach --after m -- true', 2), /the map m did not finish all its pieces/)
   t.regex(await swarm('job show m'), /j-[0-9a-f]{16}/)
   t.regex((await rows('ps m')).join('\n'), /(released|not needed) .*\(map worker\)/)
   await swarm(`job show ${node.jobs()[0]!.job}`)
@@ -163,4 +165,42 @@ test.serial('the name of a map or study does not stand for one of its jobs', asy
   await swarm('tune --detach work.yaml')
   t.regex(await swarm('job show work', 2), /swarm tune show work/)
   t.regex(await swarm('ps --state pending', 2), /of active, waiting, running, ended, succeeded, failed, stopped$/m)
+})
+
+test.serial('a job that waits for a map outlasts its workers and a restart', async (t) => {
+  const { startNode, swarm } = await setUp(t)
+  const first = await startNode()
+  await swarm('map --name m --detach 1..2 -- sleep 600')
+  const job = (await swarm('run --detach --after m -- true')).trim()
+  const worker = (await first.node.findJob(job)).waitsFor![0]!.job
+  await first.node.stop(worker)
+  await first.node.wait(worker)
+  await first.stop()
+  const { node } = await startNode()
+  await swarm('map show m')
+  t.like(await node.findJob(job), { phase: 'waiting', waitsFor: [{ name: 'm' }] })
+  await swarm('map stop m')
+  t.regex(await swarm(`job wait ${job}`, 2), /the map m did not finish all its pieces/)
+})
+
+test.serial('the name that 0.5.0 gave a job finds it, unless the user chose that name for another', async (t) => {
+  const { startNode, swarm } = await setUp(t)
+  const { node } = await startNode()
+  const run = async (line: string) => (await swarm(`run --detach --wait 1h --ray none ${line}`)).trim()
+  const means = async (job: string): Promise<void> => {
+    t.is(await node.findNamed('600'), job)
+    t.true((await swarm('job show --json 600')).includes(job))
+  }
+  await means(await run('-- sleep 600'))
+  await means(await run('--name 600 -- sleep 600'))
+  const latest = await run('-- sleep 600')
+  await run('-- sleep 6000')
+  await run('--name other -- sleep 600')
+  await means(latest)
+  const chosen = await run('--name 600 -- true')
+  await run('-- sleep 600')
+  await means(chosen)
+  const both = [await run('-- sleep 7'), await run('-- sleep 7')]
+  await swarm('cancel --all 7')
+  for (const job of both) t.is((await node.wait(job)).outcome?.cause, 'stopped')
 })

@@ -13,7 +13,7 @@ import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-ad
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
-import { connectToOneJob } from './named-job.ts'
+import { connectToOneJob, NotAJobError } from './named-job.ts'
 import { jobOutput } from '../../submit/job/result-folder.ts'
 import { giveBucketLogin } from '../../connection/bucket-login.ts'
 
@@ -46,11 +46,16 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
 
 /**
  * Watches a job until it ends, and resolves with the same exit code as `swarm run`. Ctrl+C aborts the `left` signal,
- * which stops watching.
+ * which stops watching. The name of a map means the whole map.
  */
-export async function waitForJob(invocation: Invocation<unknown>): Promise<number> {
+export async function waitForJob(invocation: Invocation<object>): Promise<number> {
   const { output } = invocation
-  const { client, socket, job } = await connectToOneJob(invocation)
+  const connection = await connectToOneJob(invocation).catch((error: unknown) => {
+    if (error instanceof NotAJobError && error.workload.kind === 'map') return undefined
+    throw error
+  })
+  if (connection === undefined) return await (await import('../map/map.ts')).watch(invocation)
+  const { client, socket, job } = connection
   const { submittedAt, needsConfirmation = false } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   using interrupt = listenForInterrupt()
   return await watchJob({

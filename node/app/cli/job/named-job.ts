@@ -2,17 +2,26 @@
  * Resolves the job argument of commands that report on one job. Rejects the name of a map, study or pipeline, for which
  * one job would be misleading.
  */
-import type { Parent } from '../../../jobs/parent.ts'
+import { isMapWorker, type Parent } from '../../../jobs/parent.ts'
 import type { GroupedPage } from '../../../workloads/list/page.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connectTo, nodeSelectionFlags } from '../../connection/connect.ts'
 import { isJobId, resolveJob } from '../../connection/resolve-job.ts'
-import { isMapWorker } from '../../format/job-rows.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import { warn } from '../../terminal/output.ts'
 import { listWorkloads, workloadCommand } from './workloads.ts'
+
+/** The argument is the name of a workload. */
+export class NotAJobError extends UsageError {
+  readonly workload: Parent
+
+  constructor(workload: Parent, hint: string) {
+    super(`'${plain(workload.name)}' is a ${workload.kind}, not a job`, hint)
+    this.workload = workload
+  }
+}
 
 type Connection = Awaited<ReturnType<typeof connectTo>>
 
@@ -71,5 +80,5 @@ async function notAJobError(
     ...(output === undefined ? [] : [`its results are in ${plain(output)}`]),
     `\`swarm ps ${shellWord(plain(listedAs))}${nodeFlags}\` lists the IDs of its jobs`
   ]
-  return new UsageError(`'${plain(name)}' is a ${kind}, not a job`, hints.join('; '))
+  return new NotAJobError(workload, hints.join('; '))
 }

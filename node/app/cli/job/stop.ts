@@ -4,6 +4,7 @@
  */
 import { NodeErrorCode } from '../../../core/errors.ts'
 import type { JobView } from '../../../jobs/job.ts'
+import { hasFormerName } from '../../../jobs/job-name.ts'
 import type { Invocation } from '../../command/command.ts'
 import { printFailure, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -119,6 +120,7 @@ async function selectForStopAll({
     const service = services.find(hasName)
     if (service !== undefined) throw notAJobError(service, nodeSelectionFlags(flags))
     if (workloads.some(hasName)) continue
+    jobs.push(...active.filter((view) => hasFormerName(view, word) && !jobs.includes(view)))
     const id = await resolveJob(client, word)
     if (!jobs.some(({ job }) => job === id)) jobs.push(await fetchJob(client, id))
   }

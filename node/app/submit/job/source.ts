@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, relative, resolve } from 'node:path'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { NUMERIC_ARGUMENT } from '../../../jobs/job-name.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
@@ -83,7 +84,7 @@ function scriptOperand([interpreter = '', ...args]: readonly string[]): string |
 /** The default name of a job. Numeric arguments are ignored, so `sleep 600` is named `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
   const name = workloadName(command, entry)
-  const isNumber = entry === '' && !isMpiLauncher(command) && /^[\d.]+[smhd]?$/.test(name)
+  const isNumber = entry === '' && !isMpiLauncher(command) && NUMERIC_ARGUMENT.test(name)
   return isNumber ? workloadName(command.slice(0, 1), '') : name
 }
 

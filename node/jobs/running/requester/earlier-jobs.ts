@@ -17,9 +17,12 @@ import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
+import { byFormerName } from '../../job-name.ts'
+import { isMapWorker } from '../../parent.ts'
 import { jobNamed } from '../../snapshot.ts'
 import { unfinishedAmong } from '../../unfinished.ts'
 import type { History } from '../../history/history.ts'
+import { AwaitedMaps } from '../../awaited-maps.ts'
 import { lostOutputs } from './results/lost-outputs.ts'
 import { replacedBy } from './results/replaced-download.ts'
 
@@ -46,6 +49,7 @@ export async function omittedResultWarnings(data: readonly RequestedData[] = [])
 }
 
 export class EarlierJobs {
+  readonly maps = new AwaitedMaps()
   readonly #options: EarlierJobsOptions
 
   constructor(options: EarlierJobsOptions) {
@@ -56,23 +60,20 @@ export class EarlierJobs {
   async named(jobRef: string): Promise<JobId | undefined> {
     const query = JOB_PATTERN.test(jobRef) ? { id: jobRef } : { name: jobRef.normalize() }
     const [latest] = (await this.#options.listJobs({ ...query, limit: 1 })).jobs
+    const search = async () => (await this.#options.listJobs({ text: jobRef, plans: false })).jobs
+    const renamed = await byFormerName(jobRef, latest, search)
+    if (renamed !== undefined) return renamed.job
     if (latest?.dryRun !== true) return latest?.job
     // The end of a dry run must neither start nor stop the jobs that wait for its name.
     return (await this.#options.listJobs({ ...query, plans: false, limit: 1 })).jobs[0]?.job
   }
 
-  /**
-   * Rejects a map's name. A map's worker jobs share its name, but one worker's end does not mean that the map has
-   * ended.
-   */
-  async #rejectMapName(jobRef: string): Promise<void> {
-    const name = jobRef.normalize()
-    const [latest] = (await this.#options.listJobs({ name, limit: 1 })).jobs
-    if (latest?.parent?.kind !== 'map' || latest.parent.name !== name) return
-    throw new NodeError(
-      NodeErrorCode.jobUnknown,
-      `--after ${name}: that is a map, not a job; to run a job after a map, make both steps of a pipeline`
-    )
+  /** A job as those that wait for it see it: a map's worker has the phase and the result directory of its map. */
+  async awaited(job: JobId): Promise<JobView> {
+    const { view } = await this.#options.find(job)
+    const map = isMapWorker(view) ? await this.maps.progress(view.name) : undefined
+    if (map === undefined) return view
+    return { ...view, output: map.output, phase: map.state === 'running' ? JobPhase.running : JobPhase.ended }
   }
 
   /**
@@ -83,7 +84,8 @@ export class EarlierJobs {
     requested: JobSubmission
   ): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[]; warnings: string[] }> {
     const node = { findNamed: async (jobRef: string) => await this.named(jobRef) }
-    for (const jobRef of requested.after ?? []) await this.#rejectMapName(jobRef)
+    for (const jobRef of requested.after ?? [])
+      await this.maps.untilFirstWorker(jobRef, async () => (await this.named(jobRef)) !== undefined)
     const after: string[] = []
     // A script can try a whole chain with --dry-run, before any of its jobs exists.
     for (const jobRef of requested.after ?? [])
@@ -95,7 +97,7 @@ export class EarlierJobs {
     }
     const inputJobs = sets.flatMap(({ path = '' }) => jobInAddress(path) ?? [])
     const dependencies = [...(requested.dryRun === true ? [] : after), ...inputJobs]
-    const unfinished = await unfinishedAmong(dependencies, async (job) => (await this.#options.find(job)).view)
+    const unfinished = await unfinishedAmong(dependencies, async (job) => await this.awaited(job))
     const data = sets.map((set) =>
       mayBeWritten(set.path ?? this.#options.library.path(set.name), unfinished)
         ? { ...set, isPending: true as const }
@@ -128,11 +130,14 @@ export class EarlierJobs {
 
   /** @throws NodeError earlierFailed */
   async untilSucceeded(job: JobId, signal: AbortSignal): Promise<void> {
+    const { view } = await this.#options.find(job)
+    if (isMapWorker(view)) return await this.maps.untilSucceeded(view.name, signal)
     checkSucceeded(await this.#options.ended(job, signal))
   }
 
   async #checkIfEnded(job: JobId): Promise<void> {
     const { view, record } = await this.#options.find(job)
+    if (isMapWorker(view)) return await this.maps.checkIfEnded(view.name)
     if (view.phase !== JobPhase.ended) return
     checkSucceeded(view)
     // If the upload failed, a dependent job that reads the bucket would find stale objects.
@@ -214,12 +219,13 @@ function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
  * Warns if the working directory contains an unfinished job's result directory. Unless Swarm created that directory, it
  * is uploaded as is, with stale files from an earlier run.
  */
-function staleResultWarning({ name, output }: JobView, { source, data = [] }: JobSubmission): string[] {
+function staleResultWarning({ name, output, command }: JobView, { source, data = [] }: JobSubmission): string[] {
   if (!('dir' in source) || source.dir === '' || !overlap(output, source.dir)) return []
   const isCreatedBySwarm = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
   if (isCreatedBySwarm || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
+  const address = isMapWorker({ command }) ? output : `job:${name}`
   return [
-    `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=job:${name}`
+    `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=${address}`
   ]
 }
 

@@ -9,7 +9,7 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import type { DataNode } from '../../../files/data/data-node.ts'
 import * as Job from '../../job.ts'
-import type { ProviderQueryResult } from '../../node.ts'
+import type { ProviderQueryResult, MapSource } from '../../node.ts'
 import { packageChanges } from '../../package-changes.ts'
 import { rulesOfJob } from '../../people/audience-rules.ts'
 import { listJobs } from '../../history/pages.ts'
@@ -140,6 +140,14 @@ export class RequesterSide {
       this.#pastRuns.byJob(this.#state.requester)
     ])
     return forecastOf(intended, jobs, runs)
+  }
+
+  useMaps(maps: MapSource): void {
+    this.#earlierJobs.maps.use(maps)
+  }
+
+  async findAwaited(job: JobId): Promise<Job.JobView> {
+    return await this.#earlierJobs.awaited(job)
   }
 
   async findNamed(nameOrId: string): Promise<JobId | undefined> {
