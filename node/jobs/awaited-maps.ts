@@ -25,7 +25,7 @@ export class AwaitedMaps {
 
   /** A map submits its first worker shortly after `swarm map --detach` has returned. */
   async untilFirstWorker(name: string, hasWorker: () => Promise<boolean>): Promise<void> {
-    const isSettled = async () => (await hasWorker()) || (await this.progress(name))?.state !== 'running'
+    const isSettled = async () => (await this.progress(name))?.state !== 'running' || (await hasWorker())
     await until(isSettled, FIRST_WORKER_MS, POLL_MS)
   }
 

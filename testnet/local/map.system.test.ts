@@ -32,6 +32,7 @@ it(`${NEEDS} --after and swarm job wait take a map's name, and wait for all its 
   }
   const output = stage.output()
   const flags = ['--detach', '--working-dir', stage.folder('import sys, time; time.sleep(1); print(sys.argv[1])')]
+  await swarm(...stage.program('print("a trial of the same name")', ['--name', 'first', '--wait', '1m']))
   await swarm('map', ...flags, '--name', 'first', '--output', output, '1..4', '--', 'python', 'main.py', '{}')
   const reader = 'import os; print(open(os.environ["SWARM_DATA"] + "/in/results.txt").read())'
   const outputs = await Promise.all([

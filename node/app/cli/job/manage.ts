@@ -14,6 +14,7 @@ import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
 import { connectToOneJob, NotAJobError } from './named-job.ts'
+import { listWorkloads } from './workloads.ts'
 import { jobOutput } from '../../submit/job/result-folder.ts'
 import { giveBucketLogin } from '../../connection/bucket-login.ts'
 
@@ -54,9 +55,18 @@ export async function waitForJob(invocation: Invocation<object>): Promise<number
     if (error instanceof NotAJobError && error.workload.kind === 'map') return undefined
     throw error
   })
-  if (connection === undefined) return await (await import('../map/map.ts')).watch(invocation)
+  const watchMap = async () => await (await import('../map/map.ts')).watch(invocation)
+  if (connection === undefined) return await watchMap()
   const { client, socket, job } = connection
-  const { submittedAt, needsConfirmation = false } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  const {
+    submittedAt,
+    phase,
+    needsConfirmation = false
+  } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  // Until its first worker exists, a map's name still finds an older job.
+  const workloads = phase === 'ended' && invocation.args[0] !== job ? await listWorkloads(client) : []
+  if (workloads.some(({ kind, name, isActive }) => kind === 'map' && isActive && name === invocation.args[0]))
+    return await watchMap()
   using interrupt = listenForInterrupt()
   return await watchJob({
     client,

@@ -59,6 +59,11 @@ export class EarlierJobs {
   /** The job with this id, or the latest with this name. Undefined if there is none. */
   async named(jobRef: string): Promise<JobId | undefined> {
     const query = JOB_PATTERN.test(jobRef) ? { id: jobRef } : { name: jobRef.normalize() }
+    // An older job of the same name must not stand in for a map that has just begun.
+    await this.maps.untilFirstWorker(jobRef, async () => {
+      const { jobs } = await this.#options.listJobs(query)
+      return jobs.some((view, at) => isMapWorker(view) && (at === 0 || view.phase !== JobPhase.ended))
+    })
     const [latest] = (await this.#options.listJobs({ ...query, limit: 1 })).jobs
     const search = async () => (await this.#options.listJobs({ text: jobRef, plans: false })).jobs
     const renamed = await byFormerName(jobRef, latest, search)
@@ -84,8 +89,6 @@ export class EarlierJobs {
     requested: JobSubmission
   ): Promise<{ submission: JobSubmission; waitsFor: AwaitedJob[]; warnings: string[] }> {
     const node = { findNamed: async (jobRef: string) => await this.named(jobRef) }
-    for (const jobRef of requested.after ?? [])
-      await this.maps.untilFirstWorker(jobRef, async () => (await this.named(jobRef)) !== undefined)
     const after: string[] = []
     // A script can try a whole chain with --dry-run, before any of its jobs exists.
     for (const jobRef of requested.after ?? [])
