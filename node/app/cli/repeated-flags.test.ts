@@ -85,8 +85,7 @@ test('the last of two values that cannot be combined wins, with a warning', asyn
     ['serve', 'adapter', 'a', 'b'],
     ['finetune', 'validation', 'a.jsonl', 'b.jsonl'],
     ['run', 'requirements', 'a.txt', 'none'],
-    ['run', 'requirements', 'none', 'a.txt'],
-    ['run', 'requirements', 'a.yml', 'b.yml']
+    ['run', 'requirements', 'none', 'a.txt']
   ] as const) {
     const words = [`--${name}`, first, `--${name}`, second]
     const parser = (await createProgram([])).commands.find((each) => each.name() === command)!

@@ -304,11 +304,7 @@ export const requirements: OneOrSeveral<never> = {
     }
   ),
   add: oneOrSeveral,
-  standsAlone: (value) => isNone(value) || isCondaFile(value)
-}
-
-export function isCondaFile(requirements: string | undefined): boolean {
-  return /\.ya?ml$|(^|\/)pixi\.lock$/i.test(requirements ?? '')
+  standsAlone: isNone
 }
 
 /** Matches the file names of image archives, as written by `docker save` and similar tools. */

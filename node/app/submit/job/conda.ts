@@ -7,8 +7,7 @@ import type { CondaSpec } from '../../../lease/environment/conda/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { count, listed } from '../../format/units.ts'
-import { isCondaFile } from '../../../jobs/fields/kinds.ts'
-import { type PackageChoice, PIXI_LOCK } from './extras.ts'
+import { isCondaFile, type PackageChoice, PIXI_LOCK } from './extras.ts'
 import type { Submission } from './submission.ts'
 
 export interface FoundConda {

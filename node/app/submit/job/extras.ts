@@ -1,11 +1,11 @@
 /** Reads the flags of `swarm run` for requirements, datasets and per-phase timeouts. */
 import { statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { basename, resolve } from 'node:path'
 import type { JobTimes } from '../../../../protocol/job-spec.ts'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
 import { isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
-import { isCondaFile, isLocal, isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
+import { isLocal, isNone, oneOf, plainName } from '../../../jobs/fields/kinds.ts'
 import { type FieldFlags, type PartOf } from '../../../jobs/fields/parts.ts'
 import { PHASES } from '../../../jobs/fields/table.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -81,6 +81,10 @@ export function readExtras(flags: FieldFlags, label: LabelOf = flagLabel, comman
 }
 
 export const PIXI_LOCK = 'pixi.lock'
+
+export function isCondaFile(requirements: string | undefined): boolean {
+  return /\.ya?ml$/i.test(requirements ?? '') || basename(requirements ?? '') === PIXI_LOCK
+}
 
 function readLocal({ requirements = [], ignoreLocal }: FieldFlags, label: LabelOf): PackageChoice['local'] {
   if (!isLocal(requirements)) return ignoreLocal === true ? 'none' : undefined

@@ -276,6 +276,8 @@ test('a stale environment neither stops a submission nor holds back what the pro
     const { describe } = desk(t, [], { ...stale, 'p/requirements.txt': pins.join('\n') })
     t.like(await describe(), { pins, job: { packages: { python: undefined } } })
   }
+  const withOldPin = desk(t, [], { ...stale, 'p/requirements.txt': 'imaging==1.0\nboards>=3' })
+  t.like(await withOldPin.describe(), { job: { packages: { python: '3.10' } } })
   for (const url of ['file:///gone/kit', 'file://server/share/kit']) {
     const installed = [...SCIENCE, { name: 'kit', version: '1', directUrl: { url } }]
     const { root, describe } = desk(t, installed, { 'p/requirements.txt': 'kit', 'p/main.py': 'import kit' })

@@ -87,8 +87,11 @@ export async function withLocalVersions(
     ...constraintsAmong(file.options).map((line) => ({ name: requirementName(line), line }))
   ]
   const { label, python } = environment
-  // A release that the project began to require after the environment was made may need a newer Python.
-  const lacksRelease = projectLines.some(({ name, line }) => !all.has(name) && /^[^;@]*[>=~]=[^;]*$/.test(line))
+  // A release that the project began to require after the environment was made may need a newer Python. But the
+  // old releases that it pins may have no wheels for one.
+  const pinsInstalled = projectLines.some(({ name, line }) => all.has(name) && /^[^;@]*(==|~=|<)/.test(line))
+  const lacksRelease =
+    !pinsInstalled && projectLines.some(({ name, line }) => !all.has(name) && /^[^;@]*[>=~]=[^;]*$/.test(line))
   const differs = lacksRelease || [...versionLimits, ...addedLines].some((each) => excludesInstalledVersion(each, all))
   const local: LocalEnvironmentUsage = {
     takes: 'versions',
