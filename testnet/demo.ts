@@ -104,7 +104,7 @@ async function startTestnet(): Promise<Testnet> {
     seed: 7,
     isTemporary: !options.keep,
     // The set-up has installed Ray for this Python.
-    env: () => (python === undefined ? {} : { SWARM_PYTHON: python }),
+    env: (): Record<string, string> => (python === undefined ? {} : { SWARM_PYTHON: python }),
 
     ...(mode.isLoopback ? {} : { homes: { nat: nat ?? 'easy' } })
   }

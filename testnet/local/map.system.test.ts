@@ -39,7 +39,7 @@ it(`${NEEDS} --after and swarm job wait take a map's name, and wait for all its 
     swarm(...stage.program(reader, ['--after', 'first', '--data', `in=${output}`, '--wait', '1m'])),
     swarm('job', 'wait', 'first')
   ])
-  for (const text of outputs) t.regex(text, /1\n2\n3\n4\n/)
+  for (const text of outputs) t.regex(text.replaceAll(/^\[.*?\] +/gm, ''), /1\n2\n3\n4\n/)
 })
 
 it(`${NEEDS} a provider and the map’s own node are killed at once, and each piece comes back once, in its place`, async (t) => {

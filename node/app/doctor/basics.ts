@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { writableByOthers } from '../../core/store/folder-access.ts'
+import { shellWord } from '../format/text.ts'
 import { type Check, defineCheck, fail, pass, warn } from './check.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { ownershipProblem } from '../../core/store/ownership.ts'
@@ -46,14 +47,14 @@ export const dataFolder = defineCheck('data-folder', 'data folder', 'requester',
   const findings = []
   const uid = process.getuid?.() ?? stats.uid
   if (stats.uid !== uid && uid !== 0)
-    findings.push(...fail(`${dataDir} belongs to user ${stats.uid}`, `sudo chown -R ${uid} ${dataDir}`))
+    findings.push(...fail(`${dataDir} belongs to user ${stats.uid}`, `sudo chown -R ${uid} ${shellWord(dataDir)}`))
   const permissionProblem = await writableByOthers(dataDir)
   if (permissionProblem !== undefined) findings.push(...fail(permissionProblem.problem, permissionProblem.fix))
   const { bavail, bsize } = await statfs(dataDir)
   const freeBytes = bavail * bsize
   if (freeBytes < LOW_DISK_BYTES) {
     const text = `${dataDir} has ${Math.round(freeBytes / 2 ** 20)} MiB free`
-    const fix = `du -xh -d 2 ${dataDir} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`
+    const fix = `du -xh -d 2 ${shellWord(dataDir)} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`
     findings.push(
       ...(freeBytes < CRITICAL_DISK_BYTES
         ? fail(`${text}: too little for the node to save its state`, fix)

@@ -38,7 +38,7 @@ test('a job that 0.6.0 stored as a patch, and one that waits for it, run with th
     return Buffer.concat(files.map((file) => readFileSync(file)))
   }
   async function program(print: (line: string) => Promise<void>): Promise<number> {
-    await print(`${uploaded('note.txt')}${hash('sha256', uploaded('weights*.bin'))}  -`)
+    await print(`${String(uploaded('note.txt'))}${hash('sha256', uploaded('weights*.bin'))}  -`)
     return 0
   }
   const network = await TestNetwork.create(t, { program }, { clock: clockOf('0.6.0') })

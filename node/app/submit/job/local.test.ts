@@ -271,13 +271,13 @@ test('an environment with a very old Python gives no versions', async (t) => {
 })
 
 test('a stale environment neither stops a submission nor holds back what the project requires', async (t) => {
-  const stale = { ...venvFiles('p/.venv', SCIENCE, '3.10'), 'p/main.py': 'import PIL' }
+  const stale = { ...venvFiles('p/.venv', SCIENCE, '3.12'), 'p/main.py': 'import PIL' }
   for (const pins of [['imaging>=2'], ['boards>=3', 'imaging'], ['boards==3.1', 'imaging']]) {
     const { describe } = desk(t, [], { ...stale, 'p/requirements.txt': pins.join('\n') })
     t.like(await describe(), { pins, job: { packages: { python: undefined } } })
   }
   const withOldPin = desk(t, [], { ...stale, 'p/requirements.txt': 'imaging==1.0\nboards>=3' })
-  t.like(await withOldPin.describe(), { job: { packages: { python: '3.10' } } })
+  t.like(await withOldPin.describe(), { job: { packages: { python: '3.12' } } })
   for (const url of ['file:///gone/kit', 'file://server/share/kit']) {
     const installed = [...SCIENCE, { name: 'kit', version: '1', directUrl: { url } }]
     const { root, describe } = desk(t, installed, { 'p/requirements.txt': 'kit', 'p/main.py': 'import kit' })

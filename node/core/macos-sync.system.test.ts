@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { ACKNOWLEDGED, lossesIn, STRACE } from './_disk-model.ts'
+import { ACKNOWLEDGED, lossesIn, STRACE } from './disk/_disk-model.ts'
 
 const [strace = '', ...flags] = STRACE
 const traced = spawnSync(strace, [...flags, 'true']).status === 0 && existsSync('/usr/bin/perl') ? test : test.skip
@@ -14,7 +14,7 @@ function storeOnMac(t: ExecutionContext, ...moreFlags: string[]): string {
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   const program = `
     import fs from 'node:fs'
-    import { moveIntoPlace } from ${JSON.stringify(new URL('sync.ts', import.meta.url).href)}
+    import { moveIntoPlace } from ${JSON.stringify(new URL('disk/sync.ts', import.meta.url).href)}
     Object.defineProperty(process, 'platform', { value: 'darwin' })
     const dir = process.cwd()
     fs.mkdirSync(dir + '/new/deep', { recursive: true })
