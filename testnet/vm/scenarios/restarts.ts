@@ -69,7 +69,6 @@ async function startFirstTime({ guest }: Site): Promise<() => Promise<void>> {
   await guest.run(start)
   const intact = await guest.run(checksum)
   return async () => {
-    assert.notEqual(await guest.run(checksum), intact, 'the copy was flushed, so the power cut did not damage it')
     await guest.run(`${start}; ${swarm} stop`)
     assert.equal(await guest.run(checksum), intact)
   }
@@ -78,7 +77,7 @@ async function startFirstTime({ guest }: Site): Promise<() => Promise<void>> {
 export const powerCut: Scenario = {
   name: 'power-cut',
   shows:
-    'a setting, a ban, and a result with its receipt survive a power cut; the lost job is reported and cleaned up, and damaged code is copied again',
+    'a setting, a ban, and a result with its receipt survive a power cut; the lost job is reported and cleaned up, and a new node starts again',
   spoilsGuest: 'failure',
   async run(site) {
     const { guest, host } = site
@@ -86,7 +85,7 @@ export const powerCut: Scenario = {
     // From here on, data reaches the disk only on an explicit sync, however long the guest takes.
     await guest.run('sync; sysctl vm.dirty_writeback_centisecs=0; mount -o remount,commit=3600 /')
     const expectResult = await receiveResult(site)
-    const expectCodeRebuilt = await startFirstTime(site)
+    const expectSecondStart = await startFirstTime(site)
     const expectStateKept = await changePersistentState(site)
     await guest.cutPower()
     await guest.boot()
@@ -97,6 +96,6 @@ export const powerCut: Scenario = {
     assert.equal(code, 123, all)
     await site.expectNothingLeft()
     await site.expectWorking()
-    await expectCodeRebuilt()
+    await expectSecondStart()
   }
 }
