@@ -35,16 +35,13 @@ export function datagramPort(socket: Socket): DatagramPort {
 }
 
 /** Binds a port for IPv4 and IPv6, or for IPv4 alone on hosts without IPv6. Undefined if it is in use. */
-export async function bindUdp(port: number): Promise<Socket | undefined> {
-  for (const [type, host] of [
-    ['udp6', '::'],
-    ['udp4', '0.0.0.0']
-  ] as const) {
-    const socket = createSocket(type)
+export async function bindUdp(port: number, isLoopbackOnly = false): Promise<Socket | undefined> {
+  for (const host of isLoopbackOnly ? ['127.0.0.1'] : ['::', '0.0.0.0']) {
+    const socket = createSocket(host === '::' ? 'udp6' : 'udp4')
     try {
       // Subscribe first: a socket that root has bound for a confined node emits the event synchronously, during `bind`.
       const listening = once(socket, 'listening')
-      socket.bind(takeSocket('udp', host, port) ?? { port })
+      socket.bind(takeSocket('udp', host, port) ?? { port, address: host })
       await listening
       return socket
     } catch (error) {

@@ -31,9 +31,9 @@ export class StunServer {
   }
 
   /** Resolves with undefined if the port is in use. A node also works without a STUN server. */
-  static async start(port: number): Promise<StunServer | undefined> {
-    const main = await bindUdp(port)
-    const alternate = main && (await bindUdp(0))
+  static async start(port: number, isLoopbackOnly = false): Promise<StunServer | undefined> {
+    const main = await bindUdp(port, isLoopbackOnly)
+    const alternate = main && (await bindUdp(0, isLoopbackOnly))
     if (main !== undefined && alternate !== undefined) return new StunServer(main, alternate)
     main?.close()
     return undefined

@@ -5,7 +5,7 @@ import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { proves } from '../../../../protocol/reputation/proof.ts'
 import { type ClosedNetwork, peersFolder } from '../../../core/networks/networks.ts'
 import type { PeerSource } from '../../../network/p2p/peer-source.ts'
-import { UDP_PROBE } from '../../../network/paths/stun-probe.ts'
+import { udpProbe } from '../../../network/paths/stun-probe.ts'
 import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
 import { rendezvousKeyOf } from '../../../network/p2p/network-key.ts'
@@ -82,7 +82,7 @@ export async function connect(
     maxConnections: config.maxConnections,
     relayMbps: config.relayMbps,
     mayRelay: () => !traffic.isUsedUp,
-    udp: UDP_PROBE,
+    udp: udpProbe(config.listen),
     ...(metrics.registry === undefined ? {} : { registry: metrics.registry }),
     version
   })
