@@ -14,7 +14,7 @@ for (const [place, sandbox] of [
 ] as const) {
   test(`${NEEDS} the demo trains on two providers: ${place}`, async (t) => {
     t.timeout(900_000)
-    const machine = await siteOf(t)[place]('newcomer')
+    const machine = await siteOf(t)[place]('newcomer', { homeName: 'my home' })
     const { code, stderr } = await demo(machine)
     t.is(code, 0, stderr)
     t.regex(stderr, new RegExp(`Sandbox: ${sandbox}.*NAT and WireGuard are not shown`))
@@ -45,6 +45,12 @@ test(`${NEEDS} a testnet on loopback needs consent, and refuses by name what nee
   t.false(existsSync(dir))
 
   await output(argv('up --sandbox process --peers 1'))
+  const { nodes } = JSON.parse(await output(argv('status --json')))
+  const sockets = (await output(['ss', '-Htulpn']))
+    .split('\n')
+    .filter((line) => line.includes(`pid=${nodes[0].status.pid},`))
+  const [, port] = /^tcp.* 127\.0\.0\.1:(\d+) /m.exec(sockets.join('\n')) ?? []
+  t.regex(sockets.join('\n'), new RegExp(`^udp.* 127\\.0\\.0\\.1:${port} `, 'm'))
   await refuses(run(argv('cut 0')), /`cut` needs network namespaces/)
   t.is((await run(argv('exec requester no-such-program'))).code, 127)
   await output(argv('kill 0'))

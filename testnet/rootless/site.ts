@@ -23,6 +23,8 @@ export interface MachineOptions {
   uid?: number
   /** If true, the home directory stays empty, as before `swarm setup`. */
   isBare?: boolean
+  /** The name of the home directory. Default: `home`. */
+  homeName?: string
 }
 
 /** The prerequisites for a site that this host lacks. */
@@ -123,8 +125,8 @@ export class Site {
     options: MachineOptions,
     homeInMachine?: string
   ): Promise<Omit<TestMachineSpec, 'enter'>> {
-    const { uid = 0, isBare = false } = options
-    const home = join(this.folder, name, 'home')
+    const { uid = 0, isBare = false, homeName = 'home' } = options
+    const home = join(this.folder, name, homeName)
     const project = join(this.folder, name, 'project')
     const HOME = homeInMachine ?? home
     const env = { HOME, PATH: `${this.#codeDir}/scripts:/usr/bin:/bin`, ...this.settings(name), ...options.env }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import pkgutil
 import re
+import shlex
 import sys
 from typing import Any
 
@@ -16,7 +17,9 @@ def install(context: Any) -> None:
 
     def with_own_paths(text: str) -> Any:
         made = deserialize(text)
-        made.py_executable = _own(made.py_executable)
+        python = _own(made.py_executable)
+        # Ray puts this into a shell line as it is, and the provider's home may have a space.
+        made.py_executable = shlex.quote(python) if os.path.isfile(python) else python
         made.env_vars = {name: ":".join(map(_own, value.split(":"))) for name, value in made.env_vars.items()}
         return made
 
