@@ -8,20 +8,20 @@ import { spawn } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
+import { Command, Option } from 'commander'
 import pc from 'picocolors'
-import { defaultDataDir } from '../node/core/config/paths.ts'
+import { defaultDataDir, stateDir } from '../node/core/config/paths.ts'
 import type { LogEvent } from '../node/core/events/events.ts'
 import { serverEvents } from '../node/app/http/client.ts'
 import type { NodeStatus } from '../node/jobs/node.ts'
 import { type PairView, describePairPath } from '../node/network/paths/view.ts'
 import { execute } from '../node/app/command/command.ts'
 import { shellWord } from '../node/app/format/text.ts'
-import { SANDBOX_SETTINGS } from '../node/core/offering/sandbox.ts'
+import { SANDBOX_SETTINGS, type SandboxSetting } from '../node/core/offering/sandbox.ts'
 import { returnToOwner } from '../node/core/sudo.mjs'
 import { chooseMode, describeMode, requireRuntime } from './cli/mode.ts'
 import { eventLines } from './local/history.ts'
-import { NAT_MIXES } from './local/homes-plan.ts'
+import { NAT_MIXES, type NatMix } from './local/homes-plan.ts'
 import { type NodePlan, planTestnet, type TestnetOptions } from './local/plan.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './local/process.ts'
 import { waitForProviders } from './local/providers.ts'
@@ -29,16 +29,25 @@ import { checkVacant } from './local/state.ts'
 import { Testnet } from './local/testnet.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const { values: options } = parseArgs({
-  options: {
-    keep: { type: 'boolean', default: false },
-    dir: { type: 'string', default: join(defaultDataDir(), 'demo') },
-    output: { type: 'string', default: 'demo-output' },
-    sandbox: { type: 'string' },
-    nat: { type: 'string' },
-    'kill-relay': { type: 'boolean' }
-  }
-})
+
+interface Options {
+  keep?: true
+  dir: string
+  output: string
+  sandbox?: SandboxSetting
+  nat?: NatMix
+  killRelay?: true
+}
+
+const options = new Command('npm run demo --')
+  .option('--keep', 'keep the network running')
+  .option('--dir <folder>', 'testnet directory', join(defaultDataDir(), 'demo'))
+  .option('--output <folder>', 'result directory', 'demo-output')
+  .addOption(new Option('--sandbox <level>', "the providers' sandbox").choices(SANDBOX_SETTINGS))
+  .addOption(new Option('--nat <kind>', 'NAT type of the home routers').choices(NAT_MIXES))
+  .option('--kill-relay', 'kill a public node while the program runs')
+  .parse()
+  .opts<Options>()
 const output = resolve(options.output)
 /**
  * Two providers are enough, except with `--nat mixed`, where the job must include the one that cannot be hole punched.
@@ -46,6 +55,7 @@ const output = resolve(options.output)
 const NODE_COUNT = options.nat === 'mixed' ? '3' : '2'
 const dir = resolve(options.dir)
 const FIND_PROVIDERS_TIMEOUT_MS = 120_000
+const EXIT_INTERRUPTED = 130
 
 function print(line = ''): void {
   process.stderr.write(`${line}\n`)
@@ -58,7 +68,11 @@ function formatElapsed(start: number): string {
 /** Runs the command `swarm` as a node's user, with its output on this terminal. Resolves with its exit code. */
 async function runSwarm(node: NodePlan, args: string[]): Promise<number> {
   const [file, ...rest] = inNamespace(node.namespace, [process.execPath, cliMain, ...args])
-  const child = spawn(file ?? 'nsenter', rest, { stdio: 'inherit', cwd: root, env: testnetEnvironment(node.env) })
+  const child = spawn(file ?? 'nsenter', rest, {
+    stdio: ['ignore', 'inherit', 'inherit'],
+    cwd: root,
+    env: testnetEnvironment(node.env)
+  })
   const forward = (): void => {
     child.kill('SIGINT')
   }
@@ -66,7 +80,7 @@ async function runSwarm(node: NodePlan, args: string[]): Promise<number> {
   return await new Promise((done) =>
     child.on('exit', (code, signal) => {
       process.off('SIGINT', forward)
-      done(code ?? (signal === null ? 120 : 130))
+      done(code ?? (signal === null ? 120 : EXIT_INTERRUPTED))
     })
   )
 }
@@ -81,19 +95,13 @@ function describeFiles(folder: string): string[] {
     })
 }
 
-function choiceOf<T extends string>(flag: 'nat' | 'sandbox', choices: readonly T[]): T | undefined {
-  const choice = choices.find((each) => each === options[flag])
-  if (choice !== options[flag]) throw new Error(`--${flag} ${options[flag]}: expected one of ${choices.join(', ')}`)
-  return choice
-}
-
 async function startTestnet(): Promise<Testnet> {
-  const nat = choiceOf('nat', NAT_MIXES)
+  const { nat } = options
   const mode = await chooseMode({
     // The demo's own program needs no consent, but a network that stays up runs any program.
-    sandbox: choiceOf('sandbox', SANDBOX_SETTINGS) ?? (options.keep ? undefined : 'auto'),
+    sandbox: options.sandbox ?? (options.keep ? undefined : 'auto'),
     withNat: true,
-    namespaceFlags: { '--nat': nat, '--kill-relay': options['kill-relay'] }
+    namespaceFlags: { '--nat': nat, '--kill-relay': options.killRelay }
   })
   const python = process.env['SWARM_PYTHON']
   const testnetOptions: TestnetOptions = {
@@ -114,6 +122,7 @@ async function startTestnet(): Promise<Testnet> {
     ? 'on loopback, since network namespaces are not allowed here'
     : 'each behind a home NAT, and two public bootstrap nodes'
   print(pc.bold(`Three providers and a requester, ${where}`))
+  print(pc.dim(`  starting; the first time, this copies 100 MB of Swarm's code to ${stateDir()}`))
   const testnet = await Testnet.up(testnetOptions, ({ node, status, router }) => {
     const location = router === undefined ? node.address : `${router.address}, ${router.nat} NAT`
     print(`  ${pc.green('✓')} ${node.name.padEnd(14)} ${location.padEnd(18)} ${describeNode(node, status)}`)
@@ -140,7 +149,7 @@ function describeNode({ role }: NodePlan, status: NodeStatus): string {
 async function stopTestnet(testnet: Testnet): Promise<void> {
   const start = performance.now()
   await testnet.down()
-  print(`  ${pc.green('✓')} nodes stopped, and all that they created removed  ${formatElapsed(start)}`)
+  print(`  ${pc.green('✓')} nodes stopped, and their network and data removed  ${formatElapsed(start)}`)
 }
 
 function printNextSteps(testnet: Testnet, requester: NodePlan): void {
@@ -222,7 +231,7 @@ async function train(testnet: Testnet, requester: NodePlan): Promise<number> {
   const names = await nodeNamesByPeer(testnet)
   const commandEnded = new AbortController()
   try {
-    const killed = options['kill-relay'] ? killRelay(testnet, requester, names, commandEnded.signal) : undefined
+    const killed = options.killRelay ? killRelay(testnet, requester, names, commandEnded.signal) : undefined
     print()
     print(pc.bold(`The job: swarm run --nodes ${NODE_COUNT} --cpus 1 --memory 1GB -- python train.py`))
     const code = await runSwarm(requester, [
@@ -243,6 +252,7 @@ async function train(testnet: Testnet, requester: NodePlan): Promise<number> {
       'train.py'
     ])
     commandEnded.abort()
+    if (code === EXIT_INTERRUPTED) return code
     print()
     print(pc.bold('Connections between the providers'))
     for (const line of describePaths(requester, names)) print(`  ${line}`)
@@ -283,8 +293,8 @@ async function runOnTestnet(): Promise<number> {
 }
 
 async function simulate(): Promise<number> {
-  const refused = (['keep', 'sandbox', 'nat', 'kill-relay'] as const).find((flag) => options[flag])
-  if (refused !== undefined) throw new Error(`--${refused} needs real providers, which need Linux; leave it out`)
+  if (options.keep ?? options.sandbox ?? options.nat ?? options.killRelay)
+    throw new Error('--keep, --sandbox, --nat and --kill-relay are for real providers, which need Linux')
   print(
     pc.bold('Providers need Linux, so this demo simulates them: training jobs on 30 spot instances that come and go')
   )
