@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { NEEDS, test as it } from '../../testnet/local/_any-sandbox.ts'
+import { Watchdog } from '../../testnet/local/watchdog.ts'
 import { ROOT } from '../root.ts'
 import { clone, shell } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'
@@ -24,6 +25,9 @@ it(`${NEEDS} the tutorial works as printed`, async (t) => {
     const here = lines.map((line) => line.replaceAll(/swarm-testnet (\w+)/g, `$& --dir ${join(folder, 'net')}`))
     return await shell(folder, ['exec 2>&1', ...here], {}).ended
   }
+  const watchdog = new Watchdog()
+  watchdog.add([join(ROOT, 'scripts/swarm-testnet'), 'down', '--dir', join(folder, 'net')])
+  t.teardown(() => watchdog.close())
   t.teardown(async () => await run(['scripts/swarm-testnet down']))
 
   // The steps between the one that opens a shell and the last one are typed in that shell.
