@@ -33,7 +33,7 @@ export function rejectRepeatedList(
 ): FlagParser {
   return (value, previous) => {
     if (previous === undefined || previous === value || mayReplace?.(value, previous) === true) return value
-    throw new InvalidArgumentError(`Pass ${flag} once, and separate names with commas.`)
+    throw new InvalidArgumentError(`It would undo the first one. Pass ${flag} once, and separate names with commas.`)
   }
 }
 
