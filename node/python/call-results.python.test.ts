@@ -235,3 +235,25 @@ job.Job("j-1", job.Job.files).files()
   const { stderr } = await node.python(['main.py'])
   t.is(stderr, 'swarm: the result of j-1 is incomplete: ben: gone\nswarm: j-1 lost the provider carl: gone')
 })
+
+test('an enum that is pickled by name gives its members, and no other attribute', async (t) => {
+  const node = await callNode(t)
+  node.write({
+    'main.py': `
+import http, pickle
+from swarm._client import results
+
+class ByName:
+    def __reduce__(self):
+        return getattr, (http.HTTPStatus, name)
+
+for name in ("OK", "__new__"):
+    try:
+        print(results.loads(pickle.dumps(ByName())) is http.HTTPStatus.OK)
+    except pickle.UnpicklingError:
+        print("refused")
+`
+  })
+  const { stdout, stderr } = await node.python(['main.py'])
+  t.is(stdout.trim(), 'True\nrefused', stderr)
+})

@@ -108,6 +108,9 @@ def _refusal(what: str) -> pickle.UnpicklingError:
 
 def _constructor(kind: Any, name: str) -> Any:
     """Stands for `getattr`, which would otherwise reach anything."""
+    # Python 3.11.2, which Debian 12 has, pickles the members of an enum by name.
+    if isinstance(kind, type) and issubclass(kind, enum.Enum) and name in kind.__members__:
+        return kind.__members__[name]
     for module, called, method in _CONSTRUCTORS:
         if isinstance(kind, type) and kind is getattr(sys.modules.get(module), called, None) and name == method:
             return getattr(kind, method)
