@@ -27,6 +27,7 @@ const GPU_TESTS = ['testnet/gpu/acceptance', 'testnet/gpu/nccl']
  *   cannot be installed.
  * - `anySandbox`: the provider needs no full sandbox, which users and most containers cannot have. Off Linux, the
  *   script does without a provider.
+ * - `allPackages`: with `anySandbox`, installs all system packages even without privileges. vLLM needs the compilers.
  * - `settings`: reads .env.
  * - `testPrograms`: installs the other programs that tests use, or names them.
  * - `root`: needs root for network namespaces. That is checked first, since the installation takes minutes.
@@ -47,7 +48,8 @@ const COMMANDS = {
     needs: 'provider',
     run: ['scripts/test.ts', 'system', '--lanes=1', ...GPU_TESTS],
     root: true,
-    anySandbox: true
+    anySandbox: true,
+    allPackages: true
   },
   'test:vm': { needs: 'provider', run: ['testnet/vm/main.ts'], root: true },
   check: { needs: 'packages', run: ['scripts/check.ts'] },
@@ -87,7 +89,7 @@ async function main(name, args) {
   await installPackages(root)
   const node = findNode(root)
   const needsProvider = command.needs !== 'packages' && (process.platform === 'linux' || command.anySandbox !== true)
-  if (needsProvider && !isSetUp(node, command.anySandbox === true)) {
+  if (needsProvider && !isSetUp(node, command)) {
     // The set-up has said what is missing.
     if (command.needs === 'provider') process.exit(1)
     say('  ! what needs the missing parts is skipped')
@@ -124,11 +126,11 @@ const SETUP_VARIABLES = ['SWARM_PYTHON', 'SWARM_CONDA_MIRROR', 'SWARM_DATA_DIR',
  * Runs the set-up, which shows its progress and what is missing on stderr. Its stdout is for programs. Variables that
  * are for the script alone, such as SWARM_SEEDS for tests, are left out: Swarm refuses those that it does not know.
  * @param {string} node
- * @param {boolean} anySandbox
+ * @param {{ anySandbox?: boolean, allPackages?: boolean }} command
  */
-function isSetUp(node, anySandbox) {
+function isSetUp(node, { anySandbox, allPackages }) {
   const program = anySandbox
-    ? [join(root, 'scripts/setup/any-sandbox.ts')]
+    ? [join(root, 'scripts/setup/any-sandbox.ts'), ...(allPackages ? ['--all-packages'] : [])]
     : [join(root, 'node/app/cli/main.ts'), 'setup']
   const args = ['--disable-sigusr1', ...program]
   const isKept = ([name]) => !name.startsWith('SWARM_') || SETUP_VARIABLES.includes(name)

@@ -1,6 +1,6 @@
 /**
  * Sets up a provider for the demo and the tests, which take any sandbox. Where the full sandbox is impossible, its
- * programs are neither installed nor mentioned. Exits with 1 if no provider can run.
+ * programs are neither installed nor mentioned, except with `--all-packages`. Exits with 1 if no provider can run.
  */
 import { trySandbox } from '../../node/app/doctor/sandboxes.ts'
 import { say, SetupError } from '../../node/app/setup/progress.mjs'
@@ -12,7 +12,7 @@ import { SwarmError } from '../../protocol/errors.ts'
 
 try {
   const { config } = loadConfig({}, { ...process.env, SWARM_SANDBOX: 'auto' })
-  await setUp(config, hasPrivilege() ? 'all' : 'basic')
+  await setUp(config, hasPrivilege() || process.argv.includes('--all-packages') ? 'all' : 'basic')
   const { chosen, rejected } = await trySandbox(config)
   if (chosen === undefined)
     throw new SetupError(
