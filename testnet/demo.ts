@@ -26,7 +26,7 @@ import { type NodePlan, planTestnet, type TestnetOptions } from './local/plan.ts
 import { cliMain, inNamespace, testnetEnvironment } from './local/process.ts'
 import { waitForProviders } from './local/providers.ts'
 import { checkVacant } from './local/state.ts'
-import { Testnet } from './local/testnet.ts'
+import { START_TIMEOUT_MS, Testnet } from './local/testnet.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
@@ -54,7 +54,6 @@ const output = resolve(options.output)
  */
 const NODE_COUNT = options.nat === 'mixed' ? '3' : '2'
 const dir = resolve(options.dir)
-const FIND_PROVIDERS_TIMEOUT_MS = 120_000
 const EXIT_INTERRUPTED = 130
 
 function print(line = ''): void {
@@ -113,7 +112,6 @@ async function startTestnet(): Promise<Testnet> {
     isTemporary: !options.keep,
     // The set-up has installed Ray for this Python.
     env: (): Record<string, string> => (python === undefined ? {} : { SWARM_PYTHON: python }),
-
     ...(mode.isLoopback ? {} : { homes: { nat: nat ?? 'easy' } })
   }
   checkVacant(dir, planTestnet(testnetOptions))
@@ -135,7 +133,7 @@ async function checkProviders(testnet: Testnet, requester: NodePlan): Promise<vo
   await requireRuntime(testnet)
   const limits = await describeMode(testnet)
   if (limits !== undefined) print(`  ${pc.yellow('!')} ${limits}`)
-  await waitForProviders(testnet, [requester], FIND_PROVIDERS_TIMEOUT_MS)
+  await waitForProviders(testnet, [requester], START_TIMEOUT_MS)
 }
 
 /** The role `meeting-point` is a public node that acts as bootstrap node and relay. */

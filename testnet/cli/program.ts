@@ -16,10 +16,8 @@ import { type HomeOptions, type NodePlan, planTestnet, type TestnetOptions } fro
 import { checkVacant, defaultTestnetDir } from '../local/state.ts'
 import { inNamespace, testnetEnvironment } from '../local/process.ts'
 import { waitForProviders } from '../local/providers.ts'
-import { Testnet } from '../local/testnet.ts'
+import { START_TIMEOUT_MS, Testnet } from '../local/testnet.ts'
 import { addSim } from './sim.ts'
-
-const FIND_PROVIDERS_TIMEOUT_MS = 120_000
 
 interface CommonOptions {
   dir: string
@@ -136,7 +134,7 @@ withCommonOptions(program.command('up').description('start a testnet'))
       if (mode.sandbox !== undefined) await requireRuntime(testnet)
       // On a busy machine, the providers' adverts may reach the DHT several seconds after the nodes connect.
       const requesters = testnet.nodes.filter(({ role }) => role === 'requester')
-      await waitForProviders(testnet, requesters, FIND_PROVIDERS_TIMEOUT_MS)
+      await waitForProviders(testnet, requesters, START_TIMEOUT_MS)
     } catch (error) {
       await testnet.down().catch(() => {})
       throw error

@@ -43,7 +43,7 @@ import { holderOf } from '../../node/core/store/holder.ts'
 const TESTNET_MAIN = fileURLToPath(new URL('../cli/main.ts', import.meta.url))
 
 /** How long nodes may take to start and to find each other. Several start at once, and the machine may be busy. */
-const START_TIMEOUT_MS = 120_000
+export const START_TIMEOUT_MS = 120_000
 
 /** Called for each node that has started. `router` is its NAT router, if any. */
 export type UpProgress = (step: { node: NodePlan; status: NodeStatus; router: Router | undefined }) => void

@@ -13,6 +13,7 @@ import { rm, rmdir } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { namesIn } from '../../machine/privileged/host/read.ts'
+import { DAY_MS } from '../text/duration.ts'
 import { isUpToDate, stampListing } from './changes.ts'
 import * as files from './files.ts'
 import { readManifest, type Source, writeManifest, writeStamps } from './manifest.ts'
@@ -30,7 +31,7 @@ const BUNDLER = 'scripts/bundle.ts'
 /** The entry point of a node's process. */
 const ENTRY = 'node/app/cli/entry.ts'
 /** How long a copy under another machine name must be unused before it is removed. */
-const ABANDONED_AFTER_MS = 30 * 24 * 60 * 60_000
+const ABANDONED_AFTER_MS = 30 * DAY_MS
 
 /**
  * Returns the root of an up-to-date copy of `source`. The copy does not change until this process ends.

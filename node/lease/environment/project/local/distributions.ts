@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import * as z from 'zod'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { tryParseJson } from '../../../../core/text/json.ts'
+import { namesIn } from '../../../../machine/privileged/host/read.ts'
 import { normalName } from '../../packages/requirements.ts'
 import { rangeIn } from '../../packages/version-ranges.ts'
 import { extrasAndMarker, requirementName, type Origin, SWARM_CLIENT_PACKAGE } from '../declared.ts'
@@ -170,10 +171,6 @@ function initFileOf(folder: string, name: string): string {
 }
 
 function listDirectory(folder: string): string[] {
-  try {
-    return isAbsolute(folder) ? readdirSync(folder) : []
-  } catch {
-    // The source of an editable install may be gone, or belong to another user.
-    return []
-  }
+  // The source of an editable install may be gone, or belong to another user.
+  return isAbsolute(folder) ? namesIn(folder) : []
 }
