@@ -2,12 +2,19 @@
 import { addAbortListener } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
+import { MAX_PHASE_TIMEOUT_MS } from '../../../protocol/limits.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
 import { parseTransferResponse, MAX_JSON_BYTES, sendLine, StreamReader, type TransferRequest } from './wire.ts'
 
 /** The stream is aborted if the other node sends nothing for this long. */
 const IDLE_TIMEOUT_MS = 20_000
+/**
+ * Requests that the other node answers only after work of its own, which takes long on a busy machine: it starts Ray or
+ * a program, reads a whole archive, or deletes files. They get as long as a phase of a job. A node that is gone is
+ * noticed much earlier, when its connection closes.
+ */
+const SLOW_KINDS: ReadonlyArray<TransferRequest['kind']> = ['dashboard', 'shell', 'ssh', 'upload', 'patch', 'forget']
 /** The initial and maximum delay when polling for something that is not ready. */
 const INITIAL_POLL_MS = 50
 const MAX_POLL_MS = 1_000
@@ -32,7 +39,7 @@ export async function sendTransferRequest(
   signal: AbortSignal
 ): Promise<TransferResponse> {
   const stream = await network.openStream(to, signal)
-  using _ = guardStream(stream, signal)
+  using _ = guardStream(stream, signal, SLOW_KINDS.includes(request.kind) ? MAX_PHASE_TIMEOUT_MS : IDLE_TIMEOUT_MS)
   try {
     await sendLine(stream, request)
     const reader = new StreamReader(stream)
@@ -111,11 +118,15 @@ export async function* readTransferBody(
 /**
  * Aborts a stream, and so its reader, when the signal aborts or after the idle timeout. `refresh` resets the timeout.
  */
-export function guardStream(stream: Stream, signal: AbortSignal): Disposable & { refresh: () => void } {
+export function guardStream(
+  stream: Stream,
+  signal: AbortSignal,
+  timeoutMs = IDLE_TIMEOUT_MS
+): Disposable & { refresh: () => void } {
   const abortListener = addAbortListener(signal, () => stream.abort(new Error('no longer wanted')))
   const onIdleTimeout = (): void =>
-    stream.abort(new TransferError(TransferErrorCode.cut, `no data received for ${IDLE_TIMEOUT_MS / 1000} s`))
-  const timer = setTimeout(onIdleTimeout, IDLE_TIMEOUT_MS)
+    stream.abort(new TransferError(TransferErrorCode.cut, `no data received for ${timeoutMs / 1000} s`))
+  const timer = setTimeout(onIdleTimeout, timeoutMs)
   return {
     refresh: () => void timer.refresh(),
     [Symbol.dispose]() {

@@ -6,6 +6,7 @@ listens in its place.
 """
 
 import contextlib
+import os
 import socket
 import subprocess
 import threading
@@ -21,7 +22,9 @@ WANTED_FILE = f"{ROOT}/ray/dashboard-wanted"
 EVENTS = b"POST /report_events "
 LOOPBACK = "127.0.0.1"
 CONNECT_EVERY_S = 0.05
-START_TIMEOUT_S = 60
+START_TIMEOUT_S = 180
+# By default the dashboard exits if one of its processes needs more than 30 s to start, as it can on busy cores.
+PATIENT = {"RAY_DASHBOARD_SUBPROCESS_MODULE_WAIT_READY_TIMEOUT": str(START_TIMEOUT_S)}
 BYTES = 65536
 
 
@@ -45,7 +48,7 @@ class Dashboard:
         with self._lock:
             if not self.is_running():
                 open(WANTED_FILE, "w").close()
-                self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL)
+                self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, env={**PATIENT, **os.environ})
         deadline = time.monotonic() + START_TIMEOUT_S
         while self.is_running() and time.monotonic() < deadline:
             with contextlib.suppress(OSError):

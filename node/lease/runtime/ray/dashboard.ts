@@ -11,11 +11,12 @@ export interface DashboardOptions {
   privileged: Privileged
   name: JobName
   token: string
-  /** The response timeout. Default 60 s; a start takes about 2 s. */
+  /** The response timeout. A start takes about 2 s on idle cores. */
   timeoutMs?: number
 }
 
-const TIMEOUT_MS = 60_000
+/** Longer than the timeout in `_swarm_ray/dashboard.py`, whose response names the cause. */
+const TIMEOUT_MS = 200_000
 /**
  * The maximum response length. The response is a version, or the last log lines of a dashboard that failed to start.
  */
