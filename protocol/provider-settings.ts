@@ -43,6 +43,8 @@ export interface ProviderSettings extends ChargeSettings {
   maxArchiveBytes: number
   /** Whether requesters may open a shell or a connection into their running jobs. Default: true. */
   attach?: boolean
+  /** Whether the jobs of strangers may have shared directories too. Default: false. */
+  sharesWithAnyone?: boolean
   /** The GPU power limit during jobs, as the owner typed it. Default: the setting at startup. */
   powerLimit?: string
   diskMib: number

@@ -18,6 +18,7 @@ export const NodeErrorCode = {
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
   limitRefused: 'ERR_LIMIT_REFUSED',
+  sharedRefused: 'ERR_SHARED_REFUSED',
   syncRefused: 'ERR_SYNC_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',
   volumeUnknown: 'ERR_VOLUME_UNKNOWN',

@@ -3,6 +3,7 @@
  * - `advance`: lease time that the requester agrees up front to pay for, without renewals
  * - `packing`: several jobs in one CPU unit
  * - `paidGrace`: renewals during a paid lease's grace period
+ * - `shared`: directories of the lead that the other members mount
  * - `split`: a model divided by layers across members
  * - `streams`: TCP connections over libp2p streams, where WireGuard does not work
  */
@@ -21,6 +22,7 @@ export const Feature = {
   /** No job needs it. Ray starts on demand only if all members list it. */
   rayOnDemand: 'ray-on-demand',
   setup: 'setup',
+  shared: 'shared',
   slurm: 'slurm',
   slurmSignal: 'slurm-signal',
   sourceBuilds: 'builds',
@@ -70,6 +72,9 @@ export function featureMismatch(
     ? undefined
     : mismatch(RefusalCode.feature, 'features', missing, features.join() || 'none')
 }
+
+/** What a provider has, in its refusal of a stranger's shared directories. */
+export const SHARED_FOR_TRUSTED = '--shared-dirs trusted'
 
 /** Prefixes the failure detail if the conda environment is unsolvable, so that no other provider could install it. */
 export const CONDA_UNSOLVED = 'the conda environment cannot be installed: '

@@ -134,6 +134,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/mpi': local('world', 'launchers'),
   'node/lease/runtime': [...RAY_TESTS, differential('run'), GUARANTEE_TESTS],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
+  'node/lease/shared': [...local('shared'), ...rootless('shared-dirs')],
   'node/lease/volumes': local('volumes'),
   'node/lease/work': [
     ...local('setup', 'conda', 'environment', 'images', 'storage', 'forget'),
@@ -162,6 +163,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_setup': local('setup'),
+  'node/python/_swarm_shared': [...local('shared'), ...rootless('shared-dirs')],
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],

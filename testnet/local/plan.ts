@@ -167,7 +167,8 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       // The bridge would carry mDNS between public nodes, unlike the real internet.
       ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...roleSettings,
-      // Older releases lack this setting.
+      // Older releases lack these settings.
+      ...(main === undefined && role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
       ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }

@@ -24,7 +24,8 @@ import { addMapFlags, type MapFlags, parseMapArguments } from './map/flags.ts'
 import { createProgram } from './program.ts'
 
 const REFUSED = Symbol('refused')
-const LISTS = 'requirements with extra group setup setupInputs data volume env envFile after timeout notify'.split(' ')
+const LISTS =
+  'shared requirements with extra group setup setupInputs data volume env envFile after timeout notify'.split(' ')
 
 /** What `--FLAG a --FLAG b` gives. */
 function expected(name: string): unknown {

@@ -37,11 +37,12 @@ const JOBS: Row[] = [
       command: `${command} --out /tmp/ck`,
       with: ['tqdm'],
       setup: 'make',
+      shared: ['out'],
       env: { LEVEL: 'a=b' },
       note: 'a note',
       strict: true
     },
-    submission: { strict: true, setup: 'make', env: { LEVEL: 'a=b' }, note: 'a note' },
+    submission: { strict: true, setup: 'make', shared: ['out'], env: { LEVEL: 'a=b' }, note: 'a note' },
     warnings: ['/tmp/ck is neither uploaded nor downloaded']
   },
   {

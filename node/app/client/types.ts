@@ -14,6 +14,8 @@ export interface JobFields {
   perNode?: boolean | undefined
   /** for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP) */
   sync?: 'compressed' | 'local' | undefined
+  /** subdirectory of the working directory that all providers of the job read and write together, as on NFS (default: each has its own files) */
+  shared?: string | Array<string> | undefined
   /** GPUs per node, like A100, A100:40GB, 24GB.. (at least 24 GB), A100:2 (two GPUs) or A100,H100 (either model); 0 or none for CPU only (default: none) */
   gpus?: string | number | undefined
   /** CPU cores per node (default: 1) */
@@ -132,6 +134,7 @@ export interface TrialJob
     | 'minNodes'
     | 'perNode'
     | 'sync'
+    | 'shared'
     | 'maxCost'
     | 'by'
     | 'after'
@@ -205,6 +208,7 @@ export interface JobNeeds {
 
 /** The settings shared by the jobs of a map, a study or a service, in the form that the node accepts. */
 export interface ProgramJob {
+  shared?: string | Array<string> | undefined
   only?: string | undefined
   image?: string | undefined
   apt?: string | undefined

@@ -4,6 +4,7 @@ import { type Check, type CheckContext, type Finding, type Purpose, Severity } f
 import { compiler } from './compiler.ts'
 import { environments } from './environments.ts'
 import { images } from './images.ts'
+import { sharedDirs } from './shared-dirs.ts'
 import { installed } from './installed.ts'
 import { lastRun, logs, offer, powerLimits } from './life.ts'
 import { bootstrap, congestionControl, listenPort, meshPorts } from './network.ts'
@@ -35,6 +36,7 @@ export const CHECKS: readonly Check[] = [
   compiler,
   environments,
   images,
+  sharedDirs,
   gpus,
   powerLimits,
   internet,

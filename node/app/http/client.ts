@@ -5,6 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import type { Api } from './app.ts'
 import type { ErrorBody } from '../schema/errors.ts'
 import { FILES_HEADER, fileIdentities } from './grants/same-files.ts'
+import { droppedFieldError } from './newer-fields.ts'
 import { typedCalls } from './typed-calls.ts'
 import { type NodeRequest, type NodeResponse, unixRequest } from './unix-fetch.ts'
 import { VERSION_HEADER, versionHint } from './version.ts'
@@ -42,6 +43,8 @@ export function noteDataDir(socket: string, dataDir: string): void {
 export async function nodeRequest(socket: string, url: string, request: NodeRequest = {}): Promise<NodeResponse> {
   const dataDir = dataDirs.get(socket) ?? dirname(socket)
   if (!CHANGES_GRANTS.test(`${request.method} ${new URL(url).pathname}`)) return await unixRequest(socket, url, request)
+  const refusal = await droppedFieldError(socket, request.body)
+  if (refusal !== undefined) return Response.json(refusal, { status: 400 })
   if (hasRootSettings(dataDir)) {
     const { sendGranting } = await import('./grants/send.ts')
     return await sendGranting(dataDir, socket, new Request(url, request))

@@ -1,6 +1,7 @@
 /** Explains why no provider took a job, and what the user can do. */
 import { OLDEST_RAY } from '../../lease/environment/versions.ts'
 import type { JobFunnel, JobView } from '../../jobs/job.ts'
+import { SHARED_FOR_TRUSTED } from '../../../protocol/fit/features.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
 import { RefusalCode } from '../../../protocol/messages/messages.ts'
@@ -9,6 +10,27 @@ import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
 import { priceDetail } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
+
+/** Explanations of a missing feature, by a part of the refusal's detail. The first match counts. */
+const MISSING_FEATURES: ReadonlyArray<[sign: string, explanation: string]> = [
+  ['asked sync', 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'],
+  [
+    'asked strict',
+    'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`'
+  ],
+  [
+    'asked volumes',
+    'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
+  ],
+  [
+    SHARED_FOR_TRUSTED,
+    'allows --shared only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`'
+  ],
+  [
+    'asked shared',
+    'cannot mount a --shared directory: it has the process sandbox, no sshfs or /dev/fuse, an older version of Swarm, or has disabled it; its owner sees why with `swarm doctor`'
+  ]
+]
 
 /**
  * What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID, and `example` is the detail
@@ -46,13 +68,8 @@ const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string,
   [RefusalCode.forget]: () =>
     'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
   [RefusalCode.feature]: (_, example) =>
-    example.includes('asked sync')
-      ? 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'
-      : example.includes('asked strict')
-        ? 'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`'
-        : example.includes('asked volumes')
-          ? 'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
-          : 'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
+    MISSING_FEATURES.find(([sign]) => example.includes(sign))?.[1] ??
+    'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
   [RefusalCode.image]: (_, example) => {
     const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
     return arch === undefined

@@ -21,7 +21,7 @@ const SSH_WRAPPER =
   'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
 /** Allows time to type a password, and for the host's node to start. */
 const GREETING_TIMEOUT_MS = 5 * 60_000
-/** A node ignores job fields that it does not know, so a job with a newer field needs its own check. */
+/** A node ignores job fields that it does not know, so `http/newer-fields.ts` checks for newer ones. */
 const OLDEST_HOST = '0.6.0'
 
 export interface HostResponse {

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { findTool } from '../../machine/privileged/host/command.ts'
+import { sharingPrograms } from '../../machine/privileged/mounts/fuse.ts'
 import { findCompiler } from '../../machine/privileged/shared-network/build.ts'
 import { SUDO_PATH } from '../../core/sudo.mjs'
 import { quietly, say, SetupError, step } from './progress.mjs'
@@ -18,18 +19,22 @@ function hasPythonHeaders(): boolean {
   return spawnSync('python3', ['-c', program], { stdio: 'ignore' }).status === 0
 }
 
+const COMPILING = 'torch.compile, Triton or vLLM'
+
 /**
- * The programs that a provider needs, by Debian package name. Those marked `isOptional` are needed only by some jobs.
+ * The programs that a provider needs, by Debian package name. Those with `onlyFor` are needed only by such jobs.
  */
-const REQUIRED_PACKAGES: ReadonlyArray<{ name: string; isPresent: () => boolean; isOptional?: true }> = [
+const REQUIRED_PACKAGES: ReadonlyArray<{ name: string; isPresent: () => boolean; onlyFor?: string }> = [
   { name: 'python3-venv', isPresent: hasVenv },
   { name: 'wireguard-tools', isPresent: () => findTool('wg') !== undefined },
   { name: 'wireguard-go', isPresent: () => findTool('wireguard-go') !== undefined },
   { name: 'bubblewrap', isPresent: () => findTool('bwrap') !== undefined },
   { name: 'nftables', isPresent: () => findTool('nft') !== undefined },
   { name: 'iproute2', isPresent: () => findTool('ip') !== undefined },
-  { name: 'g++', isPresent: () => findTool('g++') !== undefined, isOptional: true },
-  { name: 'python3-dev', isPresent: hasPythonHeaders, isOptional: true }
+  { name: 'g++', isPresent: () => findTool('g++') !== undefined, onlyFor: COMPILING },
+  { name: 'python3-dev', isPresent: hasPythonHeaders, onlyFor: COMPILING },
+  { name: 'sshfs', isPresent: () => sharingPrograms().client !== undefined, onlyFor: '--shared' },
+  { name: 'openssh-sftp-server', isPresent: () => sharingPrograms().server !== undefined, onlyFor: '--shared' }
 ]
 
 /** What even the process sandbox needs in a clone, which has to compile its network library. */
@@ -68,12 +73,20 @@ const INSTALLERS: Record<DistroFamily, { command: string; rename: Record<string,
       iproute2: 'iproute',
       'wireguard-go': '',
       'g++': 'gcc-c++',
-      'python3-dev': 'python3-devel'
+      'python3-dev': 'python3-devel',
+      sshfs: 'fuse-sshfs',
+      'openssh-sftp-server': 'openssh-server'
     }
   },
   arch: {
     command: 'pacman -S --needed',
-    rename: { 'python3-venv': 'python', 'wireguard-go': '', 'g++': 'gcc', 'python3-dev': 'python' }
+    rename: {
+      'python3-venv': 'python',
+      'wireguard-go': '',
+      'g++': 'gcc',
+      'python3-dev': 'python',
+      'openssh-sftp-server': 'openssh'
+    }
   }
 }
 
@@ -141,8 +154,9 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
     return missing
   } catch (error) {
     if (!(error instanceof SetupError)) throw error
-    if (missingPackages.every(({ isOptional: forSome }) => forSome === true))
-      say(`Jobs with torch.compile, Triton or vLLM will fail on this machine. ${error.message}`)
+    const uses = new Set(missingPackages.map(({ onlyFor }) => onlyFor))
+    if (!uses.has(undefined))
+      say(`Jobs with ${[...uses].join(', or with ')} cannot run on this machine. ${error.message}`)
     else if (isRequired)
       throw new SetupError(`${error.message}\nTo do without the full sandbox, set SWARM_SANDBOX=auto.`)
     else

@@ -3,6 +3,7 @@
  * command loads this module to define its flags, so it avoids zod; `schema.ts` builds zod schemas from each kind's
  * `Form`.
  */
+import { INNER_DIR } from '../../lease/shared/spec.ts'
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
@@ -387,6 +388,15 @@ export const innerPaths: Kind<StringOrList, StringOrList> = {
   repeat: 'adds',
   written: { type: 'list', of: { type: 'text', pattern: INNER_PATH }, least: 0 },
   read: (written) => ([written].flat().every((path) => INNER_PATH.test(path)) ? [written].flat() : undefined),
+  flagOf: (written) => [written].flat()
+}
+
+export const innerDirs: Kind<StringOrList, StringOrList> = {
+  accepted: 'relative paths of directories inside the working directory, like out or runs/checkpoints',
+  placeholder: 'DIR',
+  repeat: 'adds',
+  written: { type: 'list', of: { type: 'text', pattern: INNER_DIR }, least: 0 },
+  read: (written) => ([written].flat().every((path) => INNER_DIR.test(path)) ? [written].flat() : undefined),
   flagOf: (written) => [written].flat()
 }
 

@@ -271,6 +271,11 @@ export const JOB_FIELDS = {
     'for PyTorch DDP over slow links: compressed sends 4-bit gradients, local takes local steps and sends updates in the background; both change the result, and imply --per-node (default: plain DDP)',
     { topic: 'multiNode', to: 'needs.sync', not: ['study', 'service', 'notebook'], page: '../guides/slow-links.md' }
   ),
+  shared: field(
+    kinds.innerDirs,
+    'subdirectory of the working directory that all providers of the job read and write together, as on NFS (default: each has its own files)',
+    { topic: 'multiNode', to: 'job.shared', not: ['study'], page: '../guides/shared-files.md' }
+  ),
   ...MACHINE_FIELDS,
   ...PROGRAM_FIELDS,
   maxTime: field(time(), `stop the job after this time (default: ${DEFAULT_MAX_TIME})`, {

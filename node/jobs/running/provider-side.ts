@@ -266,9 +266,10 @@ export class ProviderSide implements Provider {
     const { contacts } = people
     // `tellsPlaces` makes the provider send queued requesters their queue position.
     const queueing = { friendNames: contacts.friends, tellsPlaces: true }
+    const sharesWithAnyone = config.sharedDirs === 'anyone'
     interpreter.input({
       type: 'command',
-      command: { type: 'setProvider', settings: { ...effectiveSettings, ...queueing } }
+      command: { type: 'setProvider', settings: { ...effectiveSettings, ...queueing, sharesWithAnyone } }
     })
     interpreter.report({ type: 'contacts', contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])

@@ -70,7 +70,7 @@ export class LeaseStart {
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files
         .then(async () => await this.#prepare(env, inputs))
-        .then(async () => await this.#mountVolumes())
+        .then(async () => await this.#mountDirectories())
         .then(async () => await parts.mpi.open(env))
       hasRay.resolve(prepared.then(() => parts.environment.hasRay))
       // A setup script runs after the Started message, and must come before prestarting and before restoring
@@ -145,13 +145,15 @@ export class LeaseStart {
     throw failure
   }
 
-  async #mountVolumes(): Promise<void> {
-    const { volumes, setup, reports } = this.#options.parts
+  async #mountDirectories(): Promise<void> {
+    const { volumes, shared, setup, reports } = this.#options.parts
     await volumes.mountNamed().catch((error: Error) => {
       reports.fail(preparingCause(error), error)
       throw error
     })
-    if (!setup.isWanted) await volumes.mountDefault()
+    if (setup.isWanted) return
+    await volumes.mountDefault()
+    await shared.open()
   }
 
   /** Reports that the program can start. Idempotent. */

@@ -218,6 +218,7 @@ export class LeaseWork {
     const outcome = await this.parts.program.run(effect, async (logFile) => await setup.run(logFile))
     await this.parts.saving.programEnded(outcome, this.parts.program.hasHandledStop)
     this.parts.jobApi.flush()
+    if (outcome.cause === EndCause.succeeded) this.parts.shared.throwIfBroken()
     const gpuFault = outcome.cause === EndCause.succeeded ? undefined : await this.parts.gpus.whyFailed()
     if (gpuFault !== undefined) return this.parts.reports.gpuFailed(gpuFault)
     const diskFullError = outcome.cause === EndCause.failed ? await (await this.#disk)?.look() : undefined
@@ -297,9 +298,12 @@ export class LeaseWork {
     const graceOver = AbortSignal.any([this.#graceOver.signal, AbortSignal.timeout(grace?.graceMs ?? 0)])
     this.parts.data?.endWaits(grace?.graceMs ?? SHORT_GRACE_MS)
     const graceMs = this.#graceOver.signal.aborted ? 0 : (grace?.graceMs ?? SHORT_GRACE_MS)
+    this.parts.shared.closeAfter(graceOver)
     await this.parts.program.stop(graceMs, this.parts.saving.isSignaled)
     await this.parts.setup.stopped()
     if (grace?.afterLead === true) await this.#memberEnded(this.#options.info()?.driver, graceOver)
+    // Other ranks may still be saving into this member's shared directories.
+    if (grace?.goesOn === true && this.parts.shared.isServer) await this.parts.program.ranksEnded(graceOver)
     // A program that had to be killed may have left half a file.
     if (grace?.goesOn === true && !graceOver.aborted) await this.parts.saving.finish(graceOver)
     else await this.parts.saving.end()
@@ -311,6 +315,7 @@ export class LeaseWork {
     // Abort the downloads: no program needs them now, and they would block the steps below.
     this.parts.data?.abort()
     await this.parts.jobApi.close()
+    await this.parts.shared.close()
     const output = keepResults ? await this.parts.results.keepOutput() : undefined
     await usageRecorded
     await this.parts.egress.close()

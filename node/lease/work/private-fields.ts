@@ -7,6 +7,7 @@ import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import { tryParseJson } from '../../core/text/json.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
+import { MAX_SHARED_DIRS } from '../shared/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
 
 type Variables = Readonly<Record<string, string>>
@@ -20,6 +21,8 @@ export interface Setup {
 export interface PrivateFields {
   setup: Setup
   volumes: JobVolume[]
+  /** Directories below the working directory that all members share. */
+  shared: string[]
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
@@ -37,6 +40,7 @@ export const Reserved = {
   setup: 'SWARM_SETUP',
   setupInputs: 'SWARM_SETUP_INPUTS',
   volumes: 'SWARM_VOLUMES',
+  shared: 'SWARM_SHARED_PATHS',
   conda: 'SWARM_CONDA',
   project: 'SWARM_INSTALL_PROJECT',
   declared: 'SWARM_DECLARED',
@@ -44,20 +48,31 @@ export const Reserved = {
 } as const
 
 /** Variables that only the node reads. Neither the preparation steps nor the program get them. */
-export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes, Reserved.declared]
+export const NODE_ONLY: readonly string[] = [
+  Reserved.setup,
+  Reserved.setupInputs,
+  Reserved.volumes,
+  Reserved.shared,
+  Reserved.declared
+]
 
 const Volumes = z
   .array(z.object({ name: z.string().regex(VOLUME_NAME), path: z.string().max(2048), defaultFor: z.hex().optional() }))
   .max(MAX_JOB_VOLUMES + 1)
 
+const SharedDirs = z
+  .array(z.string().refine((dir) => dir.split('/').every((name) => !['', '.', '..'].includes(name))))
+  .max(MAX_SHARED_DIRS)
+
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
-  const { setup, volumes = [], conda, project, declared, marksStderr } = fields
+  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr } = fields
   return {
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
+    ...(shared.length > 0 && { [Reserved.shared]: JSON.stringify(shared) }),
     ...(volumes.length > 0 && { [Reserved.volumes]: JSON.stringify(volumes) })
   }
 }
@@ -69,6 +84,9 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     setup: { script, inputs: inputs.split('\n').filter((path) => path !== '') },
     get volumes() {
       return Volumes.parse(JSON.parse(env[Reserved.volumes] ?? '[]'))
+    },
+    get shared() {
+      return SharedDirs.parse(JSON.parse(env[Reserved.shared] ?? '[]'))
     },
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data

@@ -41,6 +41,7 @@ import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
 import { sandboxRootOf } from '../sandbox/spec.ts'
+import { LeaseShared } from '../shared/shared.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
 import { breakpointRoute } from './breakpoint-route.ts'
@@ -51,6 +52,7 @@ export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
   volumes: LeaseVolumes
+  shared: LeaseShared
   project: LeaseProject
   check: LeaseCheck
   rayDemand: RayDemand
@@ -177,7 +179,20 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
-  const setup = new LeaseSetup({ ...context, program, network, jobApi, files, saving, reports, lock, volumes, check })
+  const shared = new LeaseShared({ ...context, program, image, network, jobApi, files, reports })
+  const setup = new LeaseSetup({
+    ...context,
+    program,
+    network,
+    jobApi,
+    files,
+    saving,
+    reports,
+    lock,
+    volumes,
+    shared,
+    check
+  })
   const rayDemand = new RayDemand({
     ...context,
     network,
@@ -189,6 +204,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     rayDemand,
     setup,
     volumes,
+    shared,
     project,
     check,
     reports,

@@ -76,7 +76,7 @@ interface EgressFilter {
   egressUsage(name: JobName): Promise<EgressUsage>
 }
 
-/** Images, system packages and volumes. */
+/** Images, system packages, volumes and shared directories. */
 interface Mounts {
   /**
    * Mounts an image's root file system in a sandbox. Call it after `attachWork`. Programs started with `inImage` then
@@ -93,6 +93,11 @@ interface Mounts {
    * Rejects with `attach-failed`, with `bad mount point: REASON` in the message if the path is the cause.
    */
   attachVolume(name: JobName, hostDir: string, path: string): Promise<void>
+  /**
+   * Covers a directory of the job with a FUSE mount that only the job's user can access. The program that listens at
+   * `FUSE_SOCKET` gets its descriptor, and has to serve it. Rejects with `attach-failed`.
+   */
+  attachShared(name: JobName, path: string): Promise<void>
 }
 
 /** Without a mount namespace, a sandbox's folders are at other paths, and can be copies of the host's. */

@@ -4,6 +4,7 @@ import { type CgroupLayout, detectLayout, memoryVersion } from './host/cgroup-la
 import { attachProblem, mountProblem } from './mounts/attach.ts'
 import { findTool, lastLines, missingTools, runUnchecked } from './host/command.ts'
 import { FULL_ISOLATION } from './isolation.ts'
+import { sharingProblem } from './mounts/fuse.ts'
 import { gateProblem } from './mounts/gate.ts'
 import { type DeviceKind, hasKernelWireguard } from './network/device.ts'
 import { isContainer, trialAdvice } from './trial-advice.ts'
@@ -22,15 +23,16 @@ const NEEDED_BITS = [7n, 12n, 21n]
  */
 export async function probe(layout: CgroupLayout, stateDir?: string, device?: DeviceKind): Promise<Capabilities> {
   const root = hasPrivilege()
-  const [prerequisites, attachMissing, gateMissing, imagesMissing, libc] = await Promise.all([
+  const [prerequisites, attachMissing, gateMissing, sharingMissing, imagesMissing, libc] = await Promise.all([
     findPrerequisites(layout, device !== 'none').then(testPrerequisites),
     root ? attachProblem() : undefined,
     root ? gateProblem() : undefined,
+    root ? sharingProblem() : undefined,
     root && stateDir !== undefined ? mountProblem('image', stateDir).catch(({ message }: Error) => message) : undefined,
     root && stateDir !== undefined ? libcForPackages(stateDir).catch(() => undefined) : undefined
   ])
   const isolation = device === 'none' && { isolation: { ...FULL_ISOLATION, network: 'streams' as const } }
-  return { root, ...prerequisites, ...isolation, attachMissing, gateMissing, imagesMissing, libc }
+  return { root, ...prerequisites, ...isolation, attachMissing, gateMissing, sharingMissing, imagesMissing, libc }
 }
 
 type CoreCapabilities = Pick<

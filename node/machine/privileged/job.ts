@@ -17,6 +17,7 @@ import {
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
+import { FUSE_SOCKET } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
@@ -271,6 +272,11 @@ export class Job {
     using openPaths = this.#openPaths()
     const source = openPaths.directory('volume', hostDir)
     await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, source, root, path, this.record.uid)
+  }
+
+  async attachShared(path: string): Promise<void> {
+    const { init } = this.#requireSandbox()
+    await this.#host.attacher.call('attach_shared', init, this.names.folder, FUSE_SOCKET, path, this.record.uid)
   }
 
   /** Adds packages to the system files that the job sees. Idempotent. */

@@ -117,6 +117,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     attachWork: (name) => jobs.enqueue(name, (job) => job.attachWork()),
     attachImage: (name, image) => jobs.enqueue(name, (job) => job.attachImage(image)),
     attachVolume: (name, hostDir, path) => jobs.enqueue(name, (job) => job.attachVolume(hostDir, path)),
+    attachShared: (name, path) => jobs.enqueue(name, (job) => job.attachShared(path)),
     attachPackages: (name, packages) => jobs.enqueue(name, (job) => job.attachPackages(packages)),
     build: (spec) => jobs.build(spec),
 

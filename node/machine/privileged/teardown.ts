@@ -9,6 +9,7 @@ import type { Cgroups } from './cgroup.ts'
 import { findTool, runUnchecked } from './host/command.ts'
 import { deleteUnmovedDevice } from './network/device.ts'
 import { PrivilegedError } from './error.ts'
+import { abortSharedMounts } from './mounts/fuse.ts'
 import { type JobName, NAME_PATTERN, type Names } from './names.ts'
 import { deleteNamespace, namespacesOf } from './network/netns.ts'
 import { allPids, commandLine, identifyProcesses, type ProcessId, signalProcess } from './host/process-table.ts'
@@ -38,6 +39,7 @@ export interface TeardownOptions {
  */
 export async function teardown(names: Names, options: TeardownOptions): Promise<void> {
   const { base, cgroups, records, closeEgress } = options
+  abortSharedMounts(cgroups.pids(names.cgroup))
   await cgroups.destroy(names.cgroup)
   await closeEgress?.()
   // The network's removal mostly waits for the kernel.

@@ -40,6 +40,8 @@ export interface Capabilities {
   gateMissing?: string
   /** Why no job can run in a container image. Absent if it can. */
   imagesMissing?: string
+  /** Why jobs cannot share directories with other providers. Absent if they can. */
+  sharingMissing?: string
   /** The version of the host's C library, if Debian packages can be added to its system files. */
   libc?: string
   /** One line for each missing part, with the command that installs it. Empty if nothing is missing. */

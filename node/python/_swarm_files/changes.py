@@ -23,7 +23,7 @@ _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
-    It leaves out volumes, caches, build products, sockets and deletions, folders, and files that have only got another mode.
+    It leaves out mounts, caches, build products, sockets and deletions, folders, and files that have only got another mode.
     `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
     of what differs from `sent`, except for deletions.
     """
@@ -75,6 +75,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
 def deleted(work=WORK, sent=SENT):
     """Yields the uploaded paths that are gone. A folder stands for everything in it."""
     folders = [""]
+    shared = volumes.shared_points()
     while folders:
         folder = folders.pop()
         # One listing is much faster than an `lstat` of each file through the overlay.
@@ -82,6 +83,8 @@ def deleted(work=WORK, sent=SENT):
         present = set(os.listdir(place) if os.access(place, os.R_OK) else ())
         for entry in sorted(os.scandir(os.path.join(sent, folder)), key=lambda each: each.name):
             if entry.name in present and not entry.is_dir(follow_symlinks=False):
+                continue
+            if shared and os.path.join(place, entry.name) in shared:
                 continue
             now = _lstat(os.path.join(work, folder, entry.name))
             if now is None:

@@ -68,7 +68,7 @@ class Saver:
         Returns a text that says what that is, '' if there was nothing, and None if nothing of it could be fetched.
         """
         self.saved = index.merge(*index.read_indexes(1, self.attempt - 1))
-        self.marks, problems = restore(self.saved, self.watch.place_of)
+        self.marks, problems = restore(self.watch.without_mounted(self.saved), self.watch.place_of)
         self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
         here = {path: self.saved[path] for path in self.marks}
         return describe(here) if here or not self.saved else None
@@ -83,7 +83,7 @@ class Saver:
         self.begun_at = now if self.begun_at is None else self.begun_at
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
-        waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent)
+        waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent, has_failed)
         if is_urgent:
             # The stop may come before this look has ended. Hot files are open only for moments.
             self._name_open(now, is_urgent, skips_hot=True)

@@ -4,9 +4,10 @@ import os
 import stat
 import time
 
-from _swarm_files import image
+from _swarm_files import image, volumes
 from _swarm_files.changes import changed
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log
+from _swarm_saving.remote_writes import RemoteWrites
 from _swarm_saving.restore import mark_of
 
 # Files have to stay as they are for this long. A program closes one file of a checkpoint before it opens the next.
@@ -56,12 +57,18 @@ class Watch:
         self._calm, self._waiting = {}, {}
         # The processes that were last seen to write a file.
         self._writers = {}
+        self._remote = RemoteWrites()
 
     def place_of(self, path):
         area, _, rest = path.partition("/")
         return os.path.join(self.places[area], rest)
 
-    def look(self, is_saved, now, is_last, is_urgent=False):
+    def without_mounted(self, files: dict) -> dict:
+        """Leaves out the files of shared directories that the lead holds, and restores."""
+        mounted = tuple(f"{place}/" for place in volumes.shared_points())
+        return {path: entry for path, entry in files.items() if not f"{self.place_of(path)}/".startswith(mounted)}
+
+    def look(self, is_saved, now, is_last, is_urgent=False, has_failed=False):
         """Returns the groups that differ from what is saved, and those of them that can be saved now.
 
         `is_saved` is asked for each group with its files. With `is_last` the program has ended by itself, and nothing is
@@ -80,6 +87,13 @@ class Watch:
         fleeting = {family_of(group): group for group in waiting if not is_last and self._is_fleeting(group, now)}
         self.restless |= set(fleeting.values())
         ready = [group for group in waiting if group in self.restless or self._is_ready(group, now, is_last, is_urgent)]
+        self._remote.note(self.opened, now, is_stopping=is_urgent or is_last)
+        if has_failed or not is_last:
+            doubtful = set(map(group_of, self._remote.doubtful()))
+            if not self._remote.is_stopping:
+                # A directory that is written all the time would never be saved.
+                doubtful = {group for group in doubtful - self.restless if now - self._waiting.get(group, now) < _PATIENCE_S}
+            ready = [group for group in ready if is_log(group) or group not in doubtful]
         self.looked_s = time.process_time() - began
         return waiting, ready
 
@@ -132,7 +146,7 @@ class Watch:
                 names = os.listdir(self.place_of(folder))
             except FileNotFoundError:
                 continue
-            for path in (f"{folder}/{name}" for name in names):
+            for path in self.without_mounted({f"{folder}/{name}": None for name in names}):
                 try:
                     info = os.lstat(self.place_of(path))
                 except FileNotFoundError:
@@ -145,6 +159,7 @@ class Watch:
     def _find_family(self, group):
         parent, family = group.rpartition("/")[0], family_of(group)
         names = [f"{parent}/{name}" for name in os.listdir(self.place_of(parent))]
+        names = self.without_mounted(dict.fromkeys(names))
         found = {
             f"{other}/{path}": mark_of(info)
             for other in names

@@ -4,7 +4,7 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { jobIdOf } from '../../job-id.ts'
 import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
-import { Feature, featureMismatch, needsSplit } from '../../fit/features.ts'
+import { Feature, featureMismatch, needsSplit, SHARED_FOR_TRUSTED } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
 import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
@@ -49,7 +49,7 @@ import {
 import { gpuMib } from '../../fit/split.ts'
 import { priceMismatch } from '../../fit/price.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
-import { chargeProblem, priceFor } from '../price.ts'
+import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -193,6 +193,7 @@ export function requestProblem(
   }
   return (
     needsProblem(settings, body.needs) ??
+    sharingProblem(transition, from, body.needs) ??
     chargeProblem(transition, from, body.needs) ??
     hoursProblem(settings, body.needs, transition.at.wallMs)
   )
@@ -260,6 +261,14 @@ function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalRe
 function attachProblem({ attach }: ProviderSettings, { features = [] }: Requirements): RefusalReason | undefined {
   if (attach !== false || !features.includes(Feature.dev)) return undefined
   return mismatch(RefusalCode.feature, 'features', Feature.dev, '--no-attach')
+}
+
+/** A shared directory lets a job talk to the kernel's FUSE driver, so strangers need the owner's consent. */
+function sharingProblem(transition: Transition, from: PeerId, { features }: Requirements): RefusalReason | undefined {
+  if (features?.includes(Feature.shared) !== true || transition.state.live.settings?.sharesWithAnyone === true)
+    return undefined
+  if (isOwnerOrFriend(transition, from) || knowsRequester(transition, from)) return undefined
+  return mismatch(RefusalCode.feature, 'features', Feature.shared, SHARED_FOR_TRUSTED)
 }
 
 /** Returns a refusal if an archive of this size exceeds the limit or does not fit on the disk. */

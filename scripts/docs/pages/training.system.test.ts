@@ -49,6 +49,7 @@ page('docs/guides/studies.md', {
   prepare: ({ at }) => at().save('study.yaml', firstBlock('docs/guides/studies.md', 'yaml'))
 })
 
+page('docs/guides/shared-files.md')
 page('docs/guides/torchrun.md', {
   prepare: prepareDdp,
   before: {

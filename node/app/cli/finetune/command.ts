@@ -6,7 +6,9 @@ import { TRAINING_FIELDS } from '../../engines/training/flags.ts'
 
 /** `swarm run` flags that apply only to a user's own program. */
 const EXCLUDED_RUN_FLAGS =
-  'nodes minNodes perNode sync replaceSlow workingDir data ray image extra group setup setupInputs unset'.split(' ')
+  'nodes minNodes perNode sync shared replaceSlow workingDir data ray image extra group setup setupInputs unset'.split(
+    ' '
+  )
 
 const HELP_OVERRIDES: Readonly<Record<string, string>> = {
   name: 'job name (default: finetune)',

@@ -11,6 +11,7 @@ import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 import { absoluteTarget, parseTarget, TARGETS } from '../../../core/notify/target.ts'
 import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
+import { sharedProblem } from '../../../lease/shared/spec.ts'
 import { parseVolumes, volumesProblem } from '../../../lease/volumes/spec.ts'
 import { readEnvironment } from './environment.ts'
 import { type Extras, readExtras } from './extras.ts'
@@ -109,9 +110,11 @@ export function readSubmission(
       ? naming(image !== undefined && command.length === 0 ? [jobNameFromImage(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
   const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
+  const volume = readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])
   const problem =
     syncProblem({ needs, command, env: programEnv, image }) ??
-    volumesProblem(parseVolumes(readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])))
+    volumesProblem(parseVolumes(volume)) ??
+    sharedProblem({ needs, volume, shared: readAs(JOB_FIELDS.shared.kind, label('shared'), flags.shared ?? []) })
   if (problem !== undefined) throw new UsageError(...problem)
   const extras = withHub(readExtras(flags, label, image === undefined ? userCommand : []), env)
   return {

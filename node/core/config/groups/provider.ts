@@ -186,6 +186,12 @@ export const provider = {
     default: true,
     description: 'Allow requesters to connect to their own running jobs with a shell, SSH or port forwarding'
   }),
+  sharedDirs: setting<'off' | 'trusted' | 'anyone'>({
+    kind: kinds.oneOf(['off', 'trusted', 'anyone']),
+    default: 'trusted',
+    description:
+      'Whose multi-node jobs may use --shared, which gives them a FUSE mount; trusted means you, friends, peers allowed by ID, and the members of a private network'
+  }),
   shareStatus: setting<boolean>({
     kind: kinds.boolean,
     default: true,

@@ -50,6 +50,8 @@ export interface Host {
   gateMissing?: string
   /** Why jobs cannot run in container images here. Absent if they can. */
   imagesMissing?: string
+  /** Why jobs cannot share directories with other providers. Absent if they can. */
+  sharingMissing?: string
   /** The version of the C library, if Debian packages can be added to the system files of jobs. */
   libc?: string
   /** Why jobs get no internet here although the settings allow it. */

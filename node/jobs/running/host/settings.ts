@@ -56,13 +56,14 @@ export function providerSettings(config: Config, host: Host, self: string, versi
 export function hostSettings(
   config: CondaSettings &
     Pick<Config, 'egress' | 'modelHub' | 'volumeMib' | 'meshPorts'> &
-    Partial<Pick<Config, 'mesh'>>,
+    Partial<Pick<Config, 'mesh' | 'sharedDirs'>>,
   host: Host,
   version: string
 ): HostSettings {
   const { environment, resources, isolation = FULL_ISOLATION } = host
   // Packing lets several jobs share the CPU unit. Without a cgroup, one of them could use up the others' memory.
   const canPack = isolation.limitsMemory
+  const canShare = levelHas(isolation.sandbox, 'mounts') && (host.sharingMissing ?? host.attachMissing) === undefined
   const hasInternet =
     !isolation.hasOwnNetwork ||
     (config.egress === 'internet' && levelHas(isolation.sandbox, 'egress') && host.egressMissing === undefined)
@@ -98,6 +99,7 @@ export function hostSettings(
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
         ...(config.volumeMib > 0 && canMount(host) ? [Feature.volumes] : []),
+        ...(config.sharedDirs !== 'off' && canShare ? [Feature.shared] : []),
         ...(condaAccess(config) ? [Feature.conda, Feature.pixi] : []),
         ...(config.build ? [Feature.setup, Feature.sourceBuilds] : [])
       ],

@@ -123,6 +123,12 @@ test('only an MPI world across providers needs providers that can launch it', as
   t.deepEqual(await features(2, ['python', 'mpirun.py']), [])
 })
 
+test('shared directories need a feature only across providers', async (t) => {
+  const features = async (nodes: number, shared: string[]) =>
+    (await demands(t, { needs: { ...needs, nodes }, shared })).all[0].needs.features ?? []
+  t.deepEqual([await features(2, ['out']), await features(1, ['out']), await features(2, [])], [['shared'], [], []])
+})
+
 test('another Ray is first asked of providers that install one, and then as older providers expect', async (t) => {
   const asked = async (job: Partial<JobSubmission>) =>
     (await demands(t, job)).all.map(({ needs }) => [needs.ray, needs.features ?? [], needs.requirements !== ''])

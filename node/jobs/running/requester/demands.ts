@@ -155,6 +155,11 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
   return parseVolumes(volume).length === 0 ? needs : withFeature(needs, Feature.volumes)
 }
 
+/** One provider needs no mount. */
+function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmission): JobSubmission['needs'] {
+  return needs.nodes > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
+}
+
 function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
@@ -180,7 +185,7 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needs = withVolumeFeature(withUrls(withMpi(submission), data), submission)
+  const needs = withShared(withVolumeFeature(withUrls(withMpi(submission), data), submission), submission)
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
     ...needs,

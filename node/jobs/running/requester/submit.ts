@@ -30,6 +30,7 @@ import type { NodeParts } from '../parts.ts'
 import { type Declarations, LOST_CONDA } from '../../../lease/environment/check/declarations.ts'
 import { withPython } from '../../../lease/environment/conda/spec.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
+import { sharedDirs, sharedProblem } from '../../../lease/shared/spec.ts'
 import { decodeFields, encodeFields } from '../../../lease/work/private-fields.ts'
 import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
@@ -77,6 +78,8 @@ export async function packJob(
   refuseHiddenTargets(submission.notify)
   const problem = syncProblem(submission)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
+  const unshareable = sharedProblem(submission)
+  if (unshareable !== undefined) throw new NodeError(NodeErrorCode.sharedRefused, unshareable.join(': '))
   try {
     return await packAndStore(withStrict({ ...submission, needs: withSync(submission.needs) }), options, signal)
   } catch (cause) {
@@ -230,6 +233,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       conda: packages?.conda && withPython(packages.conda, needs.python),
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
       declared: image === undefined ? declarationsOf(submission) : undefined,
+      shared: sharedDirs(submission.shared),
       marksStderr
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })

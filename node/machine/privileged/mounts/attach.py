@@ -6,7 +6,7 @@ empty one.
 
 A mount is made here, and then moved into the sandbox's mount namespace. A pidfd holds on to the sandbox's first process,
 so that a reused pid is noticed. The program runs, reads and follows nothing that belongs to the job or to an image: a folder
-inside has to belong to root, except for a volume's, and none on the way to it may be a link.
+inside has to belong to root, except for a volume's or a shared one, and none on the way to it may be a link.
 
 As root it gets the node's folders as /proc/PID/fd/N, and follows no link in them either. The kernel clones only mounts of the
 caller's namespace, so they are cloned before this process leaves the host's.
@@ -160,11 +160,15 @@ def work_overlay(lower, upper, scratch, uid, **more):
 
 def overlay(**options):
     """Relative names of layers keep the host's paths out of the job's /proc/mounts."""
-    system = call("fsopen", FSOPEN, b"overlay", CLOSE_ON_EXEC)
+    return new_mount("overlay", options)
+
+
+def new_mount(name: str, options: dict) -> int:
+    system = call("fsopen", FSOPEN, name.encode(), CLOSE_ON_EXEC)
     for key, value in options.items():
         kind, text = (SET_FLAG, None) if value is True else (SET_STRING, value.encode())
-        call(f"overlay {key}", FSCONFIG, system, kind, key.encode(), text, 0)
-    call("overlay", FSCONFIG, system, CREATE, None, None, 0)
+        call(f"{name} {key}", FSCONFIG, system, kind, key.encode(), text, 0)
+    call(name, FSCONFIG, system, CREATE, None, None, 0)
     return call("fsmount", FSMOUNT, system, CLOSE_ON_EXEC, NO_SUID | NO_DEVICES)
 
 
@@ -403,6 +407,30 @@ def attach_volume(sandbox, source, root, path, uid):
     move_mount(tree, place)
 
 
+def make_fuse(uid: int) -> "tuple[int, int]":
+    """Returns the device and the mount. Without `allow_other`, the kernel lets only this user in, and not even root."""
+    device = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
+    user = uid if IS_ROOT else 0
+    options = {"source": "lead", "subtype": "swarm-shared", "fd": device, "rootmode": 40000, "user_id": user, "group_id": user}
+    return device, new_mount("fuse", {key: str(value) for key, value in options.items()})
+
+
+def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int) -> None:
+    """Covers a folder of the job with a FUSE mount, and sends its device to the job's socket `receiver` below `folder`."""
+    # Only these jobs pay for the import.
+    import socket
+
+    device, tree = make_fuse(uid)
+    sender = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    sender.connect(f"/proc/self/fd/{open_below(folder, receiver)}")
+    move_into(sandbox, {})
+    place = open_below("/", path)
+    if IS_ROOT and os.fstat(place).st_uid != uid:
+        raise PermissionError(f"{path} does not belong to the job")
+    move_mount(tree, place)
+    sender.sendmsg([b"+"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, bytes(ctypes.c_int(device)))])
+
+
 def make_folder_below(root, path, uid):
     """Opens a folder, and makes what is missing of its path for the user. No part of the path may be a link."""
     flags = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
@@ -480,6 +508,10 @@ def try_packages(folder):
     make_system(folder, "layer")
 
 
+def try_fuse() -> None:
+    make_fuse(1)
+
+
 def wait_for_helper():
     """Waits for the killed processes of `root_as`, if there were any. The answer does not wait for them."""
     try:
@@ -490,8 +522,8 @@ def wait_for_helper():
 
 
 VERBS = (attach, attach_work, attach_venv, attach_linked_venv, attach_image, attach_packages, attach_library_cache)
-TRIALS = (try_attach, try_overlay, try_image, try_packages)
-REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, *TRIALS)}
+TRIALS = (try_attach, try_overlay, try_image, try_packages, try_fuse)
+REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, attach_shared, *TRIALS)}
 
 
 def answer(line):

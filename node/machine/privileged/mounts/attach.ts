@@ -34,6 +34,7 @@ type AttachFunction =
   | 'attach_linked_venv'
   | 'attach_image'
   | 'attach_volume'
+  | 'attach_shared'
   | 'attach_packages'
   | 'attach_library_cache'
 
@@ -77,6 +78,11 @@ export async function attachProblem(): Promise<string | undefined> {
   const problem = await helperProblem(HELPER_COMMAND, '["try_attach"]\n')
   const isOldKernel = problem !== undefined && findTool('python3') !== undefined
   return isOldKernel ? `environments need Linux 5.12 or newer: ${problem}` : problem
+}
+
+/** Why no FUSE file system can be mounted on this host, or undefined if it works. */
+export async function fuseProblem(): Promise<string | undefined> {
+  return await helperProblem(HELPER_COMMAND, '["try_fuse"]\n')
 }
 
 /**

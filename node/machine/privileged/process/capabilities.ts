@@ -47,6 +47,7 @@ export async function processCapabilities(
     cgroup: 'none',
     scratch,
     isolation: { sandbox: 'process', network: 'streams', ...protection },
+    sharingMissing: 'the process sandbox cannot mount a directory',
     gateMissing: 'the process sandbox cannot make programs wait for a file',
     imagesMissing: 'the process sandbox cannot mount anything',
     missing

@@ -4,6 +4,7 @@ import { libcForPackages } from '../capabilities.ts'
 import { findTool, lastLines, missingTools } from '../host/command.ts'
 import { readText } from '../host/read.ts'
 import { attachProblem, mountProblem } from '../mounts/attach.ts'
+import { sharingProblem } from '../mounts/fuse.ts'
 import { sharedNetworkProblem } from '../shared-network/shared-network.ts'
 import { isContainer } from '../trial-advice.ts'
 import { streamsProblem, trySandbox } from '../trial.ts'
@@ -32,9 +33,10 @@ export async function probe(stateDir: string, newJob: () => UserJob): Promise<Ca
   if (sandboxFailure !== undefined)
     return { ...base, missing: [`${sandboxAdvice(sandboxFailure)} (a trial job failed: ${sandboxFailure})`] }
   const hasOwnNetwork = networkFailure === undefined
-  const [libraryFailure, attachMissing, imagesMissing, libc] = await Promise.all([
+  const [libraryFailure, attachMissing, sharingMissing, imagesMissing, libc] = await Promise.all([
     hasOwnNetwork ? undefined : sharedNetworkProblem(stateDir),
     attachProblem().catch(messageOf),
+    sharingProblem(),
     hasOwnNetwork ? mountProblem('image', stateDir).catch(messageOf) : `they need ${networkFailure}`,
     libcForPackages(stateDir).catch(() => undefined)
   ])
@@ -51,6 +53,7 @@ export async function probe(stateDir: string, newJob: () => UserJob): Promise<Ca
     },
     gateMissing: 'only root can make a program wait for a file',
     attachMissing,
+    sharingMissing,
     imagesMissing,
     libc,
     missing: libraryFailure === undefined ? [] : [libraryFailure]

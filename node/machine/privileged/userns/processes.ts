@@ -17,6 +17,7 @@ import {
   signalProcess
 } from '../host/process-table.ts'
 import { until } from '../host/wait.ts'
+import { abortSharedMounts } from '../mounts/fuse.ts'
 import type { JobUsage } from '../usage.ts'
 
 const METER_SCRIPT = fileURLToPath(new URL('./meter.py', import.meta.url))
@@ -80,6 +81,7 @@ export class JobProcesses implements ProcessGroups {
     const killOnce = (): boolean => {
       const all = identifyProcesses(this.pids())
       for (const id of all) signalProcess(id, 'SIGKILL')
+      abortSharedMounts(all.map(({ pid }) => pid))
       return all.length === 0
     }
     if (!(await until(killOnce, KILL_MS, 10)))

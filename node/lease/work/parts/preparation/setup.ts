@@ -18,6 +18,7 @@ import { decodeFields } from '../../private-fields.ts'
 import { SETUP_FAILURE, STRICT_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
+import type { LeaseShared } from '../../../shared/shared.ts'
 import type { LeaseParts } from '../parts.ts'
 import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
@@ -47,6 +48,7 @@ export interface LeaseSetupOptions
   extends Omit<SetupScriptOptions, 'logFile' | 'wasEntered'>,
     Pick<LeaseParts, 'files' | 'saving' | 'reports'> {
   volumes: Pick<LeaseVolumes, 'mountDefault'>
+  shared: Pick<LeaseShared, 'open'>
   check: Pick<LeaseCheck, 'run' | 'report'>
 }
 
@@ -128,6 +130,7 @@ export class LeaseSetup {
       const failure = (await new SetupScript(await program.setup(), options).run()) ?? (await this.#check())
       if (failure === undefined) {
         await this.#options.volumes.mountDefault()
+        await this.#options.shared.open()
         // Restore last: an earlier attempt's files are newer than those that the script writes.
         await unlessAborted(saving.restore(), signal)
         saving.begin()

@@ -1,0 +1,1 @@
+"""`--shared`: runs sftp-server on the lead, and sshfs on the other members."""
