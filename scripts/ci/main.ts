@@ -15,7 +15,7 @@ import { readHistory } from './history.ts'
 import { planOf, ROTATION_SHARDS } from './plan.ts'
 
 /** No test file starts after this many minutes, even if a slow machine has not finished the plan. */
-const LAST_START_MINUTES = 60
+const LAST_START_MINUTES = 55
 
 const { list = false, started = Date.now() / 1000 } = new Command('npm run test:ci --')
   .option('--list', 'print which system files would run and why, and run nothing')
