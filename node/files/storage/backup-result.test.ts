@@ -37,4 +37,9 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 7 })
   t.deepEqual(readdirSync(out, { recursive: true }), ['anna', 'anna/a', 'anna/a/model'])
   t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
+
+  const experiments = { 'ray_results/run/state': await put('files/3', 'state') }
+  await put('index/11/0', JSON.stringify({ files: { 'work/ray_results': other }, experiments }))
+  t.like(await unpack(6), { missing: false, sizeBytes: 5 })
+  t.is(readFileSync(join((await unpack())!.folder, 'ray_results2/run/state'), 'utf8'), 'state')
 })

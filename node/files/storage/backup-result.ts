@@ -18,7 +18,8 @@ const MAX_INDEX_BYTES = 64 * 1024 * 1024
  * The backup's index, written by `_swarm_saving/index.py`. It maps each path to the storage key of its content. Links
  * have no key.
  */
-const IndexSchema = z.object({ files: z.record(z.string(), z.object({ key: z.string().optional() })) })
+const FilesSchema = z.record(z.string(), z.object({ key: z.string().optional() }))
+const IndexSchema = z.object({ files: FilesSchema, experiments: FilesSchema.default({}) })
 /**
  * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
  * $SWARM_OUTPUT overrides one with the same path in the working directory.
@@ -38,9 +39,9 @@ export async function unpackBackup(
 ): Promise<UnpackedOutput | undefined> {
   const row = { peer, name, folder: '', sha256: '', sizeBytes: 0 }
   try {
-    const files = await listFiles(store)
+    const files = await listFiles(store, maxBytes)
     if (files.size === 0) return undefined
-    const sizeBytes = [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
+    const sizeBytes = sizeOf(files)
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
     const { folder } = await fillNewFolder(parent, outputFolderName(row, [row]), 1, async (partial) => {
       for (const [path, { sha256 }] of files) {
@@ -60,7 +61,7 @@ export async function unpackBackup(
 }
 
 /** The regular files of the latest attempt, keyed by their path in the result. */
-async function listFiles(store: DiskStore): Promise<Map<string, StorageEntry>> {
+async function listFiles(store: DiskStore, maxBytes: number): Promise<Map<string, StorageEntry>> {
   const attemptOf = (key: string): number => Number(key.split('/')[1])
   const [latest = ''] = store
     .below('index/')
@@ -70,7 +71,7 @@ async function listFiles(store: DiskStore): Promise<Map<string, StorageEntry>> {
   const filesByPath = new Map<string, StorageEntry>()
   if (index === undefined) return filesByPath
   if (index.sizeBytes > MAX_INDEX_BYTES) throw new Error('it lists too many files')
-  const { files } = IndexSchema.parse(JSON.parse(await readFile(store.path(index.sha256), 'utf8')))
+  const { files, experiments } = IndexSchema.parse(JSON.parse(await readFile(store.path(index.sha256), 'utf8')))
   for (const prefix of SOURCE_PREFIXES)
     for (const [savedPath, { key }] of Object.entries(files)) {
       const path = savedPath.slice(prefix.length)
@@ -79,5 +80,29 @@ async function listFiles(store: DiskStore): Promise<Map<string, StorageEntry>> {
       if (entry === undefined) throw new Error('it is incomplete')
       filesByPath.set(path, entry)
     }
-  return filesByPath
+  const all = withExperiments(filesByPath, experiments, store)
+  return sizeOf(all) > maxBytes ? filesByPath : all
+}
+
+/** Adds `~/ray_results` under a free name, unless it has given up its room to other files. */
+function withExperiments(
+  files: Map<string, StorageEntry>,
+  experiments: z.infer<typeof FilesSchema>,
+  store: DiskStore
+): Map<string, StorageEntry> {
+  const taken = new Set(files.keys().map((path) => path.split('/')[0]))
+  let name = 'ray_results'
+  for (let number = 2; taken.has(name); number++) name = `ray_results${number}`
+  const all = new Map(files)
+  for (const [path, { key }] of Object.entries(experiments)) {
+    if (key === undefined || pathProblem(path) !== undefined) continue
+    const entry = store.get(key)
+    if (entry === undefined) return files
+    all.set(path.replace(/^[^/]*/, name), entry)
+  }
+  return all
+}
+
+function sizeOf(files: Map<string, StorageEntry>): number {
+  return files.values().reduce((sum, entry) => sum + entry.sizeBytes, 0)
 }

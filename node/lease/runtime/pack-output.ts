@@ -58,13 +58,15 @@ export interface PackOutputOptions {
   withoutWork?: string
   /** The WORKDIR of the job's image, whose changes are packed too. */
   workdir?: string | undefined
+  /** The home directory in the job's image, whose `ray_results` is packed too. */
+  home?: string | undefined
   /** Called with the number of bytes that were packed so far. */
   onBytes?: ((bytes: number) => void) | undefined
 }
 
 /** How to start the packer in the sandbox. It runs as the job's user. */
 export function packerSpec(python: string, options: Omit<PackOutputOptions, 'file'>, root = ''): ExecSpec {
-  const { maxBytes, withoutWork = '', workdir = '' } = options
+  const { maxBytes, withoutWork = '', workdir = '', home = '' } = options
   const folders = [SandboxPaths.output, SandboxPaths.work, SandboxPaths.swarm, SandboxPaths.sent, SandboxPaths.changes]
   const [output, work, swarm, sent, layer] = folders.map((path) => root + path)
   const packerConfig = {
@@ -74,6 +76,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     sent,
     layer,
     workdir,
+    home,
     withoutWork,
     maxBytes,
     maxEntries: MAX_ENTRIES

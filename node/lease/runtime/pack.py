@@ -2,7 +2,8 @@
 
 First comes the folder `$SWARM_OUTPUT`, then what the job made or changed in its working directory, under the same names.
 A name that both have is that of the first, and the other file goes below `work/`. Last comes what it wrote in the WORKDIR of
-its image, in the same way, with `image/`, and in Ray's copies of a `working_dir`, with `ray/`.
+its image, in the same way, with `image/`, and in Ray's copies of a `working_dir`, with `ray/`. `~/ray_results` gets the room
+that is left.
 The argument is JSON, see `packerSpec`.
 
 A link that stays in the folder is sent as a link. One that leads out of it is replaced by what it leads to, after
@@ -17,7 +18,7 @@ import sys
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, image, ray_copies, strays, volumes  # noqa: E402
+from _swarm_files import changes, image, ray_copies, ray_results, strays, volumes  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, Notes, own_name, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
@@ -202,9 +203,14 @@ def find_in_ray_copies():
         yield folder, "ray", find_changes(folder, functools.partial(ray_copies.written, folder, unpacked))
 
 
+def find_ray_results() -> "str | None":
+    return ray_results.folder(ROOT, WORK, WORKDIR, given.get("home", ""))
+
+
 def find_in_image():
     folder, prefix = os.path.normpath(image.ROOT + WORKDIR), WORKDIR.rstrip("/") + "/"
-    outside = {path.split("/")[0] for path, _ in image.changed(WORKDIR, "/") if not f"/{path}".startswith(prefix)}
+    returned = (image.ROOT + prefix, f"{find_ray_results()}/")
+    outside = {path.split("/")[0] for path, _ in image.changed(WORKDIR, "/") if not f"{image.ROOT}/{path}".startswith(returned)}
     for top in sorted(outside):
         notes.leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LEFT_BEHIND)
 
@@ -271,6 +277,20 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
         pack(out, source, name, real_folder, info)
 
 
+def pack_ray_results(out: ResultTar) -> None:
+    folder = find_ray_results()
+    # A link in another result may have sent it already.
+    if folder is None or folder in sent_folders or not os.path.isdir(folder) or not os.listdir(folder):
+        return
+    if given["withoutWork"]:
+        raise TooMuch(given["withoutWork"])
+    names = (f"{ray_results.NAME}{number}" for number in ["", *range(2, 9999)])
+    name = next(name for name in names if name not in out.names)
+    sent_folders[folder] = name
+    pack_safely(out, folder, name, folder)
+    pack_outward(out)
+
+
 # A path of 1024 bytes, the longest that a requester takes, can have 512 folders.
 sys.setrecursionlimit(5000)
 # If this takes so long that this process is killed, no file has been dug away yet.
@@ -292,4 +312,9 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
         except Exception as error:
             # Whatever a program has left there, its output comes back.
             notes.leave_out("/work", str(error) or repr(error), LOST)
+    notes.is_work = True
+    try:
+        pack_ray_results(archive)
+    except (TooMuch, OSError) as error:
+        notes.leave_out(f"~/{ray_results.NAME}", str(error))
     archive.finish()

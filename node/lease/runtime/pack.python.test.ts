@@ -246,3 +246,18 @@ for name, size, mtime, mode in itertools.product(names, numbers, numbers, (0, 0o
 `
   t.is(execFileSync('python3', ['-B', '-c', script], { cwd: PACKAGE, encoding: 'utf8' }), '')
 })
+
+test('~/ray_results takes neither the name nor the room of another result', async (t) => {
+  const script = `
+write(base + "/ray_results/run/large", "a" * 60_000)
+write(base + "/ray_results/run/state", "from home")
+write(work + "/ray_results/run/state", "from the project")
+write(work + "/model", "b" * 70_000)
+`
+  const { read, leftBehind, lost } = await outputOf(t, script, 100_000)
+  t.is(read('model').length, 70_000)
+  t.is(read('ray_results/run/state'), 'from the project')
+  t.is(read('ray_results2/run/state'), 'from home')
+  t.regex(leftBehind, /^ray_results2\/run\/large: /)
+  t.is(lost, '')
+})

@@ -91,7 +91,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   })
   const saving = new LeaseSaving({
     ...context,
-    workdir: () => image.workdir,
+    imageFolders: () => image.folders,
     maxBytes: options.saved?.maxBytes ?? 0,
     onRestored: (text) => files.notes.push(`swarm: ${text}`),
     onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
@@ -247,7 +247,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       ...context,
       files,
       reports,
-      workdir: () => image.workdir,
+      imageFolders: () => image.folders,
       maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
     }),
     usage: new LeaseUsage({

@@ -7,6 +7,7 @@ object with its bytes. A list is replaced as a whole, so it never names half of 
 import io
 import json
 
+from _swarm_files import ray_results
 from _swarm_saving.groups import family_of, group_of
 from swarm import storage
 
@@ -16,7 +17,10 @@ _AWAY_MS = 30_000
 
 def write_index(attempt, member, is_lead, files):
     """Returns how many members have the list now, and the number of changes of the storage up to it."""
-    text = json.dumps({"lead": is_lead, "files": files}).encode()
+    # Older providers could not restore a list that has these among its files.
+    experiments = {path: entry for path, entry in files.items() if path.startswith(f"{ray_results.NAME}/")}
+    files = {path: entry for path, entry in files.items() if path not in experiments}
+    text = json.dumps({"lead": is_lead, "files": files, "experiments": experiments}).encode()
     answer = json.loads(storage._request("PUT", f"index/{attempt}/{member}", io.BytesIO(text)))
     return answer["copies"], answer["changes"]
 
@@ -61,6 +65,11 @@ def merge(attempt, indexes):
         files = {path: entry for path, entry in order[0][1]["files"].items() if path not in written}
     files.update({path: entries[0][1] for path, entries in written.items()})
     return _without_begun(files, written)
+
+
+def experiments_of(indexes: dict) -> dict:
+    """The lead's `~/ray_results`. The other members list that of the attempt before."""
+    return max(indexes.values(), key=lambda index: index["lead"], default={}).get("experiments", {})
 
 
 def unfinished(indexes, attempt, member, savers_at_least):

@@ -4,6 +4,7 @@ import contextlib
 import os
 import time
 
+from _swarm_files import ray_results
 from _swarm_root import placed
 from _swarm_saving.groups import group_of, is_checkpoint, is_log
 from swarm import storage
@@ -61,7 +62,7 @@ def mark_of(info):
 def shown(path):
     """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
     area, _, rest = path.partition("/")
-    return f"$SWARM_OUTPUT/{rest}" if area == "output" else rest
+    return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}"}.get(area, rest)
 
 
 def describe(files):

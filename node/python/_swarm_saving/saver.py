@@ -10,8 +10,10 @@ import stat
 import tempfile
 import time
 
+from _swarm_files import ray_results
 from _swarm_files.changes import LAYER, SENT, WORK
 from _swarm_saving import index, snapshot
+from _swarm_saving.experiments import Experiments
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
@@ -39,7 +41,7 @@ class Saver:
     """Saves the files of one member."""
 
     def __init__(
-        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False
+        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False, home=""
     ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
@@ -57,6 +59,9 @@ class Saver:
         # How often in a row each group has changed before it could be copied.
         self.misses = {}
         self.problems = []
+        work = self.watch.places["work"]
+        folder = ray_results.folder(self.watch.places.get("output", work), work, workdir, home)
+        self.experiments = Experiments(folder if is_lead else None, self.uploads, self.problems)
         # Called whenever there is a new list, with the number of its files, and of members that have them.
         self.on_listed = lambda files, copies: None
         # Called when `problems` cannot wait for the end of a look.
@@ -67,10 +72,12 @@ class Saver:
 
         Returns a text that says what that is, '' if there was nothing, and None if nothing of it could be fetched.
         """
-        self.saved = index.merge(*index.read_indexes(1, self.attempt - 1))
+        attempt, indexes = index.read_indexes(1, self.attempt - 1)
+        self.saved = index.merge(attempt, indexes)
         self.marks, problems = restore(self.watch.without_mounted(self.saved), self.watch.place_of)
         self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
         here = {path: self.saved[path] for path in self.marks}
+        here.update(self.experiments.restore(index.experiments_of(indexes)))
         return describe(here) if here or not self.saved else None
 
     def look(self, now, is_last=False, is_urgent=False, has_failed=False):
@@ -88,6 +95,8 @@ class Saver:
             # The stop may come before this look has ended. Hot files are open only for moments.
             self._name_open(now, is_urgent, skips_hot=True)
             self.on_problems()
+        # Asked first, since a program that always has new files would never leave them a turn.
+        may_save_experiments = self.uploads.is_copied()
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
             if group not in self.watch.groups or group not in waiting:
@@ -114,6 +123,11 @@ class Saver:
         if all(map(is_log, waiting)):
             self._forget_deleted(now)
         self._list()
+        if self.uploads.has_evicted:
+            self.problems.append("~/ray_results is not saved for another attempt: other files need the room")
+        if is_last or (is_urgent and not waiting) or (may_save_experiments and not is_urgent):
+            self.experiments.save(now, is_last or is_urgent)
+            self._list()
         self.uploads.clean()
         return not waiting
 
@@ -153,9 +167,10 @@ class Saver:
         return True
 
     def _list(self):
-        copies = self.uploads.write_list(self.saved)
+        saved = {**self.saved, **self.experiments.saved}
+        copies = self.uploads.write_list(saved)
         if copies is not None:
-            self.on_listed(len(self.saved), copies)
+            self.on_listed(len(saved), copies)
 
     def _new(self, files):
         return {path: mark for path, mark in files.items() if self.marks.get(path) != mark}

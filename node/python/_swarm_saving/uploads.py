@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import os
 import time
+from http import HTTPStatus
 from typing import Any
 
 from _swarm_root import unplaced
@@ -12,6 +14,9 @@ from _swarm_saving import index
 from swarm import storage
 
 Entry = dict[str, Any]
+
+# Ends the keys of objects that any member deletes when it needs their room.
+_SPARE = "-spare"
 
 
 class Uploads:
@@ -25,6 +30,7 @@ class Uploads:
         # Whether the storage may have objects that no list names any more.
         self._has_unused = False
         self._has_cleaned = attempt == 1
+        self.has_evicted = False
         self.listed_at = 0.0
         self.count = self.sent_bytes = 0
 
@@ -36,11 +42,28 @@ class Uploads:
 
     def put(self, place: str, mark: tuple[int, ...]) -> Entry:
         """Uploads a file, and returns its entry for the list."""
+        try:
+            return self._put(place, mark)
+        except storage.StorageError as error:
+            spare = spare_keys() if error._status == HTTPStatus.INSUFFICIENT_STORAGE else []
+            if not spare:
+                raise
+        for key in spare:
+            with contextlib.suppress(FileNotFoundError):
+                storage.remove(key)
+        self.has_evicted = True
+        return self._put(place, mark)
+
+    def put_spare(self, source: str | int, mark: tuple[int, ...]) -> Entry:
+        """Like `put`, for a file or descriptor that must not take the room of another file."""
+        return self._put(source, mark, _SPARE)
+
+    def _put(self, place: str | int, mark: tuple[int, ...], suffix: str = "") -> Entry:
         size, mtime, mode, _ = mark
         entry = {"by": [self._attempt, self._member], "size": 0, "mtime": mtime}
-        if os.path.islink(place):
+        if isinstance(place, str) and os.path.islink(place):
             return {**entry, "link": unplaced(os.readlink(place))}
-        key = f"files/{self._attempt}-{self._member}-{self.count}"
+        key = f"files/{self._attempt}-{self._member}-{self.count}{suffix}"
         self.count += 1
         self._has_unused = True
         with _Sized(place, size) as file:
@@ -85,11 +108,15 @@ class Uploads:
             storage.remove(key)
 
 
+def spare_keys() -> list[str]:
+    return [key for key in index.names_below("files") if key.endswith(_SPARE)]
+
+
 class _Sized(io.FileIO):
     """Reads as many bytes as the upload announces. Otherwise the storage would wait for the rest of a file that has shrunk."""
 
-    def __init__(self, place: str, size: int) -> None:
-        super().__init__(place)
+    def __init__(self, place: str | int, size: int) -> None:
+        super().__init__(place, closefd=isinstance(place, str))
         self._size = size
 
     def seek(self, at: int, whence: int = os.SEEK_SET) -> int:

@@ -24,6 +24,9 @@ _RETRY_STATUSES = (429, 502, 503)
 class StorageError(OSError):
     """Raised if the storage rejects a request. The message suggests a fix."""
 
+    # The HTTP status, for `_swarm_saving`.
+    _status = 0
+
 
 def url() -> str:
     """Returns the URL of the storage, `$SWARM_STORAGE`, which any HTTP client in the sandbox can use."""
@@ -197,7 +200,9 @@ def _read(response: http.client.HTTPResponse, method: str, path: str, into: Bina
         text = response.read().decode(errors="replace")
         with contextlib.suppress(ValueError, KeyError, TypeError):
             text = json.loads(text)["error"]
-        raise StorageError(f"{method} {path}: {text or response.reason}")
+        error = StorageError(f"{method} {path}: {text or response.reason}")
+        error._status = response.status
+        raise error
     if into is None:
         data = response.read()
         return (data, response.headers) if want_headers else data

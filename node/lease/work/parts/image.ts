@@ -27,6 +27,12 @@ import { withProgress } from './reports.ts'
 /** The image's config file. All its other files are layers. */
 const CONFIG_FILE = 'config.json'
 
+/** The directories of an image that can hold results. */
+export interface ImageFolders {
+  workdir: string
+  home: string
+}
+
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
   privileged: Pick<Privileged, 'level' | 'exec'>
@@ -49,7 +55,7 @@ export class LeaseImage {
   readonly #options: LeaseImageOptions
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
-  #workdir: string | undefined
+  #folders: ImageFolders | undefined
   #download: ArrivingSet | undefined
   /** The progress line shown to the user. */
   #progressLine = 'unpacking system packages'
@@ -58,9 +64,9 @@ export class LeaseImage {
     this.#options = options
   }
 
-  /** The image's WORKDIR, once the image is mounted. */
-  get workdir(): string | undefined {
-    return this.#workdir
+  /** Set once the image is mounted. */
+  get folders(): ImageFolders | undefined {
+    return this.#folders
   }
 
   /**
@@ -123,7 +129,7 @@ export class LeaseImage {
     if (SandboxPaths.data in mounts.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...mounts })
-      this.#workdir = workdir
+      this.#folders = { workdir, home: layoutSettings.variables['HOME'] ?? layoutSettings.user.home }
       const settings = bypassesEntrypoint ? await this.#settingsForFunctionCall(layoutSettings) : layoutSettings
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       // A setup script may create the program.

@@ -7,6 +7,7 @@ import { outOfMemoryText } from '../../runtime/driver.ts'
 import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
+import type { ImageFolders } from './image.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseReports } from './reports.ts'
 
@@ -23,8 +24,7 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   privileged: Pick<Privileged, 'oomKills'>
   /** The largest output that is kept. */
   maxOutputBytes: () => number
-  /** The WORKDIR of the job's image. */
-  workdir?: () => string | undefined
+  imageFolders?: () => ImageFolders | undefined
   reports: LeaseReports
   /**
    * How long to retry on a full disk.
@@ -104,7 +104,7 @@ export class LeaseResults {
   }
 
   async #pack(withoutWork: string): Promise<Blob> {
-    const { ray, files, maxOutputBytes, reports, workdir } = this.#options
+    const { ray, files, maxOutputBytes, reports, imageFolders } = this.#options
     return await reports.timeStep('pack', async () => {
       let reportedMs = performance.now()
       const onBytes = (bytes: number): void => {
@@ -117,7 +117,7 @@ export class LeaseResults {
         maxBytes: maxOutputBytes(),
         withoutWork,
         onBytes,
-        workdir: workdir?.()
+        ...imageFolders?.()
       }
       return await files.keepOutput(await ray.packOutput(packOptions))
     })

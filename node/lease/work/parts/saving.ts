@@ -8,6 +8,7 @@ import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
+import type { ImageFolders } from './image.ts'
 import { withProgress } from './reports.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'
 
@@ -25,8 +26,7 @@ export interface LeaseSavingOptions
   ray: Pick<RayNode, 'startSaver'>
   /** The maximum size of one job's checkpoints. */
   maxBytes: number
-  /** The WORKDIR of the job's image. */
-  workdir: () => string | undefined
+  imageFolders: () => ImageFolders | undefined
   /** Called on the lead before the program starts, with a description of what was restored. */
   onRestored: (text: string) => void
   /** Called with a message about files that could not be saved or restored. */
@@ -148,7 +148,7 @@ export class LeaseSaving {
   }
 
   async #startSaver(): Promise<SandboxProcess> {
-    const { attempt, self, ray, info, maxBytes, ended, workdir } = this.#options
+    const { attempt, self, ray, info, maxBytes, ended, imageFolders } = this.#options
     ended.throwIfAborted()
     const { members = [], driver, sync } = info() ?? {}
     const saver = await ray.startSaver()
@@ -159,7 +159,7 @@ export class LeaseSaving {
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,
-      workdir: workdir() ?? '',
+      ...imageFolders(),
       ...(sync?.mode === 'local' && { resilient: true })
     }
     saver.stdin.write(`${JSON.stringify(settings)}\n`)
