@@ -14,6 +14,8 @@ export const Feature = {
   advance: 'advance',
   conda: 'conda',
   dev: 'dev',
+  /** No job needs it. Ray's libraries use the lead's files only if all members list it. */
+  leadFiles: 'lead-files',
   mpi: 'mpi',
   otherRay: 'other-ray',
   packing: 'packing',

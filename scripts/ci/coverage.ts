@@ -160,6 +160,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_debug': local('debug'),
   'node/python/_swarm_dev': local('dev'),
   'node/python/_swarm_ray': RAY_TESTS,
+  'node/python/_swarm_lead': [differential('ray-files')],
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_setup': local('setup'),

@@ -325,7 +325,8 @@ export class RayLease {
     // Variables that Ray's processes do not inherit reach workers through a runtime environment, which needs Ray's
     // runtime-env agent. Without such variables, the agent's start can be deferred.
     const defersEnvAgent = this.#usesManagedRay && isStartupSafeEnv(start.env ?? {})
-    const line = `${JSON.stringify({ ...message, token: start.token, env, defersEnvAgent, ...launcherDelaysFor(start) })}\n`
+    const { token, leadFiles } = start
+    const line = `${JSON.stringify({ ...message, token, leadFiles, env, defersEnvAgent, ...launcherDelaysFor(start) })}\n`
     launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
     using _ = this.#startTimer(start, 'Ray')
     try {

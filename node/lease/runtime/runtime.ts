@@ -6,6 +6,7 @@ import type { PythonEnvironment } from '../environment/python.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import type { SandboxParts } from '../sandbox/spec.ts'
+import type { StartMessage } from './ray/launcher.ts'
 
 /** What the leases of a node share. */
 export interface RayHost {
@@ -73,6 +74,7 @@ export interface StartOptions {
   workerAhead?: boolean
   /** Whether the prestarted worker imports Ray Data, if the job's environment has it. Default false. */
   importsDataAhead?: boolean
+  leadFiles?: StartMessage['leadFiles']
   /** Further labels, such as `{'swarm/region': 'eu'}`. */
   labels?: Record<string, string>
   /** The image to run Ray from. */

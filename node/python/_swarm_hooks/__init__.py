@@ -44,6 +44,7 @@ def _install() -> None:
     observe("ray._private.runtime_env.working_dir", lazy("_swarm_files.ray_copies", "install"))
     if "SWARM_IN_PROGRAM" in os.environ or "RAY_RAYLET_PID" in os.environ:
         require("ray.scripts.scripts", lazy("_swarm_ray.stop", "install"))
+        require("pyarrow.fs", lazy("_swarm_lead", "install"))
     try:
         if os.environ.get("SWARM_ROOT"):
             __import__("_swarm_hooks.searches")

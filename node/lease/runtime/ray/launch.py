@@ -275,6 +275,24 @@ def offer_dashboard(node, command, dashboard_port, constants):
     node.get_gcs_client().internal_kv_put(key, address, True, constants.KV_NAMESPACE_DASHBOARD)
 
 
+def offer_lead_files(host: str, port: int, is_lead: bool) -> None:
+    """Tells `_swarm_lead` where the lead's files are, and on the lead serves them from the first connection on."""
+    with open(f"{ROOT}/ray/.lead-files", "w") as file:
+        file.write("" if is_lead else f"{host}:{port}")
+    if not is_lead:
+        return
+    listener = socket.create_server(("0.0.0.0", port), backlog=socket.SOMAXCONN)
+
+    def serve() -> None:
+        select.select([listener], [], [])
+        sys.path.append(f"{ROOT}/swarm")
+        from _swarm_lead import server
+
+        server.accept_all(listener)
+
+    threading.Thread(target=serve, daemon=True).start()
+
+
 def wait_for_node_entry(services):
     """Makes Ray find a node's entry sooner. Its own function sleeps for 1 s in C++ between two tries, so it is called
     only once the entry exists. From then on drivers can connect, which `UP_FILE` tells them."""
@@ -392,6 +410,8 @@ def run_ray(messages):
     wrap_process_start(ray._private.services, log_monitor, *waits, message.get("defersEnvAgent", False))
     skip_servers(ray._private.node, message.get("dashboardPort"))
     os.environ.update(message.get("env", {}))
+    if lead := message.get("leadFiles"):
+        offer_lead_files(lead["host"], lead["port"], lead["isLead"])
     if message.get("givesWay"):
         os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     if "waitFor" in message:

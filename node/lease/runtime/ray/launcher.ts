@@ -35,6 +35,8 @@ export interface StartMessage {
   announce?: { host: string; port: number }
   /** For a head: the dashboard's port, used once the dashboard is requested. */
   dashboardPort?: number
+  /** Where the lead serves its files to Ray's libraries. By default, each member uses its own files. */
+  leadFiles?: { host: string; port: number; isLead: boolean } | undefined
 }
 
 /**

@@ -14,6 +14,8 @@ export const RayPort = {
   dashboard: 20008,
   rayClient: 20009,
   dashboardOnDemand: 20010,
+  /** The lead's launcher serves its files to Ray's libraries on the other members. */
+  leadFiles: 20011,
   /** Ports of workers and drivers. They end below the kernel's ephemeral ports, which begin at 32768. */
   firstWorker: 20100,
   lastWorker: 32000

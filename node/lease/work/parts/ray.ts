@@ -124,6 +124,7 @@ export class LeaseRay {
       elastic: isElastic,
       perNode: isPerNode,
       importsDataAhead,
+      leadFiles: this.#leadFiles(callerOptions.env),
       timeoutMs
     }
     const demand = { onDemand: this.isOnDemand, isAlone: network.members.length === 1 }
@@ -137,6 +138,14 @@ export class LeaseRay {
       this.#starting = false
     })
     await Promise.all([started, ...startParallelSteps()])
+  }
+
+  #leadFiles(env: StartOptions['env']): StartOptions['leadFiles'] {
+    const { self, network, info } = this.#options
+    const { mayUseLeadFiles = false, driver } = info() ?? {}
+    const lead = network.members.find(({ peer }) => peer === driver)
+    if (!mayUseLeadFiles || lead === undefined || env?.['SWARM_LEAD_FILES'] === '0') return undefined
+    return { host: lead.address, port: RayPort.leadFiles, isLead: driver === self }
   }
 
   /** Starts the deferred Ray node on this member. Resolves once it is running. */
