@@ -3709,6 +3709,8 @@ export interface Operations {
     answer: {
       url: string
       page: string
+      address: string
+      token: string
     }
   }
   /** Close the job's Ray dashboard */

@@ -15,6 +15,13 @@ export function checkHostAndOrigin(req: IncomingMessage, port: number, command: 
   return origin === undefined || origin === `http://${host}` ? undefined : 'cross-origin requests are refused'
 }
 
+/** Compares in constant time. */
+export function isSecret(value: string, secret: string): boolean {
+  const bytes = Buffer.from(value)
+  const expected = Buffer.from(secret)
+  return bytes.length === expected.length && timingSafeEqual(bytes, expected)
+}
+
 /** How many unused login URLs stay valid. The oldest expire first. */
 const MAX_KEYS = 16
 
@@ -43,11 +50,9 @@ export class BrowserAuth {
   }
 
   hasCookie(req: IncomingMessage, name: string): boolean {
-    const expected = Buffer.from(this.#secret)
     return (req.headers.cookie ?? '').split(';').some((part) => {
       const [key = '', value = ''] = part.trim().split('=')
-      const bytes = Buffer.from(value)
-      return key === name && bytes.length === expected.length && timingSafeEqual(bytes, expected)
+      return key === name && isSecret(value, this.#secret)
     })
   }
 }

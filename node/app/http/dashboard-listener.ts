@@ -1,18 +1,21 @@
 /**
  * A loopback reverse proxy for a job's web UI: its Ray dashboard or its notebook. Requests need the cookie that the
- * login URL sets, and a valid Host and Origin. The cookie keeps out other users of this machine, the Origin check other
- * websites, and the Host check DNS rebinding. The UI comes from an untrusted provider, so it may connect only to this
- * listener and cannot set cookies.
+ * login URL sets or the listener's token, and a valid Host and Origin. The secrets keep out other users of this machine,
+ * the Origin check other websites, and the Host check DNS rebinding. The UI comes from an untrusted provider, so it may
+ * connect only to this listener and cannot set cookies.
  */
+import { randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { DashboardTunnel } from '../../jobs/job.ts'
-import { checkHostAndOrigin, BrowserAuth } from '../dashboard/guard.ts'
+import { checkHostAndOrigin, BrowserAuth, isSecret } from '../dashboard/guard.ts'
 
 export interface DashboardListener {
   /** Returns a new single-use login URL. */
   newUrl: () => string
+  /** A bearer token for clients without cookies, such as `ray job submit`. It is never sent to the job. */
+  token: string
   close: () => Promise<void>
   /** Aborts when the listener is closed. */
   closed: AbortSignal
@@ -74,6 +77,9 @@ export async function listenForDashboard(
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
   const cookieName = `swarm-dashboard-${port}`
+  const token = randomBytes(32).toString('hex')
+  const isAuthorized = (req: IncomingMessage): boolean =>
+    auth.hasCookie(req, cookieName) || isSecret(req.headers.authorization ?? '', `Bearer ${token}`)
 
   const refuse = (res: ServerResponse, status: number, reason: string, headers: Record<string, string> = {}): void => {
     res.writeHead(status, { ...policy, ...headers, 'content-type': 'text/plain; charset=utf-8' }).end(`${reason}\n`)
@@ -92,7 +98,7 @@ export async function listenForDashboard(
         .writeHead(200, { ...headers, 'content-type': 'text/html; charset=utf-8' })
         .end('<!doctype html><title>Swarm</title><meta http-equiv="refresh" content="0;url=/">\n')
     }
-    if (!auth.hasCookie(req, cookieName))
+    if (!isAuthorized(req))
       return refuse(res, 401, `run \`${command}\` and open the URL that it prints; each one works once`)
     try {
       await forward(tunnel, policy, req, res)
@@ -108,12 +114,13 @@ export async function listenForDashboard(
 
   server.on('upgrade', (req, socket, head) => {
     socket.on('error', () => {})
-    if (checkHostAndOrigin(req, port, command) !== undefined || !auth.hasCookie(req, cookieName))
+    if (checkHostAndOrigin(req, port, command) !== undefined || !isAuthorized(req))
       return void socket.end('HTTP/1.1 403 Forbidden\r\n\r\n')
     upgrade(tunnel, req, socket, head).catch(() => socket.destroy())
   })
 
   return {
+    token,
     closed: ended.signal,
     newUrl: () => `http://127.0.0.1:${port}${auth.newPath()}`,
     async close() {

@@ -124,6 +124,21 @@ test('with the cookie the page is shown; Ray gets its token and none of the brow
   t.is(seen[0]?.headers.cookie, undefined)
 })
 
+test("the listener's token replaces the cookie, but not the Host and Origin checks, and never reaches Ray", async (t) => {
+  const { ask, listener, url, seen } = await setUp(t)
+  const authorization = `Bearer ${listener.token}`
+  const other = await setUp(t)
+  for (const wrong of ['', 'ray-token', other.listener.token])
+    t.is((await ask('/', { authorization: `Bearer ${wrong}` })).status, 401)
+  t.is((await ask('/', { authorization, host: `evil.example:${url.port}` })).status, 403)
+  t.is((await ask('/', { authorization, origin: 'http://evil.example' })).status, 403)
+  t.is((await ask('/api/jobs/', { authorization }, 'POST')).status, 200)
+  t.deepEqual(
+    seen.map(({ headers }) => headers.authorization),
+    ['Bearer ray-token']
+  )
+})
+
 test('requests with another Host (DNS rebinding) or Origin (another page) are refused even with the cookie', async (t) => {
   const { ask, logIn, url, seen } = await setUp(t)
   const cookie = await logIn()

@@ -17,8 +17,8 @@ export interface PageAddress {
 
 /** Opens and closes dashboards. A dashboard closes by itself when its job ends. */
 export interface Dashboards {
-  /** Returns a new single-use login URL on each call. */
-  open: (job: JobId) => Promise<PageAddress>
+  /** Returns a new single-use login URL on each call, and the address and bearer token for API clients. */
+  open: (job: JobId) => Promise<PageAddress & { address: string; token: string }>
   close: (job: JobId) => Promise<void>
   closeAll: () => Promise<void>
 }
@@ -45,8 +45,9 @@ export function createDashboards(
       const listener = listeners.get(job) ?? start(job)
       listeners.set(job, listener)
       try {
-        const url = (await listener).newUrl()
-        return { url, page: url.replace('127.0.0.1', `${job}.localhost`) }
+        const { newUrl, token } = await listener
+        const url = newUrl()
+        return { url, page: url.replace('127.0.0.1', `${job}.localhost`), address: new URL(url).origin, token }
       } catch (error) {
         listeners.delete(job)
         throw error

@@ -291,7 +291,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       JobSchema
     ],
     'POST /v1/jobs/:job/result': ["Get a job's result", ResultSchema],
-    'POST /v1/jobs/:job/dashboard': ["Serve the job's Ray dashboard on loopback", jobs.DashboardSchema],
+    'POST /v1/jobs/:job/dashboard': ["Serve the job's Ray dashboard on loopback", jobs.RayDashboardSchema],
     'DELETE /v1/jobs/:job/dashboard': ["Close the job's Ray dashboard", acknowledgement('closed')],
     'POST /v1/jobs/:job/forward': [
       'Forward local ports to a running job while the request stays open. Status updates are streamed as ' +

@@ -290,6 +290,8 @@ export const ConfirmSchema = z.object({
 /** `provider` is a member's name or peer id. */
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })
+/** `address` and `token` are for Ray's clients, such as `ray job submit`. */
+export const RayDashboardSchema = DashboardSchema.extend({ address: z.string(), token: z.string() })
 
 /** Local ports to forward into a job. `local` defaults to the job's port number, and 0 picks any free port. */
 export const ForwardSchema = z.object({

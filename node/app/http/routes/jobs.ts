@@ -157,7 +157,10 @@ export function jobRoutes(context: ApiContext) {
       )
     })
     .post('/:job/dashboard', job, async (c) => c.json(await dashboards.open(c.req.valid('param').job)))
-    .post('/:job/notebook', job, async (c) => c.json(await notebooks.open(c.req.valid('param').job)))
+    .post('/:job/notebook', job, async (c) => {
+      const { url, page } = await notebooks.open(c.req.valid('param').job)
+      return c.json({ url, page })
+    })
     .delete('/:job/dashboard', job, async (c) => {
       await dashboards.close(c.req.valid('param').job)
       return c.json({ closed: true })
