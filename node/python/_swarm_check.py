@@ -48,9 +48,9 @@ def header(package: Distribution, name: str) -> str:
 class JobPython:
     """The interpreter that the program gets, and its packages."""
 
-    def __init__(self) -> None:
+    def __init__(self, command: Iterable[str] = ("python",)) -> None:
         env = {name: value for name, value in os.environ.items() if name != "SWARM_IN_PROGRAM"}
-        output = subprocess.check_output(["python", "-c", PROBE], env=env, cwd="/", encoding="utf8", errors="replace")
+        output = subprocess.check_output([*command, "-c", PROBE], env=env, cwd="/", encoding="utf8", errors="replace")
         numbers, path = output.splitlines()[-2:]
         self.version = ".".join(map(str, json.loads(numbers)))
         self.path = [each for each in path.split("\0") if each]

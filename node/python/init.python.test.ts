@@ -53,6 +53,16 @@ test('a program that asks for GPUs ends if the job has none, because its tasks w
   t.regex(await run(program), /^init None .*\nshutdown\nray\.init\(num_gpus=1\) asks for GPUs.*`--gpus`/)
 })
 
+test("modules and the runtime environment of a job_config survive Ray's merge with the job's config", async (t) => {
+  const ray = 'cluster_resources = dict\ndef init(address, runtime_env, **_): return runtime_env'
+  const program = `import json, os, ray, types
+os.environ["RAY_JOB_CONFIG_JSON_ENV_VAR"] = "{}"
+wanted = {"py_modules": [json, types, "a/path"]}
+for settings in ({"runtime_env": wanted}, {"job_config": types.SimpleNamespace(runtime_env=wanted)}):
+    print(*map(os.path.basename, ray.init(**settings)["py_modules"]))`
+  t.is(await run(program, ray), 'json types.py path\njson types.py path')
+})
+
 test('an address of this machine without a cluster leads to the job', async (t) => {
   for (const address of ['127.0.0.1:1', 'ray://localhost:1', '[::1]:1'])
     t.is(

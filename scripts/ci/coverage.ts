@@ -25,7 +25,10 @@ const ENGINE_TESTS = [
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
 const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
-const RAY_TESTS = local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world')
+const RAY_TESTS = [
+  ...local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world'),
+  'testnet/guarantees/runtime-env.system.test.ts'
+]
 
 /** Maps a directory or file to the tests (or test directories) that cover it, in addition to the tests inside it. */
 export const COVERAGE: Readonly<Record<string, string[]>> = {

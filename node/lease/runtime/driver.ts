@@ -168,6 +168,8 @@ export function driverSpec(
   const hasCluster = options.withoutCluster !== true
   const cluster = {
     ...(Object.keys(config).length === 0 ? {} : { RAY_JOB_CONFIG_JSON_ENV_VAR: JSON.stringify(config) }),
+    // Otherwise `ray.init` refuses a `runtime_env` that sets one of the job's variables.
+    ...('runtime_env' in config ? { RAY_OVERRIDE_JOB_RUNTIME_ENV: '1' } : {}),
     RAY_ADDRESS: hostPort(options.headAddress, RayPort.gcs),
     RAY_AUTH_MODE: 'token',
     RAY_AUTH_TOKEN_PATH: root + SandboxPaths.token

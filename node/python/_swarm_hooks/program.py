@@ -24,6 +24,8 @@ def install() -> None:
     require("ray", _replace_init)
     if "SWARM_RAY_CPUS" in env:
         observe("ray._private.utils", lazy("_swarm_ray.init", "count_leased_cpus"))
+    # For the dashboard of a cluster that the program starts.
+    observe("ray.dashboard.modules.usage_stats.usage_stats_head", lazy("_swarm_ray.usage_stats", "disable"))
     for name in RAY_CLIENTS:
         require(name, _wait_for_ray)
     if has_mpi or is_per_node:

@@ -12,6 +12,7 @@ import subprocess
 import threading
 import time
 
+from _swarm_ray.nodes import answers
 from _swarm_root import ROOT
 
 # Ray would start a dashboard with most parts switched off. Without these two arguments it has them all.
@@ -20,6 +21,11 @@ REMOVED = ("--modules-to-load=UsageStatsHead", "--disable-frontend")
 WANTED_FILE = f"{ROOT}/ray/dashboard-wanted"
 # Ray's agents send events here. They are for people who look at the dashboard, so they do not start it.
 EVENTS = b"POST /report_events "
+SUBMISSION = b"POST /api/jobs/ "
+IP_FLAG = "--node-ip-address="
+# As in `node/lease/runtime/ray/ports.ts`.
+AGENT_PORT = 20006
+WITHOUT_USAGE_STATS = os.path.join(os.path.dirname(__file__), "usage_stats.py")
 LOOPBACK = "127.0.0.1"
 CONNECT_EVERY_S = 0.05
 START_TIMEOUT_S = 180
@@ -34,7 +40,8 @@ class Dashboard:
     def __init__(self, command, port, read_log):
         """`command` is Ray's own, `port` is where the dashboard listens, and `read_log` returns its last lines."""
         own = {"--host": "0.0.0.0", "--port": str(port)}
-        self._command = [replace(part, own) for part in command if part not in REMOVED]
+        self._command = [word for part in command if part not in REMOVED for word in replace(part, own)]
+        self._agent = next(((part.partition("=")[2], AGENT_PORT) for part in command if part.startswith(IP_FLAG)), None)
         self._port = port
         self._read_log = read_log
         self._lock = threading.Lock()
@@ -56,10 +63,18 @@ class Dashboard:
             time.sleep(CONNECT_EVERY_S)
         raise OSError("\n".join(["Ray's dashboard did not start. It needs 350 MB of the head's memory.", *self._read_log()]))
 
+    def wait_for_agent(self) -> None:
+        """The head's agent runs submitted jobs. It starts with the dashboard, which would wait only 10 s for it."""
+        deadline = time.monotonic() + START_TIMEOUT_S
+        while self._agent and not answers(*self._agent, 1) and time.monotonic() < deadline:
+            time.sleep(CONNECT_EVERY_S)
+
 
 def replace(part, values):
+    if part.endswith("/dashboard.py"):
+        return [WITHOUT_USAGE_STATS, part]
     name = part.partition("=")[0]
-    return f"{name}={values[name]}" if name in values else part
+    return [f"{name}={values[name]}" if name in values else part]
 
 
 def accept_all(server, dashboard):
@@ -81,6 +96,8 @@ def serve(client, dashboard):
         except OSError as error:
             return answer(client, "502 Bad Gateway", str(error))
         with upstream:
+            if first.startswith(SUBMISSION):
+                dashboard.wait_for_agent()
             upstream.sendall(first)
             back = threading.Thread(target=copy, args=(upstream, client), daemon=True)
             back.start()

@@ -1,4 +1,4 @@
-"""Delays the start of Ray's agent for runtime environments until it is needed.
+"""Delays the start of Ray's agent for runtime environments until it is needed, and gives it Swarm's plugin.
 
 `python -I -S env_agent.py COMMAND...` runs the agent's command when the raylet connects to its port. The raylet loses
 that connection, and tries again. Most jobs have no runtime environment, and the agent would import Ray on every member
@@ -20,6 +20,7 @@ LOOK_EVERY_S = 0.25
 # The dashboard asks every member's agent, and does not try again. A short job is over by then.
 MAX_WAIT_S = 30
 NICENESS = 10
+PLUGINS_VARIABLE = "RAY_RUNTIME_ENV_PLUGINS"
 
 
 def wait_until_wanted(port: int) -> bool:
@@ -32,7 +33,16 @@ def wait_until_wanted(port: int) -> bool:
     return False
 
 
-def main(command: list[str]) -> None:
+def add_plugin() -> None:
+    """Runs in Ray's own processes. Only an agent that can import the plugin may get the variable: any other would exit."""
+    if any(arg.startswith("--runtime-env-dir") for arg in sys.argv):
+        import json
+
+        plugins = json.loads(os.environ.get(PLUGINS_VARIABLE) or "[]")
+        os.environ[PLUGINS_VARIABLE] = json.dumps([*plugins, {"class": "_swarm_ray.env_plugin.JobPackages"}])
+
+
+def main(command: "list[str]") -> None:
     port = next(arg for arg in command if arg.startswith(PORT_FLAG)).removeprefix(PORT_FLAG)
     if not wait_until_wanted(int(port)):
         os.nice(NICENESS)

@@ -6,6 +6,7 @@ With the arguments of such a program, Ray would refuse to connect, or would look
 import functools
 import os
 import sys
+from types import ModuleType
 from typing import Any
 
 from _swarm_ray import start
@@ -24,6 +25,8 @@ def in_job(ray):
 
     @functools.wraps(original)
     def init(address=None, **settings):
+        if "RAY_JOB_CONFIG_JSON_ENV_VAR" in os.environ:
+            _prepare_for_merge(settings)
         if "RAY_ADDRESS" not in os.environ:
             return original(address, **settings)
         start.wait_if_early(settings)
@@ -45,6 +48,27 @@ def in_job(ray):
 def count_leased_cpus(utils: Any) -> None:
     """For a cluster that the program starts. Ray would start a worker for each core of the provider."""
     utils.get_num_cpus = lambda *_, **__: int(os.environ["SWARM_RAY_CPUS"])
+
+
+def _prepare_for_merge(settings: "dict[str, Any]") -> None:
+    """Ray merges `runtime_env` with the job config of `driver.ts`. That step cannot copy modules, and drops the runtime
+    environment of a `job_config`."""
+    runtime_env = settings.get("runtime_env") or getattr(settings.get("job_config"), "runtime_env", None)
+    if not runtime_env or not isinstance(runtime_env, dict):
+        return
+    if isinstance(modules := runtime_env.get("py_modules"), list):
+        runtime_env = {**runtime_env, "py_modules": [_path_of(each) for each in modules]}
+    settings["runtime_env"] = runtime_env
+
+
+def _path_of(module: object) -> object:
+    if not isinstance(module, ModuleType):
+        return module
+    # A namespace package lists a directory once for each time that its parent is on the module path.
+    paths = set(getattr(module, "__path__", None) or [module.__file__])
+    if len(paths) > 1:
+        raise ValueError(f"py_modules cannot take {module.__name__}, which has several directories: pass the path of one")
+    return paths.pop()
 
 
 def _find_cluster(address):

@@ -11,6 +11,8 @@ from typing import Any
 
 from _swarm_root import ROOT, localized, placed
 
+from _swarm_ray.env_agent import add_plugin
+
 
 def install(context: Any) -> None:
     deserialize = context.RuntimeEnvContext.deserialize
@@ -25,6 +27,7 @@ def install(context: Any) -> None:
 
     context.RuntimeEnvContext.deserialize = staticmethod(with_own_paths)
     sys.path_hooks.insert(0, _finder)
+    add_plugin()
 
 
 def spill_here(external_storage: Any) -> None:
