@@ -12,11 +12,11 @@ from string import Template
 from typing import Any
 from urllib.parse import urlsplit
 
-from _swarm_check import Check, Demand, JobPython
-from _swarm_root import localized
 from packaging.requirements import InvalidRequirement, Requirement
 
+from _swarm_check import Check, Demand, JobPython
 from _swarm_ray.nodes import answers
+from _swarm_root import localized
 
 INCLUDE = re.compile(r"(-r|--requirement|-c|--constraint)[\s=]*(?!.*://)(.+)")
 # Options that say only where and how packages are found.
@@ -79,7 +79,7 @@ def _compare(lines: list[tuple[str, bool]], check: Check) -> tuple[list[str], li
         try:
             requirement = Requirement(line)
         except InvalidRequirement:
-            unknown += [] if NEUTRAL.match(line) else [line]
+            unknown += [] if NEUTRAL.match(line) else [re.sub(r"^(-e|--editable)[\s=]*", "", line)]
             continue
         if not check.python.applies(requirement):
             continue

@@ -5,6 +5,7 @@ Every runtime environment passes through that agent, whether it is a driver's, a
 
 from __future__ import annotations
 
+from subprocess import CalledProcessError
 from typing import Any
 
 from ray._private.runtime_env.plugin import RuntimeEnvPlugin
@@ -26,10 +27,11 @@ class JobPackages(RuntimeEnvPlugin):  # type: ignore[misc]
     async def create(self, uri: object, runtime_env: dict[str, Any], context: object, logger: Any) -> int:
         try:
             from _swarm_ray.env_packages import needs_installer
-        except ImportError:
-            logger.exception("Swarm cannot check packages with this Python")
-            return 0
-        for installer in INSTALLERS:
-            if isinstance(runtime_env.get(installer), dict) and not needs_installer(installer, runtime_env):
-                del runtime_env[installer]
+
+            for installer in INSTALLERS:
+                if isinstance(runtime_env.get(installer), dict) and not needs_installer(installer, runtime_env):
+                    del runtime_env[installer]
+        except (ImportError, OSError, ValueError, CalledProcessError):
+            # An old Python, or a file that only the installer can judge.
+            logger.exception("Swarm cannot check the job's packages, so Ray installs them")
         return 0

@@ -9,9 +9,8 @@ import shlex
 import sys
 from typing import Any
 
-from _swarm_root import ROOT, localized, placed
-
 from _swarm_ray.env_agent import add_plugin
+from _swarm_root import ROOT, localized, placed
 
 
 def install(context: Any) -> None:
