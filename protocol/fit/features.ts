@@ -14,7 +14,7 @@ export const Feature = {
   advance: 'advance',
   conda: 'conda',
   dev: 'dev',
-  /** No job needs it. Ray's libraries use the lead's files only if all members list it. */
+  /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
   leadFiles: 'lead-files',
   mpi: 'mpi',
   otherRay: 'other-ray',

@@ -42,8 +42,16 @@ const CHUNK_BYTES = 1 << 20
 const STALL_MS = 60_000
 const PACK_MS = 30 * 60_000
 
+/** Further directories with results. */
+export interface ResultFolders {
+  /** The WORKDIR of the job's image. */
+  workdir?: string | undefined
+  /** Where `ray_results` lies, if the job or its image has another home directory than the sandbox. */
+  home?: string | undefined
+}
+
 /** What a member packs. */
-export interface PackOutputOptions {
+export interface PackOutputOptions extends ResultFolders {
   /** Host path of the archive. It must not exist. */
   file: string
   /**
@@ -56,10 +64,6 @@ export interface PackOutputOptions {
    * the result.
    */
   withoutWork?: string
-  /** The WORKDIR of the job's image, whose changes are packed too. */
-  workdir?: string | undefined
-  /** The home directory in the job's image, whose `ray_results` is packed too. */
-  home?: string | undefined
   /** Called with the number of bytes that were packed so far. */
   onBytes?: ((bytes: number) => void) | undefined
 }

@@ -37,6 +37,7 @@ import { LeaseRay } from './parts/ray.ts'
 import { RayDemand } from './ray-demand.ts'
 import { HOLD_END_MS, LeaseReports } from './parts/reports.ts'
 import { LeaseResults } from './parts/results.ts'
+import type { ResultFolders } from '../runtime/pack-output.ts'
 import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
@@ -89,9 +90,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onPairs: publishPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
+  const resultFolders = (): ResultFolders => ({ ...image.folders, ...(program.home && { home: program.home }) })
   const saving = new LeaseSaving({
     ...context,
-    imageFolders: () => image.folders,
+    resultFolders,
     maxBytes: options.saved?.maxBytes ?? 0,
     onRestored: (text) => files.notes.push(`swarm: ${text}`),
     onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
@@ -247,7 +249,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       ...context,
       files,
       reports,
-      imageFolders: () => image.folders,
+      resultFolders,
       maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
     }),
     usage: new LeaseUsage({

@@ -45,6 +45,7 @@ def _install() -> None:
     if "SWARM_IN_PROGRAM" in os.environ or "RAY_RAYLET_PID" in os.environ:
         require("ray.scripts.scripts", lazy("_swarm_ray.stop", "install"))
         require("pyarrow.fs", lazy("_swarm_lead", "install"))
+        require("ray.train", lazy("_swarm_lead", "install_train"))
     try:
         if os.environ.get("SWARM_ROOT"):
             __import__("_swarm_hooks.searches")

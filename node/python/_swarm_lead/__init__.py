@@ -31,6 +31,14 @@ def install(fs: Any) -> None:
         copyreg.pickle(fs.LocalFileSystem, lambda local: local.__reduce__() if _address() != "" else reduce_as_lead(local, local))
 
 
+def install_train(train: Any) -> None:
+    """The import hook for `ray.train`."""
+    if _address():
+        from _swarm_lead import member
+
+        member.adapt_checkpoint(train.Checkpoint)
+
+
 def reduce_as_lead(files: Any, local: Any) -> Any:
     """Pickles `files` as `getattr(pyarrow.fs, ATTRIBUTE, local)`, which names neither Swarm's modules nor an address.
 

@@ -58,7 +58,7 @@ class Client:
 
 class Reader(io.RawIOBase):
     def __init__(self, client: Client, path: str, inode: int, size: int) -> None:
-        self._client, self._path, self._inode, self._size = client, path, inode, size
+        self._client, self._path, self._inode, self.size = client, path, inode, size
         self._at = 0
 
     def readable(self) -> bool:
@@ -68,11 +68,11 @@ class Reader(io.RawIOBase):
         return True
 
     def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
-        self._at = offset + (0, self._at, self._size)[whence]
+        self._at = offset + (0, self._at, self.size)[whence]
         return self._at
 
     def readinto(self, buffer: Any) -> int:
-        wanted, count = min(len(buffer), self._size - self._at), 0
+        wanted, count = min(len(buffer), self.size - self._at), 0
         if wanted <= 0:
             return 0
         with self._client.request("read", self._path, self._inode, self._at, wanted) as connection:

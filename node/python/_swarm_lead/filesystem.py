@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import functools
 import io
 import os
+import re
 import shutil
-import sys
 from pathlib import PurePath
 from typing import Any
 
@@ -15,6 +16,7 @@ import pyarrow
 from pyarrow import fs
 
 from _swarm_lead.client import Client, Reader, Writer
+from _swarm_lead.own_files import is_common, is_unchanged_upload, is_within, warn_once, written_ns
 from _swarm_lead.wire import BLOCK_BYTES, digest
 from _swarm_root import ROOT
 
@@ -23,11 +25,12 @@ _STREAM_BUFFER_BYTES = 8 * BLOCK_BYTES
 # Ray Train and Tune put this file into each experiment, and check that their workers see it.
 _EXPERIMENT_MARKER = ".validate_storage_marker"
 _OUTPUT = f"{ROOT}/ray/output"
+_RAY_COPY = re.compile(r".*/runtime_resources/working_dir_files/[^/]+")
 _local = fs.LocalFileSystem()
 
 
 class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
-    """A path that the lead does not have is looked up on this member, where a task may have written it with `open`."""
+    """Also shows what tasks have written on this member with `open`. As on one machine, the last write wins."""
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -35,22 +38,24 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
     def on_lead(self, path: str) -> str:
         return _with_root(path, ROOT, self._leads_root)
 
-    def _on_member(self, path: str) -> str:
+    def on_member(self, path: str) -> str:
         return _with_root(path, self._leads_root, ROOT)
 
     @functools.cached_property
     def _leads_root(self) -> str:
         return self._client.call("root")
 
-    def is_common(self, path: str) -> bool:
-        """Whether all members have the same files there, as they do for datasets."""
-        own = self._on_member(path)
-        return is_within(own, f"{ROOT}/data") or is_within(os.path.realpath(own), os.path.realpath(f"{ROOT}/data"))
+    def is_on_lead(self, path: str) -> bool:
+        return self._client.call("info", [self.on_lead(path)]) != [None]
 
     def writes_locally(self, path: str) -> bool:
-        """Each member has its own `$SWARM_OUTPUT`. But an experiment is whole only in one place."""
-        if not is_within(self._on_member(path), _OUTPUT):
-            return self.is_common(path)
+        own = self.on_member(path)
+        # The lead returns files only from those copies of a `working_dir` that Ray has unpacked there.
+        if copy := _RAY_COPY.match(own):
+            return not self.is_on_lead(copy[0])
+        if not is_within(own, _OUTPUT):
+            return is_common(own)
+        # Each member has its own $SWARM_OUTPUT, but an experiment is whole only in one place.
         target = PurePath(self.on_lead(path))
         markers = [str(folder / _EXPERIMENT_MARKER) for folder in (target, *target.parents)]
         return target.name != _EXPERIMENT_MARKER and not any(self._client.call("info", markers))
@@ -62,39 +67,70 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
         return _local.normalize_path(path)
 
     def get_file_info(self, paths: list[str]) -> list[Any]:
-        asked = [path for path in paths if not self.is_common(path)]
+        asked = [path for path in paths if not is_common(self.on_member(path))]
         found = dict(zip(asked, self._client.call("info", list(map(self.on_lead, asked))))) if asked else {}
-        return [
-            _file_info(path, *found[path]) if found.get(path) else _renamed(_local.get_file_info(self._on_member(path)), path)
-            for path in paths
-        ]
+        return [self._visible(path, found[path]) if path in found else self._own_info(path) for path in paths]
+
+    def _visible(self, path: str, leads: tuple[bool, int, int] | None) -> Any:
+        own = self.on_member(path)
+        if leads is None:
+            # The program has deleted such an upload on the lead.
+            return fs.FileInfo(path, fs.FileType.NotFound) if is_unchanged_upload(own) else self._own_info(path)
+        is_folder, size, mtime_ns = leads
+        if is_folder:
+            return fs.FileInfo(path, fs.FileType.Directory, mtime_ns=mtime_ns)
+        if written_ns(own) > mtime_ns:
+            return self._own_info(path)
+        return fs.FileInfo(path, fs.FileType.File, size=size, mtime_ns=mtime_ns)
+
+    def _own_info(self, path: str) -> Any:
+        return _renamed(_local.get_file_info(self.on_member(path)), path)
 
     def get_file_info_selector(self, selector: Any) -> list[Any]:
-        folder = selector.base_dir
-        if not self.is_common(folder):
+        folder, own = selector.base_dir, self.on_member(selector.base_dir)
+        infos = _local.get_file_info(fs.FileSelector(own, True, selector.recursive))
+        owns = {os.path.join(folder, info.path[len(own) :].lstrip("/")): info for info in infos}
+        if not is_common(own):
             with contextlib.suppress(FileNotFoundError):
                 listed = self._client.call("list", self.on_lead(folder), selector.recursive)
-                return [_file_info(os.path.join(folder, name), *info) for name, info in listed]
-        own = self._on_member(folder)
-        infos = _local.get_file_info(fs.FileSelector(own, selector.allow_not_found, selector.recursive))
-        return [_renamed(info, os.path.join(folder, os.path.relpath(info.path, own))) for info in infos]
+                leads = {os.path.join(folder, name): info for name, info in listed}
+                added = [_renamed(info, path) for path, info in owns.items() if path not in leads and written_ns(info.path)]
+                if any(info.is_file for info in added):
+                    _warn_of_difference(folder)
+                return [self._visible(path, info) for path, info in leads.items()] + added
+            owns = {path: info for path, info in owns.items() if not is_unchanged_upload(info.path)}
+        if not owns and not selector.allow_not_found and self.get_file_info([folder])[0].type == fs.FileType.NotFound:
+            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), folder)
+        return [_renamed(info, path) for path, info in owns.items()]
 
     def open_input_file(self, path: str, buffer_bytes: int = BLOCK_BYTES) -> Any:
-        own = self._on_member(path)
-        if not self.is_common(path):
-            own_size = os.path.getsize(own) if os.path.isfile(own) else None
-            with contextlib.suppress(FileNotFoundError):
-                inode, size, leads_digest = self._client.call("open", self.on_lead(path), own_size)
-                if leads_digest is None or leads_digest != digest(own):
-                    reader = Reader(self._client, self.on_lead(path), inode, size)
-                    return pyarrow.PythonFile(io.BufferedReader(reader, min(buffer_bytes, size + 1)), mode="r")
-        return _local.open_input_file(own)
+        own = self.on_member(path)
+        reader = None if is_common(own) else self._open_on_lead(path, own)
+        if reader is None:
+            return _local.open_input_file(own)
+        return pyarrow.PythonFile(io.BufferedReader(reader, min(buffer_bytes, reader.size + 1)), mode="r")
+
+    def _open_on_lead(self, path: str, own: str) -> Reader | None:
+        """None if this member's file is the one to read."""
+        own_size = os.path.getsize(own) if os.path.isfile(own) else None
+        try:
+            inode, size, mtime_ns, leads_digest = self._client.call("open", self.on_lead(path), own_size)
+        except FileNotFoundError:
+            if is_unchanged_upload(own):
+                raise
+            return None
+        if leads_digest is not None and leads_digest == digest(own):
+            return None
+        if written_ns(own) > mtime_ns:
+            _warn_of_difference(path)
+            return None
+        return Reader(self._client, self.on_lead(path), inode, size)
 
     def open_input_stream(self, path: str) -> Any:
         return self.open_input_file(path, _STREAM_BUFFER_BYTES)
 
     def open_output_stream(self, path: str, metadata: object, appends: bool = False) -> Any:
-        own = self._on_member(path)
+        own = self.on_member(path)
         if not self.writes_locally(path):
             writer = Writer(self._client, self.on_lead(path), appends, os.path.isdir(os.path.dirname(own)))
             return pyarrow.PythonFile(io.BufferedWriter(writer), mode="w")
@@ -109,7 +145,7 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
 
     def create_dir(self, path: str, recursive: bool) -> None:
         if self.writes_locally(path):
-            _local.create_dir(self._on_member(path), recursive=recursive)
+            _local.create_dir(self.on_member(path), recursive=recursive)
         else:
             self._client.call("create_dir", self.on_lead(path), recursive)
 
@@ -120,7 +156,7 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
         try:
             self._change("delete_dir_contents", path)
         except FileNotFoundError:
-            if not missing_dir_ok:
+            if not missing_dir_ok and not self.is_on_lead(path):
                 raise
 
     def delete_root_dir_contents(self) -> None:
@@ -141,17 +177,11 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
         if not self.writes_locally(paths[0]):
             with contextlib.suppress(FileNotFoundError):
                 return self._client.call(operation, *map(self.on_lead, paths))
-        return getattr(_local, operation)(*map(self._on_member, paths))
+        return getattr(_local, operation)(*map(self.on_member, paths))
 
 
-def is_within(path: str, folder: str) -> bool:
-    return f"{path}/".startswith(f"{folder}/")
-
-
-def warn_once(topic: str, text: str) -> None:
-    """Once for all workers of this member."""
-    with contextlib.suppress(FileExistsError), open(f"{ROOT}/ray/.warned-{topic}", "x"):
-        print(f"swarm: {text}", file=sys.stderr, flush=True)
+def _warn_of_difference(path: str) -> None:
+    warn_once("differs", f"{path} differs between providers, since a task wrote there without Ray. See --shared.")
 
 
 def _with_root(path: str, old: str, new: str) -> str:
@@ -159,11 +189,6 @@ def _with_root(path: str, old: str, new: str) -> str:
     path = os.path.abspath(path)
     folders = [old] if old else ["/work", "/ray", "/data"]
     return new + path[len(old) :] if any(is_within(path, folder) for folder in folders) else path
-
-
-def _file_info(path: str, is_folder: bool, size: int, mtime_ns: int) -> Any:
-    kind = fs.FileType.Directory if is_folder else fs.FileType.File
-    return fs.FileInfo(path, kind, size=None if is_folder else size, mtime_ns=mtime_ns)
 
 
 def _renamed(info: Any, path: str) -> Any:

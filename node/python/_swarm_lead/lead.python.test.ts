@@ -106,6 +106,30 @@ for path in "work/equal", "work/changed", "data/set", "work/own":
   t.deepEqual(await linesOf(t, program), ['same local', 'new remote', 'old local', 'own local'])
 })
 
+test('a member sees what its tasks wrote last, and no upload that the lead has deleted', async (t) => {
+  const program = `
+sys.stderr = sys.stdout
+for folder in LEAD / "work", MEMBER / "work", MEMBER / "sent":
+    for name in "deleted", "rewritten":
+        write(folder / "in" / name, "uploaded")
+        os.utime(folder / "in" / name, (1, 1))
+(LEAD / "work/in/deleted").unlink()
+for name in "added", "rewritten", "replaced":
+    write(MEMBER / "work/in" / name, "task")
+put("in/replaced", b"ray")
+for info in sorted(files.get_file_info(fs.FileSelector("in")), key=lambda info: info.path):
+    print(info.path, info.size, files.open_input_file(info.path).read().decode())
+print(files.get_file_info("in/deleted").type.name, failure(lambda: files.open_input_file("in/deleted")) is not None)
+`
+  t.deepEqual(await linesOf(t, program), [
+    'swarm: in differs between providers, since a task wrote there without Ray. See --shared.',
+    'in/added 4 task',
+    'in/replaced 3 ray',
+    'in/rewritten 4 task',
+    'NotFound True'
+  ])
+})
+
 test('writes to $SWARM_OUTPUT stay on the member, except in an experiment', async (t) => {
   const program = `
 write(LEAD / "ray/output/run/.validate_storage_marker", "")

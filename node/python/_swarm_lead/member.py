@@ -13,10 +13,12 @@ from pyarrow import fs
 
 from _swarm_lead import ATTRIBUTE, reduce_as_lead
 from _swarm_lead.client import Client
-from _swarm_lead.filesystem import LeadHandler, is_within, warn_once
+from _swarm_lead.filesystem import LeadHandler
+from _swarm_lead.own_files import is_within, warn_once
 
-# Not RLlib, which mixes pyarrow with plain files. Its checkpoints reach the lead through Tune.
-_LIBRARIES = ("ray.air.", "ray.data.", "ray.train.", "ray.tune.")
+_LIBRARIES = ("ray.air.", "ray.data.", "ray.rllib.", "ray.train.", "ray.tune.")
+# A task mixes these with `open`, so they use the lead only to load what it alone has.
+_CHECKPOINTS = ("ray.rllib.", "ray.train._checkpoint")
 
 
 def install(address: str) -> None:
@@ -32,6 +34,23 @@ def install(address: str) -> None:
     fs.copy_files = _with_write_errors(fs.copy_files, client, handler)
     fs._resolve_filesystem_and_path = _resolving_to(lead, fs._resolve_filesystem_and_path)
     fs.FileSystem = _with_from_uri(fs.FileSystem, _resolving_to(lead, fs.FileSystem.from_uri))
+
+
+def adapt_checkpoint(checkpoint: Any) -> None:
+    """Programs pass the path of an earlier checkpoint to their trials."""
+    original = checkpoint.from_directory.__func__
+
+    @functools.wraps(original)
+    def from_directory(cls: Any, path: Any) -> Any:
+        return cls(path, filesystem=getattr(fs, ATTRIBUTE)) if _is_only_on_lead(path) else original(cls, path)
+
+    checkpoint.from_directory = classmethod(from_directory)
+
+
+def _is_only_on_lead(path: str) -> bool:
+    handler = getattr(fs, ATTRIBUTE).handler
+    # Without a mount namespace, this member may see that the lead's root exists, but cannot read there.
+    return not os.path.exists(handler.on_member(path)) and handler.is_on_lead(path)
 
 
 def _with_write_errors(copy_files: Callable[..., None], client: Client, handler: LeadHandler) -> Callable[..., None]:
@@ -59,10 +78,10 @@ def _resolving_to(lead: Any, resolve: Callable[..., tuple[Any, str]]) -> Callabl
         caller = sys._getframe(1).f_globals.get("__name__", "")
         if not caller.startswith(_LIBRARIES) or not (files is lead or isinstance(files, fs.LocalFileSystem)):
             return files, path
-        # `Checkpoint(path)` of files that the task has just written.
-        if caller == "ray.train._checkpoint" and os.path.exists(path):
+        if caller.startswith(_CHECKPOINTS) and not _is_only_on_lead(path):
             return files, path
-        if os.path.isdir(path) and not os.listdir(path) and not lead.handler.writes_locally(path):
+        own = lead.handler.on_member(path)
+        if os.path.isdir(own) and not os.listdir(own) and not lead.handler.writes_locally(path):
             warn_once("empty", f"Ray writes {path} on the lead, so it stays empty on this provider. See --shared.")
             lead.create_dir(path)
         return lead, lead.handler.on_lead(path) if os.path.isabs(path) else path

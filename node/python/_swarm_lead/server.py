@@ -74,11 +74,11 @@ def _delete_dir_contents(folder: str) -> None:
             os.remove(entry.path)
 
 
-def _open(path: str, members_size: int | None) -> tuple[int, int, str | None]:
-    """The inode and size of a file, and its digest if the member's copy may be equal."""
+def _open(path: str, members_size: int | None) -> tuple[int, int, int, str | None]:
+    """The inode, size and time of a file, and its digest if the member's copy may be equal."""
     with open(path, "rb") as file:
         info = os.fstat(file.fileno())
-    return info.st_ino, info.st_size, digest(path) if info.st_size == members_size else None
+    return info.st_ino, info.st_size, info.st_mtime_ns, digest(path) if info.st_size == members_size else None
 
 
 def _read(connection: Connection, path: str, inode: int, start: int, count: int) -> None:

@@ -60,26 +60,28 @@ class Experiments:
 
     def save(self, now: float, is_urgent: bool) -> None:
         names = os.listdir(self._folder) if self._folder and os.path.isdir(self._folder) else []
-        for experiment in {f"{NAME}/{name}" for name in names} | set(map(_experiment_of, self._marks)):
-            if now < self._due.get(experiment, 0) and not is_urgent:
-                continue
+        experiments = {f"{NAME}/{name}" for name in names} | set(map(_experiment_of, self._marks))
+        due = [experiment for experiment in experiments if is_urgent or now >= self._due.get(experiment, 0)]
+        if not due:
+            return
+        # Any member may have deleted objects to make room. A link has none.
+        stored = {None, *spare_keys()}
+        for experiment in due:
             self._due[experiment] = now + _EVERY_S
             try:
-                self._misses[experiment] = 0 if self._save(experiment) else self._misses[experiment] + 1
+                self._misses[experiment] = 0 if self._save(experiment, stored) else self._misses[experiment] + 1
             except OSError as error:
                 self._due[experiment] = now + _RETRY_S
                 self._problems.append(f"{shown(experiment)} is not saved for another attempt: {error}")
             if self._misses[experiment] == _MAX_MISSES:
                 self._problems.append(f"{shown(experiment)} is not saved for another attempt: it changes too often")
 
-    def _save(self, experiment: str) -> bool:
+    def _save(self, experiment: str, stored: set[str | None]) -> bool:
         """Returns False if the experiment changed at the wrong moment."""
         known = {path: mark for path, mark in self._marks.items() if _experiment_of(path) == experiment}
-        if self._find(experiment) == known:
-            return True
-        # Any member may have deleted objects to make room.
-        stored = {None, *spare_keys()}
         kept = {path: mark for path, mark in known.items() if self.saved[path].get("key") in stored}
+        if self._find(experiment) == kept == known:
+            return True
         with contextlib.ExitStack() as held:
             marks = self._find(experiment)
             if len(self.saved) - len(known) + len(marks) > _MAX_FILES:

@@ -41,13 +41,16 @@ class Saver:
     """Saves the files of one member."""
 
     def __init__(
-        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False, home=""
+        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False,
+        home="", has_older_members=False
     ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
         self.max_bytes = max_bytes
         # Whether training goes on without lost members.
         self.resilient = resilient
+        # They would not take back the room of experiments when they need it.
+        self.has_older_members = has_older_members
         self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir)
         # What is saved, by path, and how these files looked on this disk when they were copied.
         self.saved, self.marks = {}, {}
@@ -95,8 +98,8 @@ class Saver:
             # The stop may come before this look has ended. Hot files are open only for moments.
             self._name_open(now, is_urgent, skips_hot=True)
             self.on_problems()
-        # Asked first, since a program that always has new files would never leave them a turn.
-        may_save_experiments = self.uploads.is_copied()
+        # Asked first, since a program that always has new files would never leave experiments a turn.
+        was_copied = self.uploads.is_copied()
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
             if group not in self.watch.groups or group not in waiting:
@@ -125,7 +128,8 @@ class Saver:
         self._list()
         if self.uploads.has_evicted:
             self.problems.append("~/ray_results is not saved for another attempt: other files need the room")
-        if is_last or (is_urgent and not waiting) or (may_save_experiments and not is_urgent):
+        has_time = not waiting if is_urgent else is_last or was_copied
+        if has_time and not self.has_older_members:
             self.experiments.save(now, is_last or is_urgent)
             self._list()
         self.uploads.clean()

@@ -116,8 +116,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     buildsSources: allMembersHave(Feature.sourceBuilds),
     mayDeferRay,
     defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
-    mayUseLeadFiles:
-      commit !== undefined && commit.members.length > 1 && !commit.perNode && allMembersHave(Feature.leadFiles),
+    hasLeadFiles: allMembersHave(Feature.leadFiles),
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

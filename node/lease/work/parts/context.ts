@@ -72,8 +72,8 @@ export interface LeaseInfo {
   mayDeferRay?: boolean
   /** Whether Ray starts on demand: the job allows it, and all members support it. */
   defersRay?: boolean
-  /** Whether Ray's libraries can use the lead's files: one program runs on several members, which all support it. */
-  mayUseLeadFiles?: boolean
+  /** Whether all members have `Feature.leadFiles`. */
+  hasLeadFiles?: boolean
   /** The lease's time limit, counted from the Started message. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */

@@ -20,18 +20,13 @@ import { shadowedFileWarnings, planImageLayout } from '../../image/own-files.ts'
 import { rejectMuslImage, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { SandboxPaths } from '../../sandbox/spec.ts'
+import type { ResultFolders } from '../../runtime/pack-output.ts'
 import type { LeaseContext } from './context.ts'
 import { downloadProgressText } from './data.ts'
 import { withProgress } from './reports.ts'
 
 /** The image's config file. All its other files are layers. */
 const CONFIG_FILE = 'config.json'
-
-/** The directories of an image that can hold results. */
-export interface ImageFolders {
-  workdir: string
-  home: string
-}
 
 export interface LeaseImageOptions
   extends Pick<LeaseContext, 'lease' | 'name' | 'info' | 'sandbox' | 'work' | 'signal' | 'timeStep' | 'onPreparing'> {
@@ -55,7 +50,7 @@ export class LeaseImage {
   readonly #options: LeaseImageOptions
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
-  #folders: ImageFolders | undefined
+  #folders: ResultFolders | undefined
   #download: ArrivingSet | undefined
   /** The progress line shown to the user. */
   #progressLine = 'unpacking system packages'
@@ -65,7 +60,7 @@ export class LeaseImage {
   }
 
   /** Set once the image is mounted. */
-  get folders(): ImageFolders | undefined {
+  get folders(): ResultFolders | undefined {
     return this.#folders
   }
 

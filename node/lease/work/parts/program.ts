@@ -77,6 +77,8 @@ export interface LeaseProgramOptions
 /** The program of one lease. Call `run` once. */
 export class LeaseProgram {
   readonly watchdog = new Watchdog()
+  /** The job's own HOME, once `variables` has resolved. */
+  home: string | undefined
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
   #extraEnv: Record<string, string> = {}
@@ -144,6 +146,7 @@ export class LeaseProgram {
   /** The program's variables as its processes receive them. Call it only once the members are known. */
   async variables(): Promise<Record<string, string>> {
     const env = await this.fetchEnv()
+    this.home = env['HOME']
     const { network, effect } = this.#options
     // A proxy cannot reach the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])

@@ -142,9 +142,10 @@ export class LeaseRay {
 
   #leadFiles(env: StartOptions['env']): StartOptions['leadFiles'] {
     const { self, network, info } = this.#options
-    const { mayUseLeadFiles = false, driver } = info() ?? {}
+    const { hasLeadFiles = false, isPerNode = false, driver } = info() ?? {}
     const lead = network.members.find(({ peer }) => peer === driver)
-    if (!mayUseLeadFiles || lead === undefined || env?.['SWARM_LEAD_FILES'] === '0') return undefined
+    const isWanted = network.members.length > 1 && !isPerNode && env?.['SWARM_LEAD_FILES'] !== '0'
+    if (!isWanted || !hasLeadFiles || lead === undefined) return undefined
     return { host: lead.address, port: RayPort.leadFiles, isLead: driver === self }
   }
 

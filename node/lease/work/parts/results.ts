@@ -7,7 +7,7 @@ import { outOfMemoryText } from '../../runtime/driver.ts'
 import { type RayError, RayErrorCode } from '../../runtime/errors.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
-import type { ImageFolders } from './image.ts'
+import type { ResultFolders } from '../../runtime/pack-output.ts'
 import type { LeaseFiles } from './files.ts'
 import type { LeaseReports } from './reports.ts'
 
@@ -24,7 +24,7 @@ export interface LeaseResultsOptions extends Pick<LeaseContext, 'name' | 'over'>
   privileged: Pick<Privileged, 'oomKills'>
   /** The largest output that is kept. */
   maxOutputBytes: () => number
-  imageFolders?: () => ImageFolders | undefined
+  resultFolders?: () => ResultFolders | undefined
   reports: LeaseReports
   /**
    * How long to retry on a full disk.
@@ -104,7 +104,7 @@ export class LeaseResults {
   }
 
   async #pack(withoutWork: string): Promise<Blob> {
-    const { ray, files, maxOutputBytes, reports, imageFolders } = this.#options
+    const { ray, files, maxOutputBytes, reports, resultFolders } = this.#options
     return await reports.timeStep('pack', async () => {
       let reportedMs = performance.now()
       const onBytes = (bytes: number): void => {
@@ -117,7 +117,7 @@ export class LeaseResults {
         maxBytes: maxOutputBytes(),
         withoutWork,
         onBytes,
-        ...imageFolders?.()
+        ...resultFolders?.()
       }
       return await files.keepOutput(await ray.packOutput(packOptions))
     })

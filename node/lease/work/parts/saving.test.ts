@@ -22,7 +22,7 @@ async function problemsOfStop(answer: string, graceMs: number): Promise<string[]
     emit: () => {},
     ray: { startSaver: async () => saver },
     maxBytes: 1000,
-    imageFolders: () => undefined,
+    resultFolders: () => undefined,
     onProblem: async (text: string) => void problems.push(text)
   } as unknown as LeaseSavingOptions)
   saving.begin()
@@ -49,7 +49,7 @@ test('only a program that has run before is said to have no saved files', async 
       self: 'me',
       ended: new AbortController().signal,
       emit: () => {},
-      imageFolders: () => undefined,
+      resultFolders: () => undefined,
       info: () => ({ isElastic: true, members: ['me'], driver: 'me', storage: { holders } }),
       ray: { startSaver: async () => ({ stdin: new PassThrough(), stdout, exited: new Promise(() => {}) }) },
       onRestored: (text: string) => texts.push(text)

@@ -8,7 +8,7 @@ import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
-import type { ImageFolders } from './image.ts'
+import type { ResultFolders } from '../../runtime/pack-output.ts'
 import { withProgress } from './reports.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'
 
@@ -26,7 +26,7 @@ export interface LeaseSavingOptions
   ray: Pick<RayNode, 'startSaver'>
   /** The maximum size of one job's checkpoints. */
   maxBytes: number
-  imageFolders: () => ImageFolders | undefined
+  resultFolders: () => ResultFolders | undefined
   /** Called on the lead before the program starts, with a description of what was restored. */
   onRestored: (text: string) => void
   /** Called with a message about files that could not be saved or restored. */
@@ -148,9 +148,9 @@ export class LeaseSaving {
   }
 
   async #startSaver(): Promise<SandboxProcess> {
-    const { attempt, self, ray, info, maxBytes, ended, imageFolders } = this.#options
+    const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver, sync } = info() ?? {}
+    const { members = [], driver, sync, hasLeadFiles } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const settings = {
@@ -159,7 +159,8 @@ export class LeaseSaving {
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,
-      ...imageFolders(),
+      ...resultFolders(),
+      has_older_members: hasLeadFiles === false,
       ...(sync?.mode === 'local' && { resilient: true })
     }
     saver.stdin.write(`${JSON.stringify(settings)}\n`)
