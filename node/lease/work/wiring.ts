@@ -90,7 +90,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onPairs: publishPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
-  const resultFolders = (): ResultFolders => ({ ...image.folders, ...(program.home && { home: program.home }) })
+  const resultFolders = (): ResultFolders => ({ workdir: image.workdir, home: program.home ?? image.home })
   const saving = new LeaseSaving({
     ...context,
     resultFolders,

@@ -20,7 +20,6 @@ import { shadowedFileWarnings, planImageLayout } from '../../image/own-files.ts'
 import { rejectMuslImage, type ImageSettings, readSettings } from '../../image/settings.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { SandboxPaths } from '../../sandbox/spec.ts'
-import type { ResultFolders } from '../../runtime/pack-output.ts'
 import type { LeaseContext } from './context.ts'
 import { downloadProgressText } from './data.ts'
 import { withProgress } from './reports.ts'
@@ -50,7 +49,8 @@ export class LeaseImage {
   readonly #options: LeaseImageOptions
   #settings: Promise<ImageSettings | undefined> | undefined
   #packages: Promise<void> | undefined
-  #folders: ResultFolders | undefined
+  #workdir: string | undefined
+  #home: string | undefined
   #download: ArrivingSet | undefined
   /** The progress line shown to the user. */
   #progressLine = 'unpacking system packages'
@@ -59,9 +59,13 @@ export class LeaseImage {
     this.#options = options
   }
 
-  /** Set once the image is mounted. */
-  get folders(): ResultFolders | undefined {
-    return this.#folders
+  /** The image's WORKDIR, once the image is mounted. */
+  get workdir(): string | undefined {
+    return this.#workdir
+  }
+
+  get home(): string | undefined {
+    return this.#home
   }
 
   /**
@@ -124,7 +128,8 @@ export class LeaseImage {
     if (SandboxPaths.data in mounts.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...mounts })
-      this.#folders = { workdir, home: layoutSettings.variables['HOME'] ?? layoutSettings.user.home }
+      this.#workdir = workdir
+      this.#home = layoutSettings.variables['HOME'] ?? layoutSettings.user.home
       const settings = bypassesEntrypoint ? await this.#settingsForFunctionCall(layoutSettings) : layoutSettings
       if (job.isMapWorker) return { ...settings, worker: { python: await this.#findPython(settings), workdir } }
       // A setup script may create the program.
