@@ -71,7 +71,12 @@ function setUp() {
   const node = createNodeDouble()
   const faults: unknown[] = []
   const stops: string[] = []
-  const address = { url: 'http://127.0.0.1:1/?key=k', page: `http://${JOB}.localhost:1/?key=k` }
+  const address = {
+    url: 'http://127.0.0.1:1/?key=k',
+    page: `http://${JOB}.localhost:1/?key=k`,
+    address: 'http://127.0.0.1:1',
+    token: 't'
+  }
   const dashboards = { open: async () => address, close: async () => {}, closeAll: async () => {} }
   const maps = new Maps({ node, dataDir: '/nowhere', maxArchiveBytes: () => 1 })
   const app = createApi(
