@@ -1,5 +1,5 @@
 /** Jobs in container images, from a registry and from a file, on providers without Docker. */
-import type { ChildProcess } from 'node:child_process'
+import { type ChildProcess, execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -184,6 +184,32 @@ it(`${NEEDS} an image file goes from the requester to the members of a job, whic
   const { code, stdout, stderr } = await run('--image', file, '--nodes', '2', '--per-node')
   t.is(code, 0, stderr)
   t.is(stdout.match(/hello from a file/g)?.length, 2, stdout)
+})
+
+it(`${NEEDS} launchers learn of the other provider although the image replaces PYTHONPATH`, async (t) => {
+  const version = execFileSync('/usr/bin/python3', ['-V'], { encoding: 'utf8' }).match(/3\.\d+/)?.[0]
+  const launcher = 'import sys; print("got", *sys.argv[1:])'
+  const layer = layerOf({
+    'usr/lib/python3/dist-packages/a.py': '',
+    'usr/bin/accelerate': `#!/usr/bin/python3\n${launcher}`,
+    'app/.venv/pyvenv.cfg': 'home = /usr/bin\ninclude-system-site-packages = false\n',
+    'app/.venv/CACHEDIR.TAG': 'Signature: 8a477f597d28d172789f06886806bc55',
+    [`app/.venv/lib/python${version}/site-packages/a.py`]: '',
+    'app/.venv/bin/python': { type: '2', target: '/usr/bin/python3' },
+    'app/.venv/bin/deepspeed': `#!/app/.venv/bin/python\n${launcher}`,
+    'opt/conda/lib/python3.10/site-packages/a.py': ''
+  })
+  const script = 'export PYTHONPATH=/app; accelerate launch train.py && .venv/bin/deepspeed train.py'
+  const config = { Cmd: ['sh', '-c', script], WorkingDir: '/app' }
+  const file = join(stage.dir, 'launchers.tar')
+  writeFileSync(file, savedImages('docker', [miniImage([hostLayer(), layer], { config })], ['launchers:1']))
+  const { code, stderr, stdout } = await run('--image', file, '--nodes', '2', '--per-node', '--json')
+  t.is(code, 0, stderr)
+  for (const rank of [0, 1]) {
+    t.regex(stderr, new RegExp(`got launch --machine_rank ${rank} .* --num_machines 2 `))
+    t.regex(stderr, new RegExp(`got --no_ssh .* --node_rank ${rank} `))
+  }
+  for (const provider of JSON.parse(stdout).result.providers) t.deepEqual(readdirSync(provider.folder), [])
 })
 
 it(`${NEEDS} the Dockerfile of a folder is built on the requester's machine, which shows how far it is`, async (t) => {

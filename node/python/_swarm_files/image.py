@@ -19,6 +19,8 @@ ROOT, LAYER = "/image", "/image-changes"
 _OWN = frozenset(
     [f"/etc/{name}" for name in ("passwd", "group", "hosts", "hostname", "resolv.conf")] + ["/usr/bin/nvidia-smi"]
 )
+# See `node/lease/image/startup-files.ts`.
+_STARTUP_FILE = "zz-swarm.pth"
 _DRIVER = "/usr/local/nvidia/lib64/"
 # Programs write here as a side effect, so these are no results unless the WORKDIR is in one of them.
 _SYSTEM = frozenset("bin dev etc lib lib64 proc ray run sbin sys tmp usr var".split())
@@ -27,13 +29,24 @@ _MAX_LINKS = 40
 
 def is_result(path: str, workdir: str) -> bool:
     """Whether an absolute path in the image can hold a result of the program."""
-    if path in _OWN or path.startswith(_DRIVER):
+    if path in _OWN or path.startswith(_DRIVER) or _is_startup_file(path):
         return False
     if workdir != "/" and path.startswith(workdir + "/"):
         return True
     top, *rest = path.split("/")[1:]
     # Hidden folders in a home are settings and caches.
     return top not in _SYSTEM and not (top in ("root", "home") and any(name.startswith(".") for name in rest))
+
+
+def _is_startup_file(path: str) -> bool:
+    """A directory that is in the layer only for that file counts too, or a venv would be reported as left behind."""
+    try:
+        while not os.path.islink(LAYER + path):
+            (only,) = os.listdir(LAYER + path)
+            path += "/" + only
+    except (OSError, ValueError):
+        pass
+    return os.path.basename(path) == _STARTUP_FILE
 
 
 def changed(workdir: str, folder: str = "", root: str = ROOT, **handlers: Any) -> Iterator[tuple[str, os.stat_result]]:

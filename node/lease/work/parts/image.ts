@@ -18,6 +18,7 @@ import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
 import { shadowedFileWarnings, planImageLayout } from '../../image/own-files.ts'
 import { rejectMuslImage, type ImageSettings, readSettings } from '../../image/settings.ts'
+import { startupFiles } from '../../image/startup-files.ts'
 import { imageProgram } from '../../runtime/image-program.ts'
 import { SandboxPaths } from '../../sandbox/spec.ts'
 import type { LeaseContext } from './context.ts'
@@ -106,6 +107,8 @@ export class LeaseImage {
     const layerDirs = stored.layers.map((key) => join(layers.folder, key)).toReversed()
     const { settings: imageSettings, files } = readSettings(stored.config, layerDirs)
     if (gpuCount > 0) rejectMuslImage(layerDirs)
+    const { isPerNode, members = [] } = info() ?? {}
+    if (isPerNode === true && members.length > 1) Object.assign(files, await startupFiles(layerDirs))
     const cudaCompat = compatFolder(layerDirs, gpus, gpuVersions?.driver)
     await work()
     signal.throwIfAborted()
