@@ -11,6 +11,15 @@ export const LogPartSchema = z.object({
   members: z.array(z.object({ name: z.string(), index: Count, roles: z.array(z.enum(['head', 'driver'])) }))
 })
 
+export const UnsharedField = z
+  .object({
+    directories: z.array(z.string()).describe('relative to the working directory, which itself is `.`'),
+    missingFile: z.string().optional().describe('what the program did not find, although another provider wrote it'),
+    warning: z.string().describe('one line with the flag to add')
+  })
+  .optional()
+  .describe('set if providers used a directory as if they shared it')
+
 export const ResultUploadSchema = z.object({
   url: z.string(),
   endpoint: z.string().optional(),

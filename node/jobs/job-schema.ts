@@ -6,7 +6,7 @@ import { all, Count } from '../core/schema.ts'
 import { KnownAsSchema } from './people/schema.ts'
 import { IdleSchema, MemberUsageSchema } from '../core/usage/schema.ts'
 import { JobDataSchema } from '../files/data/schema.ts'
-import { LogPartSchema, ResultUploadSchema } from '../files/output-schema.ts'
+import { LogPartSchema, ResultUploadSchema, UnsharedField } from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
 import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit } from './protocol-schema.ts'
@@ -111,6 +111,7 @@ export const JobSchema = z.object({
     .array(z.string())
     .optional()
     .describe("how its environment differs from the project's, such as `python 3.11 instead of 3.12`"),
+  unshared: UnsharedField,
   restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers, such as `--only mine`'),
   noLongerAllowed: z
     .array(z.string())
@@ -260,6 +261,7 @@ export const ResultSchema = z.object({
   upload: ResultUploadSchema.optional().describe('set if the result goes to a bucket'),
   outcome: OutcomeSchema,
   packageChanges: z.array(z.string()).optional().describe("how the installed packages differ from the project's"),
+  unshared: UnsharedField,
   providers: z.array(ProviderResultSchema),
   dropped: z
     .array(ProviderResultSchema)

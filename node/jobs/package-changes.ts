@@ -49,6 +49,12 @@ export async function packageWarnings(node: JobLogReader, jobs: Iterable<JobId>)
   return changes.size === 0 ? [] : [`packages differ from those of the project: ${[...changes].join('; ')}`]
 }
 
+/** The warnings about how one job differed from a local run. Never rejects. */
+export async function jobWarnings(node: JobLogReader, job: JobId): Promise<string[]> {
+  const view = await node.findJob(job).catch(() => undefined)
+  return (await packageWarnings(node, [job])).concat(view?.unshared?.warning ?? [])
+}
+
 /**
  * Returns Swarm's own log lines (notes) from the start of a job's log. If a setup script runs first, it reads on to the
  * end of the package check.

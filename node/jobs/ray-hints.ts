@@ -23,12 +23,17 @@ type Job = Pick<JobSubmission, 'command' | 'env' | 'source' | 'origin' | 'setup'
  * command runs or imports.
  */
 export async function mentionsRay(job: Job): Promise<boolean> {
+  return job.packages?.conda?.usesRay === true || (await mentions(job, RAY_MENTION))
+}
+
+/** Like `mentionsRay`, for any pattern. */
+export async function mentions(job: Job, pattern: RegExp): Promise<boolean> {
   const { command, env, source, origin, setup = '', packages, requirementsText } = job
   const commands = `${command.join(' ')}\n${setup}`
   const texts = [commands, ...Object.keys(env), packages?.text, requirementsText]
-  if (packages?.conda?.usesRay === true || RAY_MENTION.test(texts.join('\n'))) return true
+  if (pattern.test(texts.join('\n'))) return true
   const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
-  return dir !== '' && (await filesMentionRay(dir, commands))
+  return dir !== '' && (await filesMention(pattern, dir, commands))
 }
 
 /**
@@ -43,7 +48,7 @@ export function needsRayAtOnce(
   return needs.nodes > 1 && !(isPython && needs.perNode === true)
 }
 
-async function filesMentionRay(dir: string, commands: string): Promise<boolean> {
+async function filesMention(pattern: RegExp, dir: string, commands: string): Promise<boolean> {
   const paths = new Set(referencedFiles(commands).map((name) => join(dir, name)))
   let bytesLeft = MAX_BYTES
   let pathsLeft = MAX_PATHS
@@ -51,7 +56,7 @@ async function filesMentionRay(dir: string, commands: string): Promise<boolean> 
   for (const path of paths) {
     if (pathsLeft-- === 0) break
     const text = await readUpTo(path, bytesLeft)
-    if (RAY_MENTION.test(text)) return true
+    if (pattern.test(text)) return true
     bytesLeft -= text.length
     for (const name of referencedFiles(text).slice(0, MAX_PATHS))
       paths.add(join(dirname(path), name)).add(join(dir, name))

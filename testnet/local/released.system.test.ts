@@ -229,6 +229,18 @@ const unexpectedRay: Check = async (t, { stage, from }) => {
   t.regex(job.stdout, /started before: True\n.*nodes: 2$/ms)
 }
 
+/** A provider of the release does not say which of its files are from `$SWARM_OUTPUT`. */
+const unsharedFiles: Check = async (t, { stage, from }) => {
+  const directoriesAfter = async (folder: string): Promise<unknown> => {
+    const program = `import os; os.chdir(${folder}); os.mkdir("parts"); open("parts/" + os.environ["NODE_RANK"], "w")`
+    const job = await stage.swarm(from, ...stage.program(program, ['--nodes', '2', '--per-node', '--json']))
+    t.is(job.code, 0, job.stderr)
+    return JSON.parse(job.stdout).result.unshared?.directories
+  }
+  t.is(await directoriesAfter('os.environ["SWARM_OUTPUT"]'), undefined)
+  if (from.main === undefined) t.deepEqual(await directoriesAfter('"."'), ['parts'])
+}
+
 /** A node of the release sends no report, so the list shows its advert. */
 const listedByAdvert: Check = async (t, { stage, from, to }) => {
   if (to.main === undefined) return
@@ -363,7 +375,7 @@ it(`${TITLE} differences from a project are reported between 0.5.0 and new nodes
 })
 
 it(`${TITLE} nodes of 0.6.0 run jobs, maps and pipelines with new ones, and upload patches, whoever asks`, async (t) => {
-  await bothWays(t, '0.6.0', [volumeAndIncrementalUpload, uploadWasPatch], [jobMapAndPipeline])
+  await bothWays(t, '0.6.0', [volumeAndIncrementalUpload, uploadWasPatch], [jobMapAndPipeline, unsharedFiles])
 })
 
 it(`${TITLE} nodes of 0.6.0 and new ones pay by statement and channel, whoever asks`, async (t) => {

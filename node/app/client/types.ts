@@ -640,6 +640,17 @@ export interface JobState {
   typedCommand?: Array<string> | undefined
   /** how its environment differs from the project's, such as `python 3.11 instead of 3.12` */
   packageChanges?: Array<string> | undefined
+  /** set if providers used a directory as if they shared it */
+  unshared?:
+    | {
+        /** relative to the working directory, which itself is `.` */
+        directories: Array<string>
+        /** what the program did not find, although another provider wrote it */
+        missingFile?: string | undefined
+        /** one line with the flag to add */
+        warning: string
+      }
+    | undefined
   /** the rules that restrict its providers, such as `--only mine` */
   restrictedBy?: Array<string> | undefined
   /** providers that still run it, although a later ban or change of friends excludes them */
@@ -3668,6 +3679,17 @@ export interface Operations {
       outcome: Outcome
       /** how the installed packages differ from the project's */
       packageChanges?: Array<string> | undefined
+      /** set if providers used a directory as if they shared it */
+      unshared?:
+        | {
+            /** relative to the working directory, which itself is `.` */
+            directories: Array<string>
+            /** what the program did not find, although another provider wrote it */
+            missingFile?: string | undefined
+            /** one line with the flag to add */
+            warning: string
+          }
+        | undefined
       providers: Array<{
         peer: string
         name: string

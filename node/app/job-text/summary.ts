@@ -49,12 +49,26 @@ function droppedLines(result: JobResult | undefined): string[] {
   return (result?.dropped ?? []).map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
 }
 
-/** Warnings for clients that read a result: missing files and lost providers. */
+/** Warnings for clients that read a result: missing files, lost providers and unshared directories. */
 export function resultNotices(job: string, result: JobResult | undefined): string[] {
   return [
     ...missingOutputs(result).map((line) => `the result of ${job} is incomplete: ${line}`),
-    ...droppedLines(result).map((line) => `${job} lost the provider ${line}`)
+    ...droppedLines(result).map((line) => `${job} lost the provider ${line}`),
+    ...unsharedWarnings(result)
   ]
+}
+
+export function unsharedWarnings(job: Pick<JobView, 'unshared'> | undefined): string[] {
+  return job?.unshared === undefined ? [] : [plain(job.unshared.warning)]
+}
+
+/** The warning for a report that also has `failureLines`, which explain a missing file themselves. */
+export function unsharedSummary(view: JobView): string[] {
+  return lacksUnsharedFile(view) ? [] : unsharedWarnings(view)
+}
+
+function lacksUnsharedFile({ unshared, outcome }: JobView): boolean {
+  return unshared?.missingFile !== undefined && outcome?.cause === EndCause.failed
 }
 
 export function printMissingOutputs({ colors, line }: Sink, missing: readonly string[]): void {
@@ -88,6 +102,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)
+  for (const warning of unsharedWarnings(result)) warn(err, warning)
 }
 
 /** The directories and the log of a result, one per line. */
@@ -273,7 +288,7 @@ export function failureLines(
     [EndCause.environmentFailed]: [...missingTools, outcome.detail]
   }
   const advice =
-    localAdvice ??
+    (lacksUnsharedFile(view) ? unsharedWarnings(view)[0] : localAdvice) ??
     programAdvice(errorLinesByCause[outcome.cause as keyof typeof errorLinesByCause] ?? [], view.image !== undefined)
   if (advice !== undefined) lines.push(`${colors.yellow('→')} ${advice}`)
   return lines

@@ -105,6 +105,7 @@ export class ArchiveScan {
   add(header: TarHeader): void {
     const position = this.#entryCount++
     const entry = entryOf(header)
+    if (entry !== undefined && header.comment !== undefined) entry.comment = header.comment
     if (entry === undefined) this.#refuse(header.path, `it is ${REFUSED_TYPES[header.flag] ?? 'of an unknown type'}`)
     else if (entry.type !== 'folder' || entry.path !== '') this.#addEntry(entry, position)
     // The tree can have more entries than the archive, because it also counts implicit parent folders.

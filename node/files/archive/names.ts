@@ -14,6 +14,7 @@ export interface ArchiveEntry {
   path: string
   sizeBytes: number
   target?: string
+  comment?: string
 }
 
 /** `./a/b/` becomes `a/b`, and the root ''. */

@@ -12,6 +12,8 @@ const TypeFlag = { pax: 'x', solarisPax: 'X', globalPax: 'g', longPath: 'L', lon
 /** Maximum size of an extended header: enough for two paths and a few numbers. */
 export const MAX_META_BYTES: number = 64 * 1024
 
+/** The comments of all entries stay in memory. */
+const MAX_COMMENT_BYTES = 32
 const SPACE = 0x20
 const ZERO = 0x30
 const OVERRIDE_FLAGS: ReadonlySet<string> = new Set(Object.values(TypeFlag))
@@ -34,10 +36,12 @@ export interface TarHeader {
    * header.
    */
   mtime?: number
+  /** The comment of an extended header. */
+  comment?: string
 }
 
 /** Fields that replace those of the next entry. */
-export type TarOverrides = Partial<Pick<TarHeader, 'path' | 'target' | 'sizeBytes' | 'mtime'>>
+export type TarOverrides = Partial<Pick<TarHeader, 'path' | 'target' | 'sizeBytes' | 'mtime' | 'comment'>>
 
 /** Reads a header block, or returns undefined if its checksum or size is wrong. */
 export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHeader | undefined {
@@ -62,6 +66,7 @@ export function readHeader(block: Buffer, overrides: TarOverrides = {}): TarHead
     mode
   }
   if (overrides.mtime !== undefined) header.mtime = overrides.mtime
+  if (overrides.comment !== undefined) header.comment = overrides.comment
   return header
 }
 
@@ -91,6 +96,7 @@ function readPax(content: Buffer): TarOverrides | undefined {
     const value = record.subarray(equalsIndex + 1)
     if (key === 'path') overrides.path = nameOf(value)
     else if (key === 'linkpath') overrides.target = nameOf(value)
+    else if (key === 'comment') overrides.comment = value.toString('latin1', 0, MAX_COMMENT_BYTES)
     else if (key === 'size') overrides.sizeBytes = Number(value.toString('latin1'))
     else if (key === 'mtime' && PAX_TIME.test(value.toString('latin1')))
       overrides.mtime = Number(value.toString('latin1'))

@@ -19,6 +19,7 @@ import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { KeyedQueue } from '../../core/queues.ts'
+import { findUnshared } from './unshared/compare.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -44,6 +45,8 @@ export interface CollectorOptions extends OutputFetcherOptions {
   }
   /** Returns the providers of an attempt, if they are still known. */
   membersOf?: (job: JobId, attempt: number) => LogPart['members'] | undefined
+  /** The last lines of a program that has failed. */
+  errorLinesOf?: (job: JobId) => readonly string[]
   /** Whether the lead of an attempt has changed since its start. */
   hasNewLead?: (job: JobId, attempt: number) => boolean
 }
@@ -155,7 +158,11 @@ export class Collector {
     const fetched = await Promise.all(
       effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
     )
-    await files.save({ ...(files.get(effect.job) ?? record), unpacked: fetched.map(({ row }) => row) })
+    const unpacked = fetched.map(({ row }) => row)
+    const unshared =
+      record.comparison &&
+      (await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error)))
+    await files.save({ ...(files.get(job) ?? record), unpacked, unshared: unshared ?? undefined })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     // Retry the log once more: the connection may have recovered while the outputs were fetched, and this is the last
@@ -166,6 +173,14 @@ export class Collector {
     // The job ends only after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }
+  }
+
+  async #compare(job: JobId, rows: JobRecord['unpacked']): Promise<JobRecord['unshared']> {
+    const { files, errorLinesOf } = this.#options
+    const members = rows
+      .filter(({ missing, kept }) => !missing && kept === undefined)
+      .map(async ({ folder, sha256 }) => ({ folder, files: await files.listing(job, sha256) }))
+    return await findUnshared(await Promise.all(members), errorLinesOf?.(job) ?? [])
   }
 
   /**

@@ -18,6 +18,8 @@ import { unmarkedSize } from './log-marks.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
+import type { UnsharedFiles } from '../../core/text/unshared.ts'
+import type { ListedFile } from './unshared/listing.ts'
 
 /**
  * The CLI invocation that submitted a job, without the values of environment variables. Stored so that `job again` can
@@ -141,6 +143,13 @@ export interface JobRecord {
    */
   logName?: string
   unpacked: UnpackedOutput[]
+  /**
+   * Set if several members work together, so that their results are compared. `usesOutput` is a guess whether the
+   * program writes to `$SWARM_OUTPUT`.
+   */
+  comparison?: { usesOutput: boolean }
+  /** What that comparison has found. */
+  unshared?: UnsharedFiles | undefined
   /** Resource usage of the last attempt's providers. Absent if none reported it. */
   usage?: MemberUsage[]
 }
@@ -157,6 +166,7 @@ const ENV_FILE = 'env.json'
 const NOTIFY_FILE = 'notify.json'
 /** The directory with the submission of a job that waits for other jobs. */
 const DEFERRED_DIR = 'deferred'
+const LISTINGS_DIR = 'listings'
 const PLANS_ACCEPTED_FILE = 'plans-accepted'
 
 /** The minimum space that a file or folder occupies on most disks. */
@@ -232,6 +242,27 @@ export class JobFiles {
     return existsSync(this.#file(job, PLANS_ACCEPTED_FILE))
   }
 
+  /** Stores which files of an output are from the working directory, since the other outputs may arrive much later. */
+  async saveListing(job: JobId, output: Digest, listing: readonly ListedFile[]): Promise<void> {
+    const { comparison } = this.get(job) ?? {}
+    if (comparison === undefined) return
+    const inWork = listing.filter(({ area }) => (area === undefined ? !comparison.usesOutput : area === 'work'))
+    try {
+      await makeFolder(this.#file(job, LISTINGS_DIR), 0o700)
+      await writeFile(this.#listingFile(job, output), JSON.stringify(inWork))
+    } catch {
+      // The output itself has arrived. The comparison reports the missing listing.
+    }
+  }
+
+  async listing(job: JobId, output: Digest): Promise<ListedFile[]> {
+    return JSON.parse(await readFile(this.#listingFile(job, output), 'utf8')) as ListedFile[]
+  }
+
+  #listingFile(job: JobId, output: Digest): string {
+    return this.#file(job, join(LISTINGS_DIR, `${encodeURIComponent(output)}.json`))
+  }
+
   deferredDir(job: JobId): string {
     return this.#file(job, DEFERRED_DIR)
   }
@@ -269,7 +300,9 @@ export class JobFiles {
    * `remove`.
    */
   async release(jobs: readonly JobId[]): Promise<void> {
-    const secrets = jobs.flatMap((job) => [ENV_FILE, NOTIFY_FILE, DEFERRED_DIR].map((name) => this.#file(job, name)))
+    const secrets = jobs.flatMap((job) =>
+      [ENV_FILE, NOTIFY_FILE, DEFERRED_DIR, LISTINGS_DIR].map((name) => this.#file(job, name))
+    )
     await Promise.all(secrets.map(async (file) => await rm(file, { recursive: true, force: true })))
     await this.#section.batch(jobs.map((key) => ({ type: 'del', key })))
     for (const job of jobs) this.#forget(job)

@@ -93,7 +93,7 @@ export class OutputFetcher {
       const firstNumber = logNumberOf(this.#options.files.get(job)?.logName)
       // Providers on older versions limit only the size of the archive.
       const maxUnpackedBytes = Math.max(maxBytes, OLD_RESULT_BYTES)
-      const unpackResult = await unpackToNewFolder(
+      const { listing, ...unpackResult } = await unpackToNewFolder(
         blobs.path(blob.sha256),
         record.output,
         folder,
@@ -101,6 +101,7 @@ export class OutputFetcher {
         maxUnpackedBytes
       )
       const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
+      await this.#options.files.saveListing(job, blob.sha256, listing)
       await this.#saveUnpacked(record, row)
       if (blob.sizeBytes > MAX_KEPT_ARCHIVE_BYTES) await blobs.release(blob.sha256, resultOwner(job))
       return { row, isRetryable: false }

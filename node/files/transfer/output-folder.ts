@@ -9,6 +9,7 @@ import { copyLogFile } from './log-marks.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
+import { type ListedFile, listingOf } from './unshared/listing.ts'
 
 export type Provider = Pick<Output, 'peer' | 'name'>
 
@@ -156,6 +157,7 @@ export interface UnpackedFolder {
   reason: string
   /** A summary of the working directory's files that were not returned. Absent if there are none. */
   leftBehind?: string
+  listing: ListedFile[]
 }
 
 /**
@@ -223,7 +225,7 @@ export async function unpackInto(
 ): Promise<Omit<UnpackedFolder, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_SPARSE_RATIO * maxBytes, maxDataBytes: maxBytes }
-  const { unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
+  const { entries, unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
     ...limits,
     ...(signal && { signal }),
     unsafe: 'leaveOut',
@@ -233,5 +235,5 @@ export async function unpackInto(
   const leftBehind = await summarizeLeftBehind(tempDir)
   await addToNote(tempDir, LEFT_OUT_NOTE, leftOut)
   await addToNote(tempDir, RENAMED_NOTE, renamed)
-  return { sizeBytes: unpackedBytes, reason, ...(leftBehind === '' ? {} : { leftBehind }) }
+  return { sizeBytes: unpackedBytes, reason, listing: listingOf(entries), ...(leftBehind === '' ? {} : { leftBehind }) }
 }

@@ -27,7 +27,7 @@ export interface ResultUploadsOptions {
   p2p: Dialler
   maxBytes: () => number
   jobOf: (job: JobId) => Job | undefined
-  files: Pick<JobFiles, 'get' | 'save'>
+  files: Pick<JobFiles, 'get' | 'save' | 'saveListing'>
   emit: EmitTo
 }
 
@@ -62,7 +62,8 @@ export class ResultUploads {
     const { problem: _, ...location } = record.upload
     const rootPrefix = asPrefix(parseBucketUrl(location.url).key)
     const prefixedOutputs = outputs.map((output) => ({ ...output, prefix: rootPrefix + prefixOf(output, outputs) }))
-    const result = { job, attempt, outputs: prefixedOutputs, maxBytes: maxBytes() }
+    const onListing = files.saveListing.bind(files, job)
+    const result = { job, attempt, outputs: prefixedOutputs, maxBytes: maxBytes(), onListing }
     const { uploadFromProviders } = await import('../../files/transfer/direct-upload/requester.ts')
     const directUpload = await buckets
       .writer(location)

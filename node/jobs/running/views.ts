@@ -39,6 +39,7 @@ import { priceFields } from '../../../protocol/requester/payment/prices.ts'
 import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 import { obstacleText } from '../../core/text/price-detail.ts'
 import { unitsField } from '../prices/units.ts'
+import { unsharedText } from '../../core/text/unshared.ts'
 
 /** Maps a job's state to its user-facing phase. States that look the same to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -71,6 +72,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       readyAt: job.readyAt,
       refusal: job.state === JobState.ended ? record?.refusal : undefined,
       leftOut: record?.leftOut,
+      unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),

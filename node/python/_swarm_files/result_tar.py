@@ -43,6 +43,7 @@ class ResultTar:
         self._entries = self._bytes = self._stream_bytes = 0
         # The name and the plain name of each file, by device and inode.
         self._files: dict[tuple[int, int], tuple[str, str]] = {}
+        self._area = ""
 
     def add_folder(self, name: str, info: os.stat_result) -> None:
         self._write_header(name, self._entry(name, info, tarfile.DIRTYPE))
@@ -108,6 +109,10 @@ class ResultTar:
 
     def _write_header(self, name: str, entry: tarfile.TarInfo, room: int = 0) -> None:
         """Sends the header of an entry whose content takes `room` bytes of a disk."""
+        # Requesters compare the members' working directories, but not their `$SWARM_OUTPUT`.
+        area = "work" if self._notes.is_work else "output"
+        if area != self._area:
+            entry.pax_headers = {**entry.pax_headers, "comment": area}
         header = header_of(entry)
         size = len(header) + entry.size + -entry.size % BLOCK
         counted = len(header) - _TIME_BYTES
@@ -118,6 +123,7 @@ class ResultTar:
             raise TooMuch(f"{room >> 20 or 'less than 1'} MiB, and this provider's result limit is {self._max_bytes >> 20} MiB")
         if self._stream_bytes + size + BLOCK > max_stream_bytes:
             raise TooMuch(f"{entry.size >> 20} MiB including sparse holes, and the transfer limit is {max_stream_bytes >> 20} MiB")
+        self._area = area
         self._entries += 1
         self._bytes += counted + room + -entry.size % BLOCK
         self._stream_bytes += size

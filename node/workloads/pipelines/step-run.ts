@@ -8,7 +8,7 @@ import { Queue } from '../../core/queues.ts'
 import { ResultGoneError } from '../../files/data/errors.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isStopping } from '../base/errors.ts'
-import { packageWarnings } from '../../jobs/package-changes.ts'
+import { jobWarnings } from '../../jobs/package-changes.ts'
 import { knownJob } from '../base/program-job.ts'
 import type { Run } from '../base/runs.ts'
 import { SavedState } from '../base/saved-state.ts'
@@ -212,7 +212,7 @@ export class StepRun implements Run<StepsView> {
       const result = await this.#options.node.result(job)
       // If recording fails, as on a full disk, the next run backs the result up instead of deleting it.
       if (!wasInterrupted(view)) await this.#options.folders.record(name, result).catch(() => {})
-      await this.#warn((await packageWarnings(this.#options.node, [job])).map((warning) => `${name}: ${warning}`))
+      await this.#warn((await jobWarnings(this.#options.node, job)).map((warning) => `${name}: ${warning}`))
       await this.#change(name, (step) => afterJob(step, view, result))
     } catch (error) {
       if (signal.aborted || isStopping(error)) return

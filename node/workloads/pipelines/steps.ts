@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import { checkResultFolder, makeResultFolder } from '../../core/disk/folder.ts'
-import { packageWarnings } from '../../jobs/package-changes.ts'
+import { jobWarnings } from '../../jobs/package-changes.ts'
 import type { PinningNode } from '../../jobs/snapshot.ts'
 import { Runs } from '../base/runs.ts'
 import type { Maps } from '../maps/maps.ts'
@@ -193,7 +193,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       if (step.phase !== StepPhase.done) continue
       if (step.map !== undefined) warnings.push(...(await this.#maps(name).resultWarnings(step.name)))
       else if (step.jobId !== undefined)
-        for (const warning of await packageWarnings(this.#options.node, [step.jobId]))
+        for (const warning of await jobWarnings(this.#options.node, step.jobId))
           warnings.push(`${step.name}: ${warning}`)
     }
     return [...new Set(warnings)]

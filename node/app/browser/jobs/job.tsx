@@ -78,6 +78,7 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
             `, ${endedAt === undefined ? 'running for' : 'ran for'} ${duration((endedAt ?? Date.now()) - startedAt)}`}
         </p>
         <CostLine of={view} />
+        {view.unshared !== undefined && <p class="notice warn">{view.unshared.warning}</p>}
       </div>
       <div class="actions">
         {phase === 'running' && view.command.includes('swarm._notebook') && (

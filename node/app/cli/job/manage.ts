@@ -5,10 +5,16 @@ import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { urlForOutput } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
-import { missingOutputs, printLeftBehind, printMissingOutputs, resultLines } from '../../job-text/summary.ts'
+import {
+  missingOutputs,
+  printLeftBehind,
+  printMissingOutputs,
+  resultLines,
+  unsharedWarnings
+} from '../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
 import { createSteps } from '../../format/steps.ts'
@@ -115,6 +121,7 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   output.err.line(outcomeText(view, result.outcome))
   printMissingOutputs(output.err, missing)
   printLeftBehind(output.err, result)
+  for (const warning of unsharedWarnings(result)) warn(output.err, warning)
   output.out.line(resultLines(result))
   printUnfinished(output.err, job, unfinished)
   return exitCode

@@ -10,6 +10,7 @@ import { Queue } from '../../../core/queues.ts'
 import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
 import { guardStream } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
+import { AreaSchema } from '../unshared/listing.ts'
 
 const KEEPALIVE_MS = 4000
 const MAX_MESSAGE_BYTES = 32 * 2 ** 20
@@ -18,7 +19,9 @@ const PATH = z.string().max(MAX_PATH_BYTES)
 const TEXT = z.string().max(8192)
 
 export const Listing = z.object({
-  files: z.array(z.object({ key: PATH, sizeBytes: COUNT })).max(ARCHIVE_LIMITS.maxEntries),
+  files: z
+    .array(z.object({ key: PATH, sizeBytes: COUNT, area: AreaSchema.optional().catch(undefined) }))
+    .max(ARCHIVE_LIMITS.maxEntries),
   skipped: z.array(PATH).max(ARCHIVE_LIMITS.maxEntries),
   leftBehind: TEXT.optional()
 })

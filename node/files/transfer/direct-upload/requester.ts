@@ -9,6 +9,7 @@ import { sendTransferRequest, type Dialler } from '../ask.ts'
 import type { UnpackedOutput } from '../job-files.ts'
 import { MAX_SPARSE_RATIO } from '../output-folder.ts'
 import { Listing, uploadTimeoutMs, Messages, type PartRequest, partHeaders, Reply } from './messages.ts'
+import type { ListedFile } from '../unshared/listing.ts'
 
 export interface RemoteResult {
   job: JobId
@@ -17,13 +18,14 @@ export interface RemoteResult {
   outputs: ReadonlyArray<Output & { prefix: string }>
   /** The size limit for one provider's result. */
   maxBytes: number
+  onListing: (sha256: string, listing: ListedFile[]) => Promise<void>
 }
 
 /** Resolves once the store has confirmed every object. Nothing is written unless all providers have listed their files. */
 export async function uploadFromProviders(
   network: Dialler,
   client: S3Client,
-  { job, attempt, outputs, maxBytes }: RemoteResult,
+  { job, attempt, outputs, maxBytes, onListing }: RemoteResult,
   options: UploadOptions
 ): Promise<{ uploaded: UploadedFiles; rows: UnpackedOutput[] }> {
   const totalBytes = outputs.reduce((sum, { blob }) => sum + blob.sizeBytes, 0)
@@ -48,6 +50,10 @@ export async function uploadFromProviders(
       const { files, skipped, leftBehind } = await messages.receive(Listing)
       const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
       if (sizeBytes > MAX_SPARSE_RATIO * maxBytes) throw new Error('the result exceeds --max-result')
+      await onListing(
+        sha256,
+        files.map(({ key, ...file }) => ({ ...file, path: key }))
+      )
       const requestPart = createPartRequester(messages)
       const row = { peer, name, folder: '', sha256, sizeBytes, missing: false, reason: '' }
       return {

@@ -140,6 +140,8 @@ export function openExchange(
       hasSucceeded,
       resultUploads,
       membersOf,
+      errorLinesOf: (job) =>
+        hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
       hasNewLead: (job, attempt) => hasNewLead(stateOf().requester.jobs[job]?.gangs[attempt])
     })
   )

@@ -7,6 +7,7 @@ import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
+import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { assemble } from '../../../files/archive/patch/patch-file.ts'
@@ -36,7 +37,7 @@ import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
-import { mentionsRay, needsRayAtOnce } from '../../ray-hints.ts'
+import { mentions, mentionsRay, needsRayAtOnce } from '../../ray-hints.ts'
 import { packSource, type SourceOptions } from './source.ts'
 import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
@@ -155,6 +156,7 @@ async function packAndStore(
       variables: Object.keys(env),
       ...inputsOf(job, submission, candidates, secret),
       ...retentionOf(submission),
+      ...(await comparisonOf(submission)),
       ...omitUndefined({ recipe, datasets, upload, image: systemImage })
     }
     const marks = submission.marksStderr === true ? { hasLogMarks: true as const } : {}
@@ -208,6 +210,16 @@ function systemImageOf(image: PackedParts['image'], packages: PackedParts['packa
 function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord, 'keep'> {
   if (result === 'here') return {}
   return { keep: { ms: times?.retentionMs ?? MAX_RETENTION_MS, comesToo: result === 'both' } }
+}
+
+/** Members that are independent, or that only serve a model, have no files to share. */
+async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 'comparison'>> {
+  const { needs, env, origin, split } = submission
+  const isIndependent = needs.perNode && (env['WORLD_SIZE'] === '1' || env['SWARM_MPI'] === 'local')
+  if (needs.nodes < 2 || isIndependent || origin?.isReplica === true || split !== undefined) return {}
+  // Such a job outlives its lead, so it cannot use `--shared`.
+  if (survivesLosses(needs)) return {}
+  return { comparison: { usesOutput: await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/) } }
 }
 
 /** The user's environment variables, plus those that Swarm derives from the submission. */

@@ -94,6 +94,11 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
         yield f"packages differ from those of the project: {'; '.join(changes)}"
 
 
+def of_unshared(view: Mapping[str, Any]) -> Iterator[str]:
+    if "unshared" in view:
+        yield "".join(filter(str.isprintable, view["unshared"]["warning"]))
+
+
 def of_absent_files(job: str, result: Mapping[str, Any]) -> Iterator[str]:
     def why(row: Mapping[str, Any]) -> str:
         return "".join(filter(str.isprintable, f"{row['name']}: {row['reason']}"))

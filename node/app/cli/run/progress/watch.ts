@@ -9,7 +9,7 @@ import type { JobResult, JobView } from '../../../../jobs/job.ts'
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
-import { type Output, printJson, type Sink } from '../../../terminal/output.ts'
+import { type Output, printJson, type Sink, warn } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
 import { createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
@@ -29,7 +29,8 @@ import {
   printJobDetached,
   printLeftBehind,
   printMissingOutputs,
-  resultLocationText
+  resultLocationText,
+  unsharedSummary
 } from '../../../job-text/summary.ts'
 import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
 import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished-adapter.ts'
@@ -179,6 +180,7 @@ async function printEnd(options: WatchOptions, endedView: JobView, wasCanceledAs
   await printJobFailure(client, err, view, options.needs)
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
+  for (const warning of unsharedSummary(view)) warn(err, warning)
   err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletion))
   await printExampleCounts(err, options.stderr ?? err, examples)
   printUnfinished(err, job, unfinished)

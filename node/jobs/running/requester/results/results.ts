@@ -52,6 +52,7 @@ export async function jobResult(
     output: copyDir ?? output,
     log,
     providers: [...providers, ...lost],
+    ...(view.unshared && { unshared: view.unshared }),
     ...(dropped.length > 0 && { dropped })
   }
 }
@@ -135,7 +136,7 @@ async function unpackCopy(
         )
       }
       // An output that could not be unpacked earlier, for lack of space or permission, may succeed in the new folder.
-      const unpackedCopy = await unpackToNewFolder(blobs.path(sha256), ...destination)
+      const { listing: _, ...unpackedCopy } = await unpackToNewFolder(blobs.path(sha256), ...destination)
       return { ...row, ...unpackedCopy, missing: false }
     })
   )
