@@ -10,6 +10,7 @@ import { makeCertificate } from '../../node/network/p2p/websocket/_certificate.t
 import { confinementProblem } from '../../node/machine/privileged/monitor/support.ts'
 import { REGISTRY, REGISTRY_ENV } from './_images.ts'
 import { startServers } from './_servers.ts'
+import { CAN_SHARE, CONSISTENCY } from './_sharing.ts'
 import { NEEDS, Stage, test as staged } from './_stage.ts'
 import { command } from './command.ts'
 import type { NodePlan } from './plan.ts'
@@ -138,4 +139,11 @@ it(`${TITLE} a Dockerfile is refused with the commands that build it`, async (t)
   const context = stage.folder('')
   writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\n')
   await t.throwsAsync(run(['--image', context], ''), { message: /a confined node cannot build .*docker save/ })
+})
+
+const withFuse = CAN_SHARE ? it : test.serial.skip
+withFuse(`${TITLE.replace('needs', 'needs sshfs, FUSE,')} members share a directory`, async (t) => {
+  const flags = ['--nodes', '2', '--per-node', '--shared', 'out']
+  const { stdout, stderr } = await stage.swarm(stage.requester, ...stage.program(CONSISTENCY, flags))
+  t.is(stdout.match(/consistent$/gm)?.length, 2, stderr)
 })

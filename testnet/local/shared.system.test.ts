@@ -1,10 +1,8 @@
-/** `--shared` through real nodes, which are confined if this machine allows it. */
+/** `--shared` through real nodes. */
 import { globSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { savedImages } from '../../node/files/images/file/_saved.ts'
-import { confinementProblem } from '../../node/machine/privileged/monitor/support.ts'
 import { toolsImage } from './_images.ts'
 import { programOf } from './_processes.ts'
 import { CAN_SHARE, CONSISTENCY, RANKS } from './_sharing.ts'
@@ -16,9 +14,7 @@ const PER_NODE = ['--per-node', '--ray', 'none']
 let stage: Stage
 
 test.before(async () => {
-  const canConfine = (await confinementProblem(tmpdir())) === undefined
-  const env = (index: number) => ({ SWARM_CONFINE: String(canConfine && index < 2) })
-  if (CAN_SHARE && !NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 199, env })
+  if (CAN_SHARE && !NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 199 })
 })
 test.afterEach.always(async () => await (stage as Stage | undefined)?.cleanUp())
 test.after.always(async () => await (stage as Stage | undefined)?.down())
@@ -82,6 +78,14 @@ print(*sorted(os.listdir('out')), guest.recv(1))
 `
   const { stdout, stderr } = await run(program, [])
   t.regex(stdout, /mpi ray-0 ray-1 sent b''/, stderr)
+})
+
+it(`${NEEDS} the steps of a Slurm script append to it without conflicts`, async (t) => {
+  const step = `srun sh -c 'echo x >> out/$SLURM_PROCID'\n`
+  const dir = stage.folder(`#!/bin/sh -e\n#SBATCH -N 2 --mem=300M\n${step.repeat(2)}echo lines $(cat out/* | wc -l)\n`)
+  const flags = ['--shared', 'out', '-C', dir, '-o', stage.output()]
+  const { stdout, stderr } = await stage.swarm(stage.requester, 'run', ...flags, 'sbatch', `${dir}/main.py`)
+  t.regex(stdout, /lines 4$/m, stderr)
 })
 
 it(`${NEEDS} on one provider the directory exists without a mount, and on two it cannot be a link`, async (t) => {

@@ -3,13 +3,13 @@
  * command loads this module to define its flags, so it avoids zod; `schema.ts` builds zod schemas from each kind's
  * `Form`.
  */
-import { INNER_DIR } from '../../lease/shared/spec.ts'
 import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { parseSize, SIZE } from '../../core/text/size.ts'
+import { INNER_DIR } from '../../lease/shared/spec.ts'
 import { ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'

@@ -77,11 +77,12 @@ export class LeaseShared {
     this.#role = info()?.driver === self ? 'server' : 'client'
     await this.#startHelper(base, dirs)
     const stopped = AbortSignal.any([signal, this.#failed.signal])
-    if (!this.isServer) {
-      await unlessAborted(this.#connected.promise, stopped)
-      for (const path of paths) await requireAbility(privileged, 'mounts').attachShared(name, path)
-    }
+    if (this.isServer) return await unlessAborted(this.#ready.promise, stopped)
+    const mounts = requireAbility(privileged, 'mounts')
+    await unlessAborted(this.#connected.promise, stopped)
+    for (const path of paths) await mounts.attachShared(name, path)
     await unlessAborted(this.#ready.promise, stopped)
+    await mounts.raiseReadahead(name)
   }
 
   /** A program may take a broken directory for an empty one, so its success does not count. */

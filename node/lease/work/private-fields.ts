@@ -21,7 +21,7 @@ export interface Setup {
 export interface PrivateFields {
   setup: Setup
   volumes: JobVolume[]
-  /** Directories below the working directory that all members share. */
+  /** Directories below the working directory that all members share. `_swarm_slurm` reads them too. */
   shared: string[]
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
@@ -48,13 +48,7 @@ export const Reserved = {
 } as const
 
 /** Variables that only the node reads. Neither the preparation steps nor the program get them. */
-export const NODE_ONLY: readonly string[] = [
-  Reserved.setup,
-  Reserved.setupInputs,
-  Reserved.volumes,
-  Reserved.shared,
-  Reserved.declared
-]
+export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes, Reserved.declared]
 
 const Volumes = z
   .array(z.object({ name: z.string().regex(VOLUME_NAME), path: z.string().max(2048), defaultFor: z.hex().optional() }))

@@ -98,6 +98,8 @@ interface Mounts {
    * `FUSE_SOCKET` gets its descriptor, and has to serve it. Rejects with `attach-failed`.
    */
   attachShared(name: JobName, path: string): Promise<void>
+  /** Speeds up reads from those mounts, if the host allows it. Call it once they are served, which resets the value. */
+  raiseReadahead(name: JobName): Promise<void>
 }
 
 /** Without a mount namespace, a sandbox's folders are at other paths, and can be copies of the host's. */

@@ -17,7 +17,7 @@ import {
 import { PrivilegedError } from './error.ts'
 import { execIn } from './sandbox/exec.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
-import { FUSE_SOCKET } from './mounts/fuse.ts'
+import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
@@ -277,6 +277,10 @@ export class Job {
   async attachShared(path: string): Promise<void> {
     const { init } = this.#requireSandbox()
     await this.#host.attacher.call('attach_shared', init, this.names.folder, FUSE_SOCKET, path, this.record.uid)
+  }
+
+  raiseReadahead(): void {
+    raiseReadahead(this.#requireSandbox().init.pid)
   }
 
   /** Adds packages to the system files that the job sees. Idempotent. */

@@ -131,6 +131,7 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   attachWork: [name],
   attachImage: [name, image],
   attachShared: [name, innerPath],
+  raiseReadahead: [name],
   attachVolume: [name, hostPath, innerPath],
   attachPackages: [name, is.object<Spec.PackagesSpec>({ store: hostPath, layer })],
   build: [is.object<Spec.BuildSpec>({ ...launchFields, isOffline: is.optional(is.boolean), folder: hostPath })],

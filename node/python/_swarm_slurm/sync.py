@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import filecmp
+import json
 import os
 import shutil
 import stat
@@ -31,8 +32,10 @@ def stamp(path: str) -> str | None:
 
 def listing(root: str) -> Listing:
     found = {}
+    # The directories of `--shared` need no copy.
+    shared = {os.path.join(root, name) for name in json.loads(os.environ.get("SWARM_SHARED_PATHS", "[]"))}
     for parent, folders, files in os.walk(root):
-        folders[:] = [name for name in folders if name != "__pycache__"]
+        folders[:] = [name for name in folders if name != "__pycache__" and os.path.join(parent, name) not in shared]
         for name in folders + files:
             path = os.path.join(parent, name)
             if not name.startswith(PARTIAL) and (now := stamp(path)):

@@ -12,6 +12,19 @@ test('the room for data is the free disk and what the cache holds, up to the siz
   t.is(cacheSpaceMib(0, { usedBytes: MIB / 2, maxBytes: MIB }), 0)
 })
 
+test('a provider offers shared directories unless its host or its owner rules them out', (t) => {
+  const offers = (sharedDirs: string, host: object) =>
+    hostSettings(
+      { sharedDirs, meshPorts: {} } as never,
+      { missing: [], ...host } as unknown as Host,
+      '1.0.0'
+    ).versions.features?.includes('shared')
+  t.true(offers('trusted', {}))
+  t.false(offers('off', {}))
+  t.false(offers('anyone', { sharingMissing: 'no sshfs' }))
+  t.false(offers('anyone', { isolation: { sandbox: 'process' } }))
+})
+
 test('a provider says its NVIDIA driver and the CUDA version of it, and nothing without one', (t) => {
   const versionsWith = (gpus: Partial<NvidiaGpu>[]) =>
     hostSettings(

@@ -6,6 +6,9 @@ import { fuseProblem } from './attach.ts'
 /** The socket in a sandbox that receives the descriptor of each new mount. */
 export const FUSE_SOCKET = '/ray/.fuse-socket'
 
+/** The kernel keeps two windows in flight. Its default of 128 KiB cannot fill 40 Mbit/s at 40 ms. */
+const READAHEAD_KIB = 2048
+
 /** Sandboxes see only the programs in /usr. */
 const CLIENTS = ['/usr/bin/sshfs', '/usr/local/bin/sshfs']
 const SERVERS = ['lib/openssh', 'libexec/openssh', 'lib/ssh', 'libexec/ssh'].map((dir) => `/usr/${dir}/sftp-server`)
@@ -28,14 +31,26 @@ export async function sharingProblem({ client, server } = sharingPrograms()): Pr
 export function abortSharedMounts(pids: readonly number[]): void {
   // A main thread that has exited shows no mounts.
   const tables = pids.flatMap((pid) => namesIn(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}/mountinfo`))
-  const connections = tables.flatMap((file) =>
-    Array.from(readText(file).matchAll(/(?:^|\n)\d+ \d+ 0:(\d+) [^\n]* - fuse\.swarm-shared /g), ([, minor]) => minor)
-  )
-  for (const connection of new Set(connections)) {
-    try {
-      writeFileSync(`/sys/fs/fuse/connections/${connection}/abort`, '1', { flag: 'r+' })
-    } catch {
-      // It has ended meanwhile, or fusectl is not mounted.
-    }
+  for (const minor of new Set(tables.flatMap(sharedMountsIn))) tryToWrite(`/sys/fs/fuse/connections/${minor}/abort`, 1)
+}
+
+/** Raises the readahead of the shared directories that a process sees. It needs root, and a writable /sys. */
+export function raiseReadahead(pid: number): void {
+  for (const minor of sharedMountsIn(`/proc/${pid}/mountinfo`))
+    tryToWrite(`/sys/class/bdi/0:${minor}/read_ahead_kb`, READAHEAD_KIB)
+}
+
+/** Their minor device numbers. */
+function sharedMountsIn(mountinfo: string): string[] {
+  return readText(mountinfo)
+    .split('\n')
+    .flatMap((line) => /^\d+ \d+ 0:(\d+) .* - fuse\.swarm-shared /s.exec(line)?.[1] ?? [])
+}
+
+function tryToWrite(file: string, value: number): void {
+  try {
+    writeFileSync(file, String(value), { flag: 'r+' })
+  } catch {
+    // The mount has ended meanwhile, or this host does not offer the file.
   }
 }

@@ -20,7 +20,8 @@ const DATA_ONLY_VERBS = [
   ...(['setPeers', 'peerStats', 'openPaths', 'switchPath', 'setMtu', 'relay', 'relayedBytes', 'closeRelay'] as const),
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
   ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'diskUsageMib'] as const),
-  ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachShared', 'attachPackages'] as const)
+  ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const),
+  ...(['attachShared', 'raiseReadahead'] as const)
 ]
 
 /** This many paths of maximum length fit into one request. */
