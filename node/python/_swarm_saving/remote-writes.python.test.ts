@@ -8,6 +8,8 @@ from _swarm_saving.watch import Watch
 SERVER = 'printf sftp-server > /proc/$$/comm; exec 3> model; echo; read _; exec 3>&-; echo; read _'
 with tempfile.TemporaryDirectory() as out, subprocess.Popen(['sh', '-c', SERVER], cwd=out, stdin=-1, stdout=-1, bufsize=0) as server:
     watch = Watch({'output': out}, '', '')
+    watch._find_open = dict  # sftp-server hides its descriptors.
+    watch.may_serve = True
     look = lambda now, end='': watch.look(lambda *_: False, now, end in ('finish', 'fail'), end == 'stop', end == 'fail')[1]
     server.stdout.readline()
     look(0)

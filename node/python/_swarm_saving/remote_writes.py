@@ -5,7 +5,10 @@ If their writer is killed, sftp-server closes them like whole files. The only si
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import os
+from collections.abc import Collection, Iterable
+
+from _swarm_saving import snapshot
 
 # The time that the lead takes to learn that another member's program has ended.
 _NOTICE_S = 2
@@ -18,9 +21,8 @@ class RemoteWrites:
         # The files that were being written when the stop began. Later ones come from a program that handles SIGTERM.
         self._interrupted: set[str] | None = None
 
-    def note(self, opened: Mapping[str, set[str]], now: float, is_stopping: bool) -> None:
-        """`opened` has the pids of each open file's writers."""
-        was_open, self._open = self._open, {path for path, pids in opened.items() if any(map(_is_server, pids))}
+    def note(self, opened: Collection[str], now: float, is_stopping: bool) -> None:
+        was_open, self._open = self._open, set(opened)
         self._closed_at = {path: at for path, at in self._closed_at.items() if now - at < _NOTICE_S}
         self._closed_at.update(dict.fromkeys(was_open - self._open, now))
         if is_stopping and self._interrupted is None:
@@ -33,6 +35,23 @@ class RemoteWrites:
     @property
     def is_stopping(self) -> bool:
         return self._interrupted is not None
+
+
+def open_in_servers(files: Iterable[tuple[str, str]]) -> dict[str, set[str]]:
+    """Takes paths with their places, and returns those that are open for writing, with the pids of all servers.
+
+    sftp-server hides its descriptors in /proc, so the kernel is asked about each file.
+    """
+    servers = {pid for pid in os.listdir("/proc") if pid.isdigit() and _is_server(pid)}
+    return {path: servers for path, place in files if _is_open(place)} if servers else {}
+
+
+def _is_open(place: str) -> bool:
+    try:
+        return snapshot.is_open(place)
+    except OSError:
+        # Saving it reports the error.
+        return False
 
 
 def _is_server(pid: str) -> bool:

@@ -7,7 +7,7 @@ import time
 from _swarm_files import image, volumes
 from _swarm_files.changes import changed
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log
-from _swarm_saving.remote_writes import RemoteWrites
+from _swarm_saving.remote_writes import RemoteWrites, open_in_servers
 from _swarm_saving.restore import mark_of
 
 # Files have to stay as they are for this long. A program closes one file of a checkpoint before it opens the next.
@@ -58,6 +58,8 @@ class Watch:
         # The processes that were last seen to write a file.
         self._writers = {}
         self._remote = RemoteWrites()
+        # A sandbox without /work shares nothing, and may see an sftp-server of the host.
+        self.may_serve = places.get("work") == "/work"
 
     def place_of(self, path):
         area, _, rest = path.partition("/")
@@ -81,13 +83,16 @@ class Watch:
         self._note_missed(now)
         self._waiting = {group: self._waiting.get(group, now) for group in waiting}
         self.opened = self._find_open() if waiting else {}
+        others = ((path, self.place_of(path)) for group in waiting for path in self.groups[group] if path not in self.opened)
+        remote = open_in_servers(others) if waiting and self.may_serve else {}
+        self.opened.update(remote)
         self._remember(now)
         self._calm = {group: self._since(group, now) for group in waiting}
         self.restless = {group for group in waiting if not is_last and self._is_restless(group, now, is_urgent)}
         fleeting = {family_of(group): group for group in waiting if not is_last and self._is_fleeting(group, now)}
         self.restless |= set(fleeting.values())
         ready = [group for group in waiting if group in self.restless or self._is_ready(group, now, is_last, is_urgent)]
-        self._remote.note(self.opened, now, is_stopping=is_urgent or is_last)
+        self._remote.note(remote, now, is_stopping=is_urgent or is_last)
         if has_failed or not is_last:
             doubtful = set(map(group_of, self._remote.doubtful()))
             if not self._remote.is_stopping:
