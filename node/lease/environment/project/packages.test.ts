@@ -23,6 +23,11 @@ test('requirements.txt of the folder is taken, without lines that providers refu
   t.notRegex(found.packages?.text ?? '', /secret/)
 })
 
+test('ray.data gets its packages without an import of its own', async (t) => {
+  const dir = projectFolder(t, { 'requirements.txt': 'ray[data]', 'etl.py': 'import ray\nray.data.range(8).show()' })
+  t.deepEqual(linesIn(await findProject(dir, ['python', 'etl.py'])), ['ray[data]'])
+})
+
 test('constraints go along with the requirements', async (t) => {
   const dir = projectFolder(t, {
     'requirements.txt': 'torch\n-c pins.txt',

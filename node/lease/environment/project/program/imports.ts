@@ -226,6 +226,8 @@ class ImportScanner implements ProgramNeeds {
         else this.#scanModule(from, folder, parseImportList(members))
       })
     const rest = stripped.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
+    // Ray imports this library at its first use, so its own examples only have `import ray`.
+    if (this.imports.has('ray') && /\bray\.data\b/.test(rest)) this.modules.add('ray.data')
     if (RUNS_CODE.test(stripped) || /\bimport\s/.test(rest) || /\bimport\b.*\\\r?\n/.test(stripped))
       this.isDynamic = true
     if (!RUNS_OTHER_FILES.test(stripped)) return
