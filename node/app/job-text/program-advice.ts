@@ -138,7 +138,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [
     /^Check that all nodes in the cluster have read\/write access to the configured storage path/,
-    "the nodes of a job have no shared file system: keep checkpoints in the run's storage with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`"
+    "each provider has its own files with `--per-node`, `SWARM_LEAD_FILES=0` or a provider before 0.7.0: keep checkpoints in the run's storage with `swarm.train.run_config` or `swarm.tune.run_config`, or use `--nodes 1`"
   ],
   [
     /^ConnectionError: (?:Failed to connect to Ray cluster at|ray client connection timeout)/,
