@@ -168,7 +168,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_setup': local('setup'),
-  'node/python/_swarm_shared': [...local('shared'), ...rootless('shared-dirs')],
+  'node/python/_swarm_shared': [...local('shared'), ...rootless('shared-dirs'), differential('shared-training')],
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],
   'node/python/_swarm_sync': [...local('sync'), 'testnet/sync', 'testnet/gpu/sync.system.test.ts'],
   'node/python/_swarm_timing': ['testnet/sync/step-times.system.test.ts', 'testnet/gpu/step-meter.system.test.ts'],

@@ -55,6 +55,12 @@ export const TRAIN_BENCHES: Entry[] = [
     load: async () => (await import('./streams.ts')).bench
   },
   { names: ['split_tuning_memory_over_unsplit'], load: async () => (await import('./split-memory.ts')).bench },
+  {
+    names: ['lead', 'shared'].flatMap((way) =>
+      ['save_over_tcp', 'load_over_tcp', 'growth_mib', 'small_files_s'].map((name) => `${way}_${name}`)
+    ),
+    load: async () => (await import('./shared-files.ts')).bench
+  },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],
