@@ -66,7 +66,7 @@ for (const [place, flags, check] of [
 it(`${NEEDS} Ray's workers and MPI's daemons write to it, and the server wants the job's secret`, async (t) => {
   const program = `
 import os, pathlib, ray, socket, subprocess
-ray.init()
+ray.init(runtime_env={'working_dir': '.'})
 touch = ray.remote(lambda name: pathlib.Path('out', name).touch())
 for number, node in enumerate(ray.nodes()):
     ray.get(touch.options(resources={'node:' + node['NodeManagerAddress']: 0.01}).remote(f'ray-{number}'))

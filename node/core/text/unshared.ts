@@ -1,6 +1,9 @@
 /** The warning about files that a job's members did not share. */
 import { shellWord } from './shell-word.ts'
 
+/** Ray's default storage, which is returned under this name although it lies outside the project. */
+export const RAY_RESULTS = 'ray_results'
+
 export interface UnsharedFiles {
   /** Relative to the working directory, which itself is `.`. */
   directories: string[]
@@ -16,6 +19,7 @@ export function unsharedText({ directories, missingFile }: UnsharedFiles): strin
       : `${missingFile} was written on another provider, and each sees only its own files`
   const flags = directories.map((each) => `--shared ${each === '.' ? 'DIR' : shellWord(each)}`).join(' ')
   const move = directories.includes('.') ? 'write into a subdirectory DIR, and ' : ''
+  const storage = directories.includes(RAY_RESULTS) ? `pass storage_path=os.path.abspath("${RAY_RESULTS}"), and ` : ''
   // Providers choose the names.
-  return `${cause}: ${move}add \`${flags}\``.replaceAll(/\p{C}/gu, '?')
+  return `${cause}: ${move}${storage}add \`${flags}\``.replaceAll(/\p{C}/gu, '?')
 }

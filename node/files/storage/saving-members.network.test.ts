@@ -118,3 +118,24 @@ print(Member("three", attempt=3).restore())
   t.regex(lines[1]!, /^\['checkpoint-1'\] \["not restored from an earlier attempt: out\/checkpoint-2\/state\.json: /)
   t.deepEqual(lines.slice(2), ['4', 'None'])
 })
+
+test('in a shared directory, neither a missing shard nor a cut file replaces a whole backup', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+from _swarm_saving import remote_writes
+remote_writes._servers = lambda: {str(os.getpid())}
+lead = Member("lead")
+lead.watch.may_serve = True
+for path in "out/step-1/rank0", "out/step-1/rank1", "out/last":
+    lead.write(path, "whole")
+lead.rest()
+lead.write("out/step-2/rank0")
+with open(lead.watch.place_of("work/out/last"), "w"):
+    lead.after(1)
+for seconds in 10, 60:
+    lead.rest()
+    lead.after(seconds)
+    print("work/out/step-2/rank0" in lead.saved, lead.saved["work/out/last"]["size"])
+`
+  t.deepEqual(await run(t, member!, program), ['False 5', 'True 0'])
+})

@@ -19,6 +19,7 @@ import { RUNTIME_PYTHON, SandboxPaths } from '../sandbox/spec.ts'
 const PORT = 20083
 /** A mount also breaks when the lead is lost or stops. The protocol gets this long to name that as the cause. */
 const LEAD_FIRST_MS = 15_000
+const LEAD_MISSES = 3
 const KILL_TIMEOUT_MS = 5000
 const MAX_LINE_CHARS = 8192
 
@@ -97,7 +98,13 @@ export class LeaseShared {
   closeAfter(graceOver: AbortSignal): void {
     if (this.#role !== 'client') return
     const over = AbortSignal.any([graceOver, this.#failed.signal])
-    void this.#options.jobApi.closedAt(this.#leadAddress, over).then(async () => await this.close())
+    void this.#closeWithLead(over)
+  }
+
+  async #closeWithLead(over: AbortSignal): Promise<void> {
+    // A checkpoint that fills the link can delay one probe.
+    for (let misses = 0; misses < LEAD_MISSES; misses++) await this.#options.jobApi.closedAt(this.#leadAddress, over)
+    await this.close()
   }
 
   /** From now on, no other member changes the lead's files, and each access to a mount fails at once. */

@@ -23,6 +23,8 @@ def install(working_dir: Any) -> None:
 
     async def unpack_and_record(*args: Any, **options: Any) -> Any:
         folder = await unpack(*args, **options)
+        for name in json.loads(os.environ.get("SWARM_SHARED_PATHS", "[]")):
+            _link_shared(folder, name)
         _record(os.path.realpath(folder))
         return folder
 
@@ -43,6 +45,24 @@ def recorded() -> Iterator[tuple[str, dict[str, list[int]]]]:
 def written(folder: str, unpacked: dict[str, list[int]], **handlers: Any) -> Iterator[tuple[str, os.stat_result]]:
     found = changes.changed(folder, "", "", onerror=handlers["onerror"])
     return ((path, info) for path, info in found if _version(info) != unpacked.get(path))
+
+
+def _link_shared(folder: str, name: str) -> None:
+    """Makes a directory of `--shared` the same in a copy. Files that only the copy brings are moved there."""
+    import shutil
+
+    own, shared = os.path.join(folder, name), os.path.join(changes.WORK, name)
+    if os.path.islink(own) or os.path.isfile(own) or not os.path.isdir(shared):
+        return
+    for path, _ in changes.changed(own, "", ""):
+        target = os.path.join(shared, path)
+        if not os.path.lexists(os.path.join(changes.SENT, name, path)) and not os.path.lexists(target):
+            os.makedirs(os.path.dirname(target), exist_ok=True)
+            # Other members do the same at the same time.
+            os.replace(shutil.copy(os.path.join(own, path), os.path.join(shared, f".{os.urandom(8).hex()}")), target)
+    os.makedirs(own, exist_ok=True)
+    shutil.rmtree(own)
+    os.symlink(shared, own)
 
 
 def _version(info: os.stat_result) -> list[int]:

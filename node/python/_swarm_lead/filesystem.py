@@ -16,7 +16,7 @@ import pyarrow
 from pyarrow import fs
 
 from _swarm_lead.client import Client, Reader, Writer
-from _swarm_lead.own_files import is_common, is_unchanged_upload, is_within, warn_once, written_ns
+from _swarm_lead.own_files import is_common, is_shared, is_unchanged_upload, is_within, warn_once, written_ns
 from _swarm_lead.wire import BLOCK_BYTES, digest
 from _swarm_root import ROOT
 
@@ -131,7 +131,8 @@ class LeadHandler(fs.FileSystemHandler):  # type: ignore[misc]
 
     def open_output_stream(self, path: str, metadata: object, appends: bool = False) -> Any:
         own = self.on_member(path)
-        if not self.writes_locally(path):
+        # `copy_files` would ignore the errors of sshfs.
+        if is_shared(own) or not self.writes_locally(path):
             writer = Writer(self._client, self.on_lead(path), appends, os.path.isdir(os.path.dirname(own)))
             return pyarrow.PythonFile(io.BufferedWriter(writer), mode="w")
         if is_within(own, _OUTPUT):

@@ -16,9 +16,13 @@ _DATA = f"{ROOT}/data"
 _shared_points = functools.cache(volumes.shared_points)
 
 
+def is_shared(path: str) -> bool:
+    return any(is_within(path, folder) for folder in _shared_points())
+
+
 def is_common(path: str) -> bool:
     """Whether the path lies in a dataset, or in a directory of `--shared`."""
-    if any(is_within(path, folder) for folder in _shared_points()):
+    if is_shared(path):
         return True
     if ROOT:
         return is_within(path, _DATA) or is_within(os.path.realpath(path), os.path.realpath(_DATA))

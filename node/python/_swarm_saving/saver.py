@@ -113,6 +113,8 @@ class Saver:
             # A program that an error or a signal handler has ended may have closed half a file.
             if has_failed and all(map(self.watch.is_hot, self._new(self.watch.groups[group]))):
                 continue
+            if self.watch.awaits_members(group, self.saved, now, is_last and not has_failed):
+                continue
             marks = dict(self.marks)
             if self._try(group):
                 waiting.remove(group)

@@ -134,6 +134,12 @@ class Watch:
             mark, was_open, _, at = self._history[path]
             self._history[path] = (mark, was_open, _HOT_CHANGES, at)
 
+    def awaits_members(self, group: str, saved: dict, now: float, is_finished: bool) -> bool:
+        """Whether other members seem not to have finished their part of a group in a shared directory."""
+        is_patient = self._remote.is_stopping or now - self._waiting.get(group, now) < _PATIENCE_S
+        is_watched = self.may_serve and not is_log(group) and group not in self.restless
+        return is_watched and is_patient and self._remote.looks_cut(group, self.groups[group], saved, is_finished)
+
     def is_torn(self, path):
         """Whoever was killed while it wrote has left half a file."""
         return path in self._writers and not any(map(_is_running, self._writers[path]))

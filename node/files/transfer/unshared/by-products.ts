@@ -2,7 +2,7 @@
 
 /** A directory of logs often holds the checkpoints too. */
 const DATA = /\.(pt|pth|ckpt|distcp|safetensors|bin|npy|npz|pkl|parquet|arrow|h5)$|(^|\/)checkpoint/i
-const LOG_DIRECTORY = /(^|[/_-])(logs?|log_?dir|tensorboard)\//i
+const LOG_DIRECTORY = /(^|[/_-])(logs?|log_?dir|tensorboard|ray_results)\//i
 
 const BY_PRODUCTS = [
   // Such as .hydra, .neptune and .aim.
@@ -12,8 +12,8 @@ const BY_PRODUCTS = [
   /(^|[/_.-])(logs?|stdout|stderr)([_.-]?(rank|node|worker|gpu|\d))*(\.(txt|jsonl?|csv))?$/i,
   /(^|\/)(log[_.-][^/]*\.txt|(slurm|nohup|[^/]*(rank|node|worker))[^/]*\.out|hparams\.yaml|mlflow\.db)$/i,
   /\.(trace\.json(\.gz)?|xplane\.pb|nsys-rep|ncu-rep|prof)$/,
-  // Swarm's own notes, and Ray's default storage, which is outside the project.
-  /^swarm-[a-z-]+\.txt$|^ray_results\//
+  // Swarm's own notes.
+  /^swarm-[a-z-]+\.txt$/
 ]
 
 export function isByProduct(path: string): boolean {

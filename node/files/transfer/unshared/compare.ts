@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { constants, open } from 'node:fs/promises'
 import { posix } from 'node:path'
-import type { UnsharedFiles } from '../../../core/text/unshared.ts'
+import { RAY_RESULTS, type UnsharedFiles } from '../../../core/text/unshared.ts'
 import { pathIn } from '../../archive/byte-names.ts'
 import { isByProduct } from './by-products.ts'
 import type { ListedFile } from './listing.ts'
@@ -14,6 +14,8 @@ const MAX_DIRECTORIES = 10
 
 /** A name that changes between checkpoints or runs, such as `checkpoint-500`, `global_step3` or a date. */
 const NUMBERED = /(^|[-_=]|step|epoch)\d+(\.ckpt)?$/
+/** At the top, where the advice would be to change the program, a name like `gpt-2` does not count. */
+const GENERATED = /^(checkpoint|(global_?)?step|epoch)[-_=]?\d+$|\d{4}-?\d\d-?\d\d/
 const MISSING_FILE_ERROR = /FileNotFoundError|no such file|does not exist/i
 const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()]*[/.][^\s'":,()]*\w)/g
 /** The process sandbox has a root directory before `/work`. */
@@ -79,7 +81,8 @@ async function sampleOf(folder: string, { path, sizeBytes }: ListedFile): Promis
 /** The directory that contains all of these, and that the next run will use too. */
 function stableParent(directories: readonly string[]): string {
   const [first = [], ...others] = directories.map((directory) => directory.split('/'))
-  const isNumbered = (name: string, at: number): boolean => (at > 0 ? NUMBERED : /^checkpoint-\d+$/).test(name)
+  if (first[0] === RAY_RESULTS) return RAY_RESULTS
+  const isNumbered = (name: string, at: number): boolean => GENERATED.test(name) || (at > 0 && NUMBERED.test(name))
   const end = first.findIndex((name, at) => isNumbered(name, at) || others.some((other) => other[at] !== name))
   return (end < 0 ? first : first.slice(0, end)).join('/') || '.'
 }
