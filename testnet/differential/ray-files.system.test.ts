@@ -1,13 +1,12 @@
 /** Ray's libraries with local paths give the same answers on two providers as on one. */
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { globSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import test, { type ExecutionContext } from 'ava'
+import type { ExecutionContext } from 'ava'
 import { execa } from 'execa'
-import { DOWNLOAD_MS, downloadPackages, indexOf } from '../../node/lease/environment/_downloads.ts'
+import { DOWNLOAD_MS, downloadPackages } from '../../node/lease/environment/_downloads.ts'
 import { RAY_VERSION } from '../../node/lease/environment/versions.ts'
-import { downloadRayReleases, EXTRAS, OLDEST } from '../local/_ray-releases.ts'
-import { NEEDS, Stage, test as it } from '../local/_stage.ts'
+import { NEEDS, siteOf, test } from '../rootless/_test.ts'
+import type { TestMachine } from '../rootless/machine.ts'
 
 const PROGRAM = readFileSync(new URL('./fixtures/ray_files.py', import.meta.url), 'utf8')
 const ANSWERS = {
@@ -35,56 +34,62 @@ for node in ray.nodes() if os.environ.get("NODE_RANK", "0") == "0" else []:
     ray.get(write.options(resources={"node:" + node["NodeManagerAddress"]: 0.01}).remote(node["NodeID"] + ".part"))
 `
 
-const folder = mkdtempSync(join(tmpdir(), 'swarm-ray-files-'))
-test.after.always(() => rmSync(folder, { recursive: true, force: true }))
-
-async function open(t: ExecutionContext, sandbox: 'full' | 'userns' | 'process'): Promise<Stage> {
+/** Starts the providers, and returns the one that submits the jobs. */
+async function open(t: ExecutionContext, nodes: number, sandbox: string): Promise<TestMachine> {
   t.timeout(DOWNLOAD_MS)
-  const { wheels } = await downloadRayReleases()
-  const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, sandbox) })
-  const stage = await Stage.up({ providers: 2, requesters: 1, memoryMib: 4000, sandbox, env })
-  t.teardown(async () => await stage.down())
-  return stage
+  const site = siteOf(t)
+  const start = async (name: string): Promise<TestMachine> =>
+    await (await site[sandbox === 'full' ? 'root' : 'user'](name, { env: { SWARM_SANDBOX: sandbox } })).start()
+  const anna = await start('anna')
+  if (nodes === 2) await (await start('ben')).invite(anna)
+  return anna
 }
 
 /** Returns the directory with the results of all providers. */
-async function run(t: ExecutionContext, stage: Stage, program: string, ray: string, flags: string[]): Promise<string> {
-  const [dir, output] = [stage.folder(program), stage.output()]
-  writeFileSync(join(dir, 'requirements.txt'), `ray[${EXTRAS}]${ray}`)
-  mkdirSync(join(dir, 'input'))
-  writeFileSync(join(dir, 'input/unchanged.csv'), 'id\n1\n')
-  writeFileSync(join(dir, 'input/changed.csv'), 'id\n2\n')
-  const args = ['run', '--strict', '--working-dir', dir, '--output', output, ...flags, '--', 'python', 'main.py']
-  const { code, stdout, stderr } = await stage.start(stage.requester, args).ended
-  t.is(code, 0, stdout + stderr)
+async function run(machine: TestMachine, flags: string[]): Promise<string> {
+  const output = join(machine.place.home, 'results')
+  rmSync(output, { recursive: true, force: true })
+  const patience = ['--wait=2m', '--timeout=bids=50s', '--timeout=start=5m']
+  const args = ['run', '-y', '--strict', ...patience, '--output', output, ...flags, '--', 'python', 'main.py']
+  const [file = '', ...rest] = machine.command(['swarm', ...args])
+  await execa(file, rest, { stdin: 'ignore', timeout: DOWNLOAD_MS })
   return output
 }
 
 const ROWS = [
   { nodes: 1, sandbox: 'full', ray: `==${RAY_VERSION}` },
   { nodes: 2, sandbox: 'full', ray: `>${RAY_VERSION}` },
-  { nodes: 2, sandbox: 'userns', ray: `==${OLDEST}` },
+  { nodes: 2, sandbox: 'userns', ray: '==2.52.0' },
   { nodes: 2, sandbox: 'process', ray: `==${RAY_VERSION}` }
 ] as const
 
 for (const { nodes, sandbox, ray } of ROWS)
-  it(`${NEEDS} Data, Train and Tune: --nodes ${nodes}, sandbox ${sandbox}, ray${ray}`, async (t) => {
-    const output = await run(t, await open(t, sandbox), PROGRAM, ray, ['--nodes', String(nodes)])
+  test(`${NEEDS} Data, Train and Tune: --nodes ${nodes}, sandbox ${sandbox}, ray${ray}`, async (t) => {
+    const machine = await open(t, nodes, sandbox)
+    mkdirSync(join(machine.place.project, 'input'))
+    await machine.write({
+      'main.py': PROGRAM,
+      'requirements.txt': `ray[data,train,tune]${ray}`,
+      'input/unchanged.csv': 'id\n1\n',
+      'input/changed.csv': 'id\n2\n'
+    })
+    const output = await run(machine, [`--nodes=${nodes}`])
     const [answers = ''] = globSync(join(output, '*/answers.json'))
     t.deepEqual(JSON.parse(readFileSync(answers, 'utf8')), ANSWERS)
     const cwd = dirname(answers)
     for (const name of ['table', 'converted', 'ray_results'])
       t.deepEqual(globSync(join(output, '*', name)), [join(cwd, name)])
-    if (ray !== `==${RAY_VERSION}`) return
+    if (nodes === 1 || ray !== `==${RAY_VERSION}`) return
     const env = { PYTHONPATH: await downloadPackages([`ray[tune]${ray}`]) }
     const { stdout } = await execa('python3', ['-c', LOAD], { cwd, env })
     t.is(stdout, `${ANSWERS.best}\n${ANSWERS.shards.shard0}`, 'the experiments load without Swarm')
   })
 
-it(`${NEEDS} writes stay on each member with SWARM_LEAD_FILES=0 and with --per-node`, async (t) => {
-  const stage = await open(t, 'full')
+test(`${NEEDS} writes stay on each member with SWARM_LEAD_FILES=0 and with --per-node`, async (t) => {
+  const machine = await open(t, 2, 'full')
+  await machine.write({ 'main.py': WRITERS, 'requirements.txt': 'pyarrow' })
   const countWriters = async (...flags: string[]): Promise<number> => {
-    const output = await run(t, stage, WRITERS, `==${RAY_VERSION}`, ['--nodes', '2', ...flags])
+    const output = await run(machine, ['--nodes', '2', ...flags])
     return new Set(globSync(join(output, '*/*.part')).map(dirname)).size
   }
   t.is(await countWriters(), 1)

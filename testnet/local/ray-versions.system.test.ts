@@ -1,14 +1,15 @@
 /** Jobs get the Ray that they declare. The releases come from the package index of this machine. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { DOWNLOAD_MS, indexOf } from '../../node/lease/environment/_downloads.ts'
+import { DOWNLOAD_MS, downloadWheels, indexOf } from '../../node/lease/environment/_downloads.ts'
 import { RAY_VERSION } from '../../node/lease/environment/versions.ts'
-import { downloadRayReleases, EXTRAS, OLDEST } from './_ray-releases.ts'
 import { missingCommits, unpackRelease } from './_releases.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 
+const OLDEST = '2.52.0'
+const EXTRAS = 'data,train,tune'
 /** Two providers build an environment, and each library starts several processes. */
 const JOB_MS = 6 * 60_000
 
@@ -53,7 +54,10 @@ let newest = ''
 test.before(async (t) => {
   if (NEEDS.includes(':')) return
   t.timeout(DOWNLOAD_MS)
-  ;({ wheels, newest } = await downloadRayReleases())
+  const others = [`==${OLDEST}`, `>${RAY_VERSION}`].map((range) => `ray[default,${EXTRAS}]${range}`)
+  wheels = await downloadWheels(...others, `ray[default]==${RAY_VERSION}`)
+  const versions = readdirSync(wheels).flatMap((name) => /^ray-([\d.]+)-/.exec(name)?.[1] ?? [])
+  newest = versions.find((version) => version !== OLDEST && version !== RAY_VERSION) ?? ''
   const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, 'environments') })
   stage = await Stage.up({ providers: 2, requesters: 1, seed: 47, cpus: 2, memoryMib: 3000, env })
 })

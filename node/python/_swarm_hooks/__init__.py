@@ -40,6 +40,7 @@ def _install() -> None:
         observe(name, _forward_scalars)
     if "RAY_RAYLET_PID" in os.environ:
         observe("ray._private.runtime_env.context", lazy("_swarm_ray.roots", "install"))
+        observe("ray._private.runtime_env.context", lazy("_swarm_ray.env_agent", "add_plugin"))
         observe("ray._private.external_storage", lazy("_swarm_ray.roots", "spill_here"))
     observe("ray._private.runtime_env.working_dir", lazy("_swarm_files.ray_copies", "install"))
     if "SWARM_IN_PROGRAM" in os.environ or "RAY_RAYLET_PID" in os.environ:

@@ -33,7 +33,7 @@ def wait_until_wanted(port: int) -> bool:
     return False
 
 
-def add_plugin() -> None:
+def add_plugin(_: object) -> None:
     """Runs in Ray's own processes. Only an agent that can import the plugin may get the variable: any other would exit."""
     if any(arg.startswith("--runtime-env-dir") for arg in sys.argv):
         import json

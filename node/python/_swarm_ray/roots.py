@@ -9,7 +9,6 @@ import shlex
 import sys
 from typing import Any
 
-from _swarm_ray.env_agent import add_plugin
 from _swarm_root import ROOT, localized, placed
 
 
@@ -26,7 +25,6 @@ def install(context: Any) -> None:
 
     context.RuntimeEnvContext.deserialize = staticmethod(with_own_paths)
     sys.path_hooks.insert(0, _finder)
-    add_plugin()
 
 
 def spill_here(external_storage: Any) -> None:
