@@ -20,7 +20,7 @@ _OPTIONS = "passive,dir_cache=no,entry_timeout=0,negative_timeout=0,attr_timeout
 
 
 def mount(settings: Settings) -> None:
-    options = f"{_OPTIONS},uid={os.getuid()},gid={os.getgid()}"
+    options = _OPTIONS
     # Newer versions refuse links like `../best`. Here they lead only to what the job can read anyway.
     if b"no_contain_symlinks" in subprocess.run([settings.program, "-h"], capture_output=True, check=False).stdout:
         options += ",no_contain_symlinks"
@@ -30,11 +30,11 @@ def mount(settings: Settings) -> None:
         listener.listen(len(connections))
         report("connected")
         for path, connection in connections.items():
-            # It stays open here. If sshfs ends, programs then wait until the job has failed: many would take an error for
-            # an empty directory.
+            # The device stays open here. If sshfs ends, programs then wait until the job has failed: many would take an
+            # error for an empty directory.
             with listener.accept()[0] as sender:
-                [device] = socket.recv_fds(sender, 1, 1)[1]
-            argv = [settings.program, f"lead:{path}", f"/dev/fd/{device}", "-o", options]
+                user, [device], *_ = socket.recv_fds(sender, 16, 1)
+            argv = [settings.program, f"lead:{path}", f"/dev/fd/{device}", "-o", f"{options},uid={int(user)},gid={int(user)}"]
             in_background(_watch, start(argv, connection.fileno(), device), connection)
     os.unlink(settings.fuse_socket)
     # In a child, since a process that holds the descriptors could not be killed while it waits for them.

@@ -407,10 +407,9 @@ def attach_volume(sandbox, source, root, path, uid):
     move_mount(tree, place)
 
 
-def make_fuse(uid: int) -> "tuple[int, int]":
+def make_fuse(user: int) -> "tuple[int, int]":
     """Returns the device and the mount. Without `allow_other`, the kernel lets only this user in, and not even root."""
     device = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
-    user = uid if IS_ROOT else 0
     options = {"source": "lead", "subtype": "swarm-shared", "fd": device, "rootmode": 40000, "user_id": user, "group_id": user}
     return device, new_mount("fuse", {key: str(value) for key, value in options.items()})
 
@@ -420,7 +419,9 @@ def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int
     # Only these jobs pay for the import.
     import socket
 
-    device, tree = make_fuse(uid)
+    # The job's user, as the mount's user namespace knows it.
+    user = uid if IS_ROOT else 0
+    device, tree = make_fuse(user)
     sender = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
     sender.connect(f"/proc/self/fd/{open_below(folder, receiver)}")
     move_into(sandbox, {})
@@ -428,7 +429,7 @@ def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int
     if IS_ROOT and os.fstat(place).st_uid != uid:
         raise PermissionError(f"{path} does not belong to the job")
     move_mount(tree, place)
-    sender.sendmsg([b"+"], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, bytes(ctypes.c_int(device)))])
+    sender.sendmsg([b"%d" % user], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, bytes(ctypes.c_int(device)))])
 
 
 def make_folder_below(root, path, uid):
@@ -509,7 +510,7 @@ def try_packages(folder):
 
 
 def try_fuse() -> None:
-    make_fuse(1)
+    make_fuse(0)
 
 
 def wait_for_helper():
