@@ -1,5 +1,5 @@
 /** Ray's libraries with local paths give the same answers on two providers as on one. */
-import { globSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ExecutionContext } from 'ava'
 import { execa } from 'execa'
@@ -50,9 +50,7 @@ async function run(machine: TestMachine, flags: string[]): Promise<string> {
   const output = join(machine.place.home, 'results')
   rmSync(output, { recursive: true, force: true })
   const patience = ['--wait=2m', '--timeout=bids=50s', '--timeout=start=5m']
-  const args = ['run', '-y', '--strict', ...patience, '--output', output, ...flags, '--', 'python', 'main.py']
-  const [file = '', ...rest] = machine.command(['swarm', ...args])
-  await execa(file, rest, { stdin: 'ignore', timeout: DOWNLOAD_MS })
+  await machine.ok('run', '-y', '--strict', ...patience, '--output', output, ...flags, '--', 'python', 'main.py')
   return output
 }
 
@@ -66,7 +64,6 @@ const ROWS = [
 for (const { nodes, sandbox, ray } of ROWS)
   test(`${NEEDS} Data, Train and Tune: --nodes ${nodes}, sandbox ${sandbox}, ray${ray}`, async (t) => {
     const machine = await open(t, nodes, sandbox)
-    mkdirSync(join(machine.place.project, 'input'))
     await machine.write({
       'main.py': PROGRAM,
       'requirements.txt': `ray[data,train,tune]${ray}`,

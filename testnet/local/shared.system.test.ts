@@ -136,7 +136,7 @@ file.write('x'); file.close()
   await running.waitFor('stdout', /hangs/)
   t.regex(running.stdout, /write failed/)
   const { view, others } = await stage.waitForProgram(stage.requester, job)
-  const rank = await programOf(stage.peerOf(others[0]!), job, view.attempt)
+  const rank = programOf(stage.peerOf(others[0]!), job, view.attempt)
   t.throws(() => readdirSync(`/proc/${rank?.pid}/root/work/out`), { code: 'EACCES' })
   await stage.swarm(stage.requester, 'job', 'stop', job)
   await running.ended

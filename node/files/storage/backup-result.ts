@@ -90,7 +90,7 @@ function withExperiments(
   experiments: z.infer<typeof FilesSchema>,
   store: DiskStore
 ): Map<string, StorageEntry> {
-  const taken = new Set(files.keys().map((path) => path.split('/')[0]))
+  const taken = new Set([...files.keys()].map((path) => path.split('/')[0]))
   let name = 'ray_results'
   for (let number = 2; taken.has(name); number++) name = `ray_results${number}`
   const all = new Map(files)
@@ -104,5 +104,5 @@ function withExperiments(
 }
 
 function sizeOf(files: Map<string, StorageEntry>): number {
-  return files.values().reduce((sum, entry) => sum + entry.sizeBytes, 0)
+  return [...files.values()].reduce((sum, entry) => sum + entry.sizeBytes, 0)
 }

@@ -93,7 +93,7 @@ export const bench: Bench = {
       providers: 2,
       cpus: 1,
       memoryMib: 2048,
-      homes: HOME_LINKS,
+      homes: HOME_LINKS
     })
     try {
       const cwd = join(folder, 'project')
