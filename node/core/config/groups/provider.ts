@@ -189,6 +189,7 @@ export const provider = {
   sharedDirs: setting<'off' | 'trusted' | 'anyone'>({
     kind: kinds.oneOf(['off', 'trusted', 'anyone']),
     default: 'trusted',
+    topic: 'environment',
     description:
       'Whose multi-node jobs may use --shared, which gives them a FUSE mount; trusted means you, friends, peers allowed by ID, and the members of a private network'
   }),
