@@ -63,8 +63,15 @@ def as_ray(source, target):
     pyarrow.fs.copy_files(source, target, *((None, files) if is_saving else (files, None)), chunk_size=64 << 20)
 
 result(prepare), result(lambda: files.create_dir("lead"))
-threading.Thread(target=receive, args=(socket.create_server(("", 19000)),)).start()
-tcp = seconds(send)
+server = socket.create_server(("", 19000))
+def tcp_seconds():
+    threading.Thread(target=receive, args=(server,)).start()
+    return seconds(send)
+
+# The first transfer competes with the job's start.
+tcp = min(tcp_seconds(), tcp_seconds())
+print(f"TCP takes {tcp:.1f} s")
+
 def as_files(source, target):
     shutil.copytree(source, target, copy_function=shutil.copyfile)
 
