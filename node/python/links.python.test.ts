@@ -7,8 +7,7 @@ import { execa } from 'execa'
 const SEND = `import json
 from _swarm_saving.uploads import Uploads
 from _swarm_slurm import sync
-from unittest.mock import Mock
-print(json.dumps([Uploads.put(Mock(_attempt=0, _member=0), "latest", (0, 0, 0, 0)), sync.stamp("latest")]))`
+print(json.dumps([Uploads(1, 0, True, 1).put("latest", (0, 0, 0, 0)), sync.stamp("latest")]))`
 
 const RECEIVE = `import json, os
 from _swarm_saving.restore import restore

@@ -35,6 +35,7 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
       ...without,
       Feature.paidGrace,
       Feature.advance,
+      Feature.leadFiles,
       Feature.packing,
       Feature.streams,
       Feature.rayOnDemand
@@ -42,8 +43,8 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
     return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
-  // Only jobs for one provider are split, and those need neither sync nor MPI.
-  for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi)])
+  // Only jobs for one provider are split, and those need no sync, MPI or mount.
+  for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi, Feature.shared)])
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {
       const offer = offerWith({ ...more, index: text(chars) })
       const sent = trimOffer(offer)
