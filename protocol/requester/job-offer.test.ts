@@ -43,8 +43,15 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
     return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
-  // Only jobs for one provider are split, and those need no sync, MPI or mount.
-  for (const more of [{}, largest(Feature.split), largest(Feature.sync, Feature.mpi, Feature.shared)])
+  const cases = [
+    {},
+    // Only jobs for one provider are split, and those need no sync, MPI or mount.
+    largest(Feature.sync, Feature.mpi, Feature.shared),
+    // A job has a conda environment or a digest of requirements.
+    largest(Feature.split, Feature.conda, Feature.pixi),
+    { ...largest(Feature.split), requirements: '' }
+  ]
+  for (const more of cases)
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {
       const offer = offerWith({ ...more, index: text(chars) })
       const sent = trimOffer(offer)
