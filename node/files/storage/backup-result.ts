@@ -7,6 +7,7 @@ import { copyFile, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
+import { RAY_RESULTS } from '../../core/text/unshared.ts'
 import { pathProblem } from '../archive/names.ts'
 import type { UnpackedOutput } from '../transfer/job-files.ts'
 import { fillNewFolder, outputFolderName, type Provider } from '../transfer/output-folder.ts'
@@ -14,11 +15,11 @@ import type { DiskStore } from './disk-store.ts'
 import type { StorageEntry } from './entry.ts'
 
 const MAX_INDEX_BYTES = 64 * 1024 * 1024
+const FilesSchema = z.record(z.string(), z.object({ key: z.string().optional() }))
 /**
  * The backup's index, written by `_swarm_saving/index.py`. It maps each path to the storage key of its content. Links
  * have no key.
  */
-const FilesSchema = z.record(z.string(), z.object({ key: z.string().optional() }))
 const IndexSchema = z.object({ files: FilesSchema, experiments: FilesSchema.default({}) })
 /**
  * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
@@ -91,8 +92,8 @@ function withExperiments(
   store: DiskStore
 ): Map<string, StorageEntry> {
   const taken = new Set([...files.keys()].map((path) => path.split('/')[0]))
-  let name = 'ray_results'
-  for (let number = 2; taken.has(name); number++) name = `ray_results${number}`
+  let name: string = RAY_RESULTS
+  for (let number = 2; taken.has(name); number++) name = `${RAY_RESULTS}${number}`
   const all = new Map(files)
   for (const [path, { key }] of Object.entries(experiments)) {
     if (key === undefined || pathProblem(path) !== undefined) continue

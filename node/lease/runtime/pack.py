@@ -224,13 +224,17 @@ def find_in_image():
     return folder, "image", find_changes(folder, lambda **handlers: image.changed(WORKDIR, **handlers), is_wanted)
 
 
+def free_name(wanted: str, *taken: dict) -> str:
+    numbered = (f"{wanted}{number}" for number in ["", *range(2, 9999)])
+    return next(name for name in numbered if not any(name in names for names in taken))
+
+
 def pack_work(out, folder, aside, tops):
     """Sends what `find_changes` has found. The smallest folders go first, and their newest files.
 
     So a data set that the program has fetched cannot take the place of its model.
     """
-    free = (f"{aside}{number}" for number in ["", *range(2, 9999)])
-    aside = next(name for name in free if name not in tops and name not in out.names)
+    aside = free_name(aside, tops, out.names)
     taken, real_folder = dict(out.names), os.path.realpath(folder)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
         left = Left()
@@ -284,8 +288,7 @@ def pack_ray_results(out: ResultTar) -> None:
         return
     if given["withoutWork"]:
         raise TooMuch(given["withoutWork"])
-    names = (f"{ray_results.NAME}{number}" for number in ["", *range(2, 9999)])
-    name = next(name for name in names if name not in out.names)
+    name = free_name(ray_results.NAME, out.names)
     sent_folders[folder] = name
     pack_safely(out, folder, name, folder)
     pack_outward(out)

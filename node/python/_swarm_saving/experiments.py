@@ -80,13 +80,14 @@ class Experiments:
         """Returns False if the experiment changed at the wrong moment."""
         known = {path: mark for path, mark in self._marks.items() if _experiment_of(path) == experiment}
         kept = {path: mark for path, mark in known.items() if self.saved[path].get("key") in stored}
-        if self._find(experiment) == kept == known:
+        marks = self._find(experiment)
+        if marks == kept == known:
             return True
+        if len(self.saved) - len(known) + len(marks) > _MAX_FILES:
+            raise OSError(f"the limit is {_MAX_FILES} files")
+        # Each new file stays open until it is uploaded.
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         with contextlib.ExitStack() as held:
-            marks = self._find(experiment)
-            if len(self.saved) - len(known) + len(marks) > _MAX_FILES:
-                raise OSError(f"the limit is {_MAX_FILES} files")
-            resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
             try:
                 sources = {path: self._hold(path, mark, held) for path, mark in marks.items() if kept.get(path) != mark}
             except (FileNotFoundError, BlockingIOError):
@@ -119,10 +120,10 @@ class Experiments:
             return place
         if size == 0 and time.time_ns() - changed_ns < _REWRITE_NS and snapshot.is_open(place):
             raise BlockingIOError
-        file = held.enter_context(open(place, "rb"))  # noqa: SIM115
+        file = held.enter_context(open(place, "rb"))
         if _is_in_checkpoint(path) or size > SMALL_BYTES:
             return file.fileno()
-        copy = held.enter_context(tempfile.TemporaryFile(dir=self._folder))  # noqa: SIM115
+        copy = held.enter_context(tempfile.TemporaryFile(dir=self._folder))
         with file:
             copy.write(file.read(size))
         copy.flush()

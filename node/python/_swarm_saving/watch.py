@@ -58,6 +58,8 @@ class Watch:
         # The processes that were last seen to write a file.
         self._writers = {}
         self._remote = RemoteWrites()
+        # Shared directories are mounted before the saver starts.
+        self._mounted = tuple(f"{place}/" for place in volumes.shared_points())
         # A sandbox without /work shares nothing, and may see an sftp-server of the host.
         self.may_serve = places.get("work") == "/work"
 
@@ -67,8 +69,7 @@ class Watch:
 
     def without_mounted(self, files: dict) -> dict:
         """Leaves out the files of shared directories that the lead holds, and restores."""
-        mounted = tuple(f"{place}/" for place in volumes.shared_points())
-        return {path: entry for path, entry in files.items() if not f"{self.place_of(path)}/".startswith(mounted)}
+        return {path: entry for path, entry in files.items() if not f"{self.place_of(path)}/".startswith(self._mounted)}
 
     def look(self, is_saved, now, is_last, is_urgent=False, has_failed=False):
         """Returns the groups that differ from what is saved, and those of them that can be saved now.
