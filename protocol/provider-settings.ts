@@ -26,11 +26,6 @@ export interface ProviderSettings extends ChargeSettings {
    * machine has its own.
    */
   friendNames?: Readonly<Record<PeerId, string>>
-  /**
-   * Whether queued requesters are sent their queue position. Default: false, which keeps the simulation traces of
-   * earlier releases unchanged.
-   */
-  tellsPlaces?: boolean
   /** The owner's other machines, which never pay a price in a currency. Default: none. */
   owners?: PeerId[]
   /** Peers whose jobs never run here, whatever else allows them. Default: none. */

@@ -8,6 +8,7 @@ import type { Hash } from './messages/envelope.ts'
 import type { Commit, Digest, PeerId, Signed } from './messages/messages.ts'
 import type { Rng } from './rng.ts'
 import type { VoucherSigner } from './payment/channel.ts'
+import type { Revision } from './revision.ts'
 
 /** The time of a transition. `monoMs` only grows while the process lives; `wallMs` may jump. Both are integers. */
 export interface Moment {
@@ -43,14 +44,8 @@ export interface PeerOptions {
   self: PeerId
   hash: Hash
   commitDigest: (commit: Signed<Commit>) => Digest
-  /**
-   * Edition 2 adds queue notifications (README, section 5.1), UnitTime in receipts (6.1) and more private offers.
-   * Edition 1 behaves like release 0.2, so that older scenarios keep their traces. Default: 1.
-   */
-  edition?: Edition
+  /** Default: the current one, which nodes run. */
+  revision?: Revision
   /** Absent: this peer uses no payment channels. */
   vouchers?: VoucherSigner
 }
-
-/** The protocol edition (see `PeerOptions`). Real nodes always use the latest. */
-export type Edition = 1 | 2

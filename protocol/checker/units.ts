@@ -35,8 +35,8 @@ const newUnits = () => ({
   working: new Map<string, { key: string; at: number }>(),
   leased: new Map<string, { key: string; at: number }>(),
   holds: new Map<string, Hold>(),
-  /** When a simulated slow write finishes. That write may be the one that ends a hold. */
-  writingUntilMono: 0
+  /** When a simulated slow write or hang ends. The node cannot end a hold before that. */
+  stalledUntilMono: 0
 })
 type ProviderUnits = ReturnType<typeof newUnits>
 
@@ -63,7 +63,7 @@ function resetAfterRestart(units: ProviderUnits): void {
   units.working.clear()
   units.leased.clear()
   units.holds.clear()
-  units.writingUntilMono = 0
+  units.stalledUntilMono = 0
 }
 
 function endHolds(units: ProviderUnits, { line }: NumberedLine): void {
@@ -72,9 +72,10 @@ function endHolds(units: ProviderUnits, { line }: NumberedLine): void {
 }
 
 function checkHolds(units: ProviderUnits, { line, at }: NumberedLine, report: Report, slackMs: number): void {
-  if (line.event === 'sim:write-delayed') units.writingUntilMono = line.mono + Number(line['forMs'])
+  if (line.event === 'sim:write-delayed') units.stalledUntilMono = line.mono + Number(line['forMs'])
+  if (line.event === 'sim:resumed') units.stalledUntilMono = line.mono
   for (const [key, hold] of units.holds) {
-    if (line.mono <= Math.max(hold.untilMono, units.writingUntilMono) + slackMs) continue
+    if (line.mono <= Math.max(hold.untilMono, units.stalledUntilMono) + slackMs) continue
     units.holds.delete(key)
     report(
       'I8',

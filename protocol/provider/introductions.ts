@@ -12,6 +12,7 @@ import { leaseKey } from './state.ts'
 import { timerKey, type Transition } from './transition.ts'
 import { isSameJob, queueOf, updateQueue } from './waiting.ts'
 import { priceFor } from './price.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 /** How long an introduction can be used. */
 const VALID_MS = 600_000
@@ -31,13 +32,13 @@ const RESEND_USE_MS = 30_000
 
 /**
  * Introduces the requester `to` to one of the busy providers that it lists, if this peer's credit allowances with both
- * cover the job. In an introduction, `at` is that provider and `by` is the introducer. Does nothing in protocol edition
- * 1, which exists only for old simulation traces.
+ * cover the job. In an introduction, `at` is that provider and `by` is the introducer.
  */
 export function introduce(transition: Transition, to: PeerId, offer: JobOffer): void {
   const { job, attempt, needs, introduceAt = [] } = offer
   const { introductions = {} } = transition.state.table
-  if (introduceAt.length === 0 || transition.options.edition !== 2 || to === transition.options.self) return
+  if (introduceAt.length === 0 || !hasRevision(transition.options, Revision.queues) || to === transition.options.self)
+    return
   const existing = introductions[job]
   if (existing !== undefined) {
     // A repeated request means that the response was lost.

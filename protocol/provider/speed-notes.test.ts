@@ -1,7 +1,7 @@
 import test from 'ava'
 import type { JobOffer, SpeedNote } from '../messages/messages.ts'
 import { Bench } from './_bench.ts'
-import { alice, JOB, NEEDS, REQUESTER, signedBy, TRACE } from './_fixtures.ts'
+import { alice, JOB, NEEDS, REQUESTER, signedBy, TRACE, SETTINGS } from './_fixtures.ts'
 
 const note = (by: string, family: string, provider = alice) => {
   const body: SpeedNote = { type: 'speedNote', provider, family, gpu: 'a100', gpus: 1, stepsPerSecond: 2 }
@@ -25,7 +25,10 @@ const shown = (bench: Bench, family?: string): string[] => {
 
 test('a bid shows what others wrote about this provider, first about the same program', (t) => {
   const notes = ['u', 'v', 'w', 'x', 'y'].map((by) => note(by, 'bert'))
-  const bench = new Bench().report({ type: 'speedNotes', notes: [...notes, note('z', 'resnet')] })
+  const bench = new Bench(alice, { ...SETTINGS, friends: [REQUESTER] }).report({
+    type: 'speedNotes',
+    notes: [...notes, note('z', 'resnet')]
+  })
   const lines = shown(bench, 'resnet')
   t.is(lines[0], 'z resnet')
   t.is(lines.length, 4)

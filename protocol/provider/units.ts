@@ -12,6 +12,7 @@ import { PAID_LEASE_TTL_MS, RESTORED_GAP_MS } from '../limits.ts'
 import { billedGraceMs } from '../fit/paid-grace.ts'
 import { isReplacement } from '../messages/roster.ts'
 import { advanceAbsenceMs, takesAdvance } from '../fit/advance.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 /** Units that a job can get now. */
 export function freeUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
@@ -142,8 +143,8 @@ export function signedUsage(transition: Transition, { startedAt, renewals: { uni
  */
 export function unitTimeOf(transition: Transition, row: LeaseRow, usage: Usage): Pick<UsageReceipt, 'unitTime'> {
   const { requester, digest: commit } = row
-  const { self, edition } = transition.options
-  if (edition !== 2 || commit === undefined || requester === self) return {}
+  const { self } = transition.options
+  if (!hasRevision(transition.options, Revision.queues) || commit === undefined || requester === self) return {}
   const units = unitIds(row)
   const { signedUntil = {} } = transition.state.table
   const { restartedAt = Infinity } = transition.state.live

@@ -16,11 +16,12 @@ import {
   TRACE,
   WALL_START
 } from './_fixtures.ts'
+import { Revision } from '../revision.ts'
 
 const HOUR_MS = 3_600_000
 
 /** A provider with one GPU, which runs a job. */
-const busy = (settings = SETTINGS, seed = 1): Bench => running({}, new Bench(alice, settings, seed, 2))
+const busy = (settings = SETTINGS, seed = 1): Bench => running({}, new Bench(alice, settings, seed))
 
 function offerOf(by: string, fields: Partial<JobOffer> = {}): JobOffer {
   const asked = { attempt: 1, name: '', needs: NEEDS, addrs: [], oneIn: 0, waits: true }
@@ -111,7 +112,7 @@ test('a peer has room only for jobs that are short enough, and those that run co
 
 test('strangers get 3 % of the time while peers with room wait, for runs of at most an hour, or what their maintainers have set', (t) => {
   const count = (termMs: number, runs: number, settings = SETTINGS): number => {
-    const bench = new Bench(alice, settings, 3, 2)
+    const bench = new Bench(alice, settings, 3)
     bench.reputation = gave({ friendly: 9_000 })
     const needs = { ...NEEDS, termMs }
     const run = (by: string, asked: { job: string; trace: string }, attempt: number): void => {
@@ -206,8 +207,8 @@ test('one of an older version is asked to come back while it is the next one, an
   t.is(bench.hear('old', offerOf('old', { attempt: 3, waits: false })).sent('bid').length, 1)
 })
 
-test('with edition 1 nobody is called, and refusals are as before', (t) => {
-  const bench = running()
+test('in the first revision nobody is called, and refusals are as before', (t) => {
+  const bench = running({}, new Bench(alice, SETTINGS, 1, Revision.polling))
   const [refusal] = bench.hear('r1', offerOf('r1')).sent('refusal')
   t.false('line' in (refusal?.body ?? {}))
   t.deepEqual(called(end(bench)), [])
@@ -216,7 +217,7 @@ test('with edition 1 nobody is called, and refusals are as before', (t) => {
 })
 
 test('an idle provider bids at once, whoever asks', (t) => {
-  const bench = new Bench(alice, SETTINGS, 1, 2)
+  const bench = new Bench(alice, SETTINGS, 1)
   t.is(bench.hear(REQUESTER, { ...offerOf('x'), job: JOB, trace: TRACE }).sent('bid').length, 1)
   t.is(bench.state.live.queue, undefined)
 })

@@ -10,6 +10,7 @@ import type { WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey } from './state.ts'
 import type { Transition } from './transition.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], reservations: [], draw: '', share: NO_SHARE })
 
@@ -31,7 +32,7 @@ export function enqueue(
   request: Attempt,
   { needs, waits = false }: JobOffer
 ): Waiting | undefined {
-  if (transition.options.edition !== 2 || (!waits && request.attempt === 1)) return undefined
+  if (!hasRevision(transition.options, Revision.queues) || (!waits && request.attempt === 1)) return undefined
   const { monoMs } = transition.at
   const { waiting, draw, share } = queueOf(transition)
   const existing = waiting.find((entry) => isSameJob(entry, request))

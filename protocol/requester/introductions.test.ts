@@ -9,7 +9,7 @@ const NEEDS = { durationMs: HOUR_MS, gpus: { models: [], minMemoryGb: 0, maxMemo
 
 /** A job waits for three busy providers. `known` and three friends owe its requester something. */
 function waiting(): Script {
-  const script = new Script({ edition: 2 })
+  const script = new Script()
   const passed = { wallMs: script.wallMs, tookMs: 5 * HOUR_MS }
   script.reputation = book(
     emptyLedger(),

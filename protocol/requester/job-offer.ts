@@ -6,6 +6,7 @@ import type { Transition } from './transition.ts'
 import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -25,7 +26,7 @@ export function offerOf(transition: Transition, job: Job): JobOffer {
   const priceField = lacksPrices(job) && { asksPrice: true }
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...priceField } as const
   // Offers are public, so the job's name is revealed only in Awards.
-  if (transition.context.edition === 2)
+  if (hasRevision(transition.context, Revision.queues))
     return trimOffer({ ...offer, name: '', ...(mayWait(transition, job) ? { waits: true } : {}) })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
   return trimOffer({ ...offer, name: name.slice(0, chars) })

@@ -4,6 +4,7 @@ import type { JobSpec } from '../job-spec.ts'
 import type { PeerOptions } from '../state-machine.ts'
 import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
 import type { Terms } from '../messages/messages.ts'
+import { Revision } from '../revision.ts'
 
 export interface RequesterOptions extends PeerOptions {
   /** Ranks bids. Default: by completion time, then price, then a hash. */
@@ -19,12 +20,6 @@ export interface RequesterOptions extends PeerOptions {
    * @default false
    */
   onlyProved?: boolean
-  /**
-   * Restarts a job without waiting for a lead that is shutting down, as release 0.4 did. Only for simulations, whose
-   * traces from past releases contain such restarts.
-   * @default false
-   */
-  ignoresLeavingLead?: boolean
 }
 
 /** The options with their defaults. */
@@ -34,9 +29,8 @@ export function createContext(options: RequesterOptions): RequesterContext {
   const ranker = options.ranker ?? createCompletionRanker(options.hash)
   return {
     maxRestarts: MAX_RESTARTS,
-    edition: 1,
+    revision: Revision.current,
     onlyProved: false,
-    ignoresLeavingLead: false,
     ...options,
     ranker,
     terms: { ...DEFAULT_TERMS, ...options.terms }

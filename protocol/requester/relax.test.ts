@@ -127,7 +127,7 @@ test('a job does not wait for a provider that has failed it and is busy cleaning
 })
 
 test('a job stops waiting for a provider that reports its failure only after it was busy', (t) => {
-  const script = new Script({ edition: 2 }).offered(['p1'], specOf())
+  const script = new Script().offered(['p1'], specOf())
   script.grant('p1')
   script.lease('p1')
   const end = leaseEnd(script, 'p1', { cause: EndCause.preparing, detail: 'wrong digest' })

@@ -11,6 +11,7 @@ import { restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
 import { bestQueue } from './queues.ts'
 import type { Transition } from './transition.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 /** The retry delay if a busy provider gives no `retryAfterMs`. */
 const BUSY_RETRY_MS = 5_000
@@ -59,7 +60,7 @@ export function waitForBusy(
   const leftMs = waitLeftMs(transition, job)
   const pauseMs = nextOfferDelayMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
-  if (transition.context.edition === 2) {
+  if (hasRevision(transition.context, Revision.queues)) {
     // The number of providers that have queued the job and will send Free. `line` is a provider's queue length.
     const calls = busy.filter(([, { line = 0 }]) => line > 0).length
     const pools = (funnel.pools ?? []).flatMap(({ peer, problem }) =>

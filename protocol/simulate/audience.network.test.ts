@@ -31,7 +31,7 @@ function withStrangers(seed: number): Scenario {
   const drawn = drawScenario(seed, rng.fork('scenario'), true, hash)
   const strangers = STRANGERS.map((self) => {
     const settings = { ...providerSettings(self, true), priceMicroPerGpuHour: 0 }
-    return { self, settings, skewMs: 0, driftPpm: 0, edition: 2 as const }
+    return { self, settings, skewMs: 0, driftPpm: 0 }
   })
   const nodes = [...drawn.nodes.map((node) => ({ ...node, contacts: contactsOf(node.self) })), ...strangers]
   const jobs = drawn.jobs.map((job) => {

@@ -5,6 +5,7 @@ import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { DUPLICATE_SUFFIX } from './double-leases.ts'
 import { simulate } from './run.ts'
 import { drawScenario, gangSpec, providerSettings, type FaultPlan, type Scenario } from './scenario.ts'
+import { Revision } from '../revision.ts'
 
 /** Crashes of providers that come back with an older journal, some with a clock that somebody has set. */
 function restores(rng: Rng, { nodes, healAtMs }: Scenario): FaultPlan[] {
@@ -22,7 +23,7 @@ test('no provider whose journal is restored from an older copy can be convicted'
   let ended = 0
   for (let seed = 0; seed < SEEDS; seed++) {
     const drawn = drawScenario(seed, createRng(seed).fork('scenario'), true, hash)
-    for (const node of drawn.nodes) node.edition = 2
+    for (const node of drawn.nodes) node.revision = Revision.current
     const scenario = { ...drawn, faults: [...drawn.faults, ...restores(createRng(seed).fork('restores'), drawn)] }
     // Such a node has forgotten promises, so other invariants do not hold.
     const { convicted, outcomes } = simulate(seed, { hash, faulty: true, scenario })
@@ -39,7 +40,7 @@ function twoForOne(seed: number, cheats: boolean): Scenario {
   const [gpu] = provider.units
   if (gpu === undefined) throw new Error('no GPU')
   const units = cheats ? [gpu, { ...gpu, unit: `${gpu.unit}${DUPLICATE_SUFFIX}` }] : [gpu]
-  const clocks = () => ({ edition: 2 as const, skewMs: rng.below(20_000) - 10_000, driftPpm: rng.below(400) - 200 })
+  const clocks = () => ({ skewMs: rng.below(20_000) - 10_000, driftPpm: rng.below(400) - 200 })
   const jobs = ['r1', 'r2'].map((requester) => ({
     atMs: 100 + rng.below(1_000),
     requester,

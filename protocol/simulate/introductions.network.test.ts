@@ -20,7 +20,7 @@ function chain(seed: number, dropPerMille: number): Scenario {
   const nodeOf = (self: string, model?: string): Scenario['nodes'][number] => {
     const units = node!.settings.units.slice(0, 1).map((unit) => ({ ...unit, model: model ?? '', unit: `${self}:0` }))
     const offer = { offering: model !== undefined, units, name: self, addrs: [] }
-    return { self, settings: { ...node!.settings, ...offer }, skewMs: 0, driftPpm: 0, edition: 2 }
+    return { self, settings: { ...node!.settings, ...offer }, skewMs: 0, driftPpm: 0 }
   }
   const jobOf = (requester: string, atMs: number, runMs: number, model = 'a100'): JobPlan => {
     const gpus = { ...plan!.spec.needs.gpus!, models: [model] }

@@ -93,7 +93,6 @@ function drawNode(rng: Rng, self: PeerId, providers: PeerId[], options: NightOpt
       ...(options.outlastsSilence && { maxOrphanMs: 0 })
     },
     contacts: { mine: [self], friends: Object.fromEntries(friends.map((peer) => [peer, peer])), banned: [] },
-    edition: 2,
     skewMs: rng.below(20_000) - 10_000,
     driftPpm: rng.below(400) - 200
   }

@@ -30,9 +30,15 @@ import { asOneGpu } from './double-leases.ts'
 import type { FaultPlan } from './scenario.ts'
 import { TimerCheck } from './timer-check.ts'
 import { World, type WorldOptions } from './world.ts'
+import { Revision } from '../revision.ts'
 
-/** Message types that were added in edition 2 of the protocol. */
-const EDITION_2_TYPES: ReadonlySet<string> = new Set(['free', 'introduction', 'introductionShown', 'introductionUsed'])
+/** Message types that release 0.2 does not know. */
+const QUEUE_MESSAGE_TYPES: ReadonlySet<string> = new Set([
+  'free',
+  'introduction',
+  'introductionShown',
+  'introductionUsed'
+])
 
 /** The maximum write latency of a healthy disk. */
 const WRITE_MS = 4
@@ -70,11 +76,8 @@ export interface NodeOptions {
    * @default false
    */
   cheats?: boolean
-  /**
-   * Whether stale timers still reach the state machine. See `DriverOptions`.
-   * @default false
-   */
-  passesStaleTimers?: boolean | undefined
+  /** The drivers of earlier revisions deliver stale timers, which tests the check for them. */
+  driverRevision?: Revision | undefined
   /** The node's estimate of the network's size. */
   networkNodes: number
   extension?: NodeExtension | undefined
@@ -251,7 +254,7 @@ export class SimNode implements Endpoint {
     const isOutsideValidity = message.issuedAt > wallMs + MAX_SKEW_MS || message.expiresAt < wallMs - MAX_SKEW_MS
     if (isOutsideValidity && !(via === 'direct' && isOfSharedAttempt(this.state, message))) return
     this.#logMessage('message:received', message.body, { from: message.from, via, id })
-    if (this.#options.peer.edition === 1 && EDITION_2_TYPES.has(message.body.type))
+    if (this.#options.peer.revision === Revision.polling && QUEUE_MESSAGE_TYPES.has(message.body.type))
       this.#options.fail(
         `${this.self}: got a ${message.body.type} of ${message.from}, which older versions do not know`
       )
@@ -276,7 +279,7 @@ export class SimNode implements Endpoint {
   }
 
   #createDriver(state: PeerState): Driver<PeerState, PeerRecord> {
-    const { rng, fail, passesStaleTimers, extension } = this.#options
+    const { rng, fail, driverRevision, extension } = this.#options
     let observed: LogLine[] = []
     const timers = new TimerCheck()
     return new Driver<PeerState, PeerRecord>({
@@ -290,7 +293,7 @@ export class SimNode implements Endpoint {
         }
       },
       state,
-      passesStaleTimers,
+      revision: driverRevision,
       clock: () => ({ monoMs: this.#clock.monoMs, wallMs: this.#clock.wallMs, rng }),
       store: (entry) => this.#write(entry),
       world: (effect) => this.#run(effect),

@@ -27,7 +27,7 @@ export interface JobRequest {
 }
 
 export function providerNode(self: PeerId, offering: boolean = true): NodePlan {
-  return { self, settings: settingsOf(self, offering, [unitOf(`${self}:0`)]), skewMs: 0, driftPpm: 0, edition: 2 }
+  return { self, settings: settingsOf(self, offering, [unitOf(`${self}:0`)]), skewMs: 0, driftPpm: 0 }
 }
 
 export function poolNode(self: PeerId, pool: PoolPolicy, cluster: ClusterPlan): NodePlan {

@@ -18,8 +18,7 @@ function node(self: string, isProvider = true): NodePlan {
     self,
     settings: { ...settings, units, versions: { ...settings.versions } },
     skewMs: 0,
-    driftPpm: 0,
-    edition: 2
+    driftPpm: 0
   }
 }
 

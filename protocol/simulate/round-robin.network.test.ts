@@ -5,6 +5,7 @@ import { crowd } from './_crowd.ts'
 import { hash } from './_seeds.ts'
 import { simulate } from './run.ts'
 import type { JobPlan, Scenario } from './scenario.ts'
+import { Revision } from '../revision.ts'
 
 const FRIENDS = ['r2', 'r3', 'r4', 'r5']
 const NAMES = 'abcd'
@@ -15,7 +16,7 @@ function friends(seed: number, letters: string, providers: number): Scenario {
   const drawn = crowd(seed, false)
   const nodes = drawn.nodes.map((node, at) => ({
     ...node,
-    settings: { ...node.settings, offering: at < providers, friends: FRIENDS, tellsPlaces: true }
+    settings: { ...node.settings, offering: at < providers, friends: FRIENDS }
   }))
   const { spec } = drawn.jobs[0]!
   const jobs = letters.split('').map((letter, at): JobPlan => {
@@ -73,7 +74,8 @@ test('with lost messages and crashes, all jobs of friends end and the invariants
     const drawn = crowd(seed, true, (rng) => (rng.below(4) === 0 ? 1 : 2))
     const nodes = drawn.nodes.map((node, at) => ({
       ...node,
-      settings: { ...node.settings, friends: FRIENDS.slice(1), tellsPlaces: (at + seed) % 3 > 0 }
+      settings: { ...node.settings, friends: FRIENDS.slice(1) },
+      revision: (at + seed) % 3 > 0 ? Revision.current : Revision.queues
     }))
     t.deepEqual(simulate(seed, { hash, faulty: true, scenario: { ...drawn, nodes } }).problems, [], `seed ${seed}`)
   }

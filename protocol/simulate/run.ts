@@ -13,6 +13,7 @@ import { DoubleLeaseEvidence } from './double-leases.ts'
 import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.ts'
 import { SyncPrograms } from './sync-programs.ts'
 import { gangOf, type Job } from '../requester/job.ts'
+import { Revision } from '../revision.ts'
 
 /**
  * How long jobs may take after all faults have ended: their term, the loss of a lead (60 s), the collection of outputs
@@ -48,11 +49,8 @@ export interface RunOptions {
   scenario?: Scenario
   /** Keeps the event log. @default false */
   keepLog?: boolean
-  /**
-   * Disables the guard against stale timers in `driver.ts`, to show that the checks detect them.
-   * @default false
-   */
-  passesStaleTimers?: boolean
+  /** The drivers of earlier revisions deliver stale timers, which tests the check for them. */
+  driverRevision?: Revision
   extend?: (context: RunContext) => RunExtension
 }
 
@@ -128,7 +126,7 @@ class Run {
       rng: rng.fork(`node ${plan.self}`),
       peer: {
         hash: options.hash,
-        edition: plan.edition ?? 1,
+        revision: plan.revision ?? Revision.current,
         commitDigest: ({ body }) =>
           `${body.job}/${body.attempt}/${body.members.map((member) => member.grant.body.epoch).join()}`
       },
@@ -149,7 +147,7 @@ class Run {
       driftPpm: plan.driftPpm,
       freeze: scenario.seed % 5 === 0,
       cheats: plan.cheats === true,
-      passesStaleTimers: options.passesStaleTimers,
+      driverRevision: options.driverRevision,
       networkNodes: scenario.networkNodes ?? 0,
       extension: this.#extension?.forNode(plan.self),
       usesSnapshots: plan.usesSnapshots,

@@ -2,7 +2,7 @@
 import { jobIdOf } from '../job-id.ts'
 import type { Contacts } from '../contacts.ts'
 import type { JobSpec } from '../job-spec.ts'
-import type { Edition } from '../state-machine.ts'
+import { Revision } from '../revision.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
 import type { Hash } from '../messages/envelope.ts'
 import type { EndCause, JobId, PeerId, UnitOffer } from '../messages/messages.ts'
@@ -35,11 +35,8 @@ export interface NodePlan {
    * @default false
    */
   cheats?: true
-  /**
-   * The protocol edition. Nodes of edition 1 do not know the messages that edition 2 added.
-   * @default 1
-   */
-  edition?: Edition
+  /** Default: the current one. */
+  revision?: Revision
   /** Its owner's machines, friends and bans. @default none */
   contacts?: Contacts
   /** The cluster in which the node starts providers, if its settings make it a pool. */
@@ -173,7 +170,7 @@ export function drawScenario(seed: number, rng: Rng, faulty: boolean, hash: Hash
   if (faulty) faults.push(...elastic.faults)
   const networkNodes = rng.below(2) === 0 ? 0 : rng.below(MAX_NETWORK_NODES)
   const apart = faulty ? drawUnconnectablePairs(rng.fork('apart'), nodes.slice(0, providers)) : []
-  drawEditions(rng.fork('editions'), nodes)
+  drawRevisions(rng.fork('editions'), nodes)
   if (faulty) faults.push(...drawSlowDisks(rng.fork('disks'), nodes, healAtMs))
   return { seed, nodes, jobs: elastic.jobs, network, faults, healAtMs: faulty ? healAtMs : 0, networkNodes, apart }
 }
@@ -187,10 +184,11 @@ function drawSlowDisks(rng: Rng, nodes: NodePlan[], healAtMs: number): FaultPlan
   })
 }
 
-/** In a third of the runs all nodes use edition 1, in a third all use edition 2, and the others are mixed. */
-function drawEditions(rng: Rng, nodes: NodePlan[]): void {
+/** In a third of the runs all nodes behave as release 0.2, in a third all are current, and the others are mixed. */
+function drawRevisions(rng: Rng, nodes: NodePlan[]): void {
   const kind = rng.below(3)
-  for (const node of nodes) node.edition = kind === 0 || (kind === 1 && rng.below(2) === 0) ? 1 : 2
+  for (const node of nodes)
+    node.revision = kind === 0 || (kind === 1 && rng.below(2) === 0) ? Revision.polling : Revision.current
 }
 
 /** In a third of the runs, some pairs of providers cannot connect. */
@@ -241,8 +239,7 @@ function drawNode(rng: Rng, index: number, offering: boolean): NodePlan {
     self,
     settings: settingsOf(self, offering, units),
     skewMs: rng.below(20_000) - 10_000,
-    driftPpm: rng.below(400) - 200,
-    edition: 1
+    driftPpm: rng.below(400) - 200
   }
 }
 

@@ -47,7 +47,6 @@ function lab(
       settings: { ...usual, versions, ...changes[self] },
       skewMs: 0,
       driftPpm: 0,
-      edition: 2 as const,
       contacts
     }
   })

@@ -29,8 +29,7 @@ function scenarioOf(faults: FaultPlan[], options: Partial<typeof DEFAULTS>): Sce
       self,
       settings: providerSettings(self, self !== 'r'),
       skewMs: 0,
-      driftPpm: 0,
-      edition: 2
+      driftPpm: 0
     })),
     jobs: [{ atMs: 100, requester, job: jobIdOf(hash, requester, 't'), trace: 't', spec, stopAtMs: undefined }],
     network: { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 },

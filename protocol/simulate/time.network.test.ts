@@ -6,6 +6,7 @@ import { hash, runSeed, SEEDS } from './_seeds.ts'
 import { NO_FAULTS } from './network.ts'
 import { simulate } from './run.ts'
 import { type FaultPlan, gangSpec, providerSettings, type Scenario } from './scenario.ts'
+import { Revision } from '../revision.ts'
 
 const TWO_HOURS_MS = 7_200_000
 /** Without faults, every program has started by then. */
@@ -21,7 +22,6 @@ function oneJob(seed: number, drawFault: (rng: Rng, peers: string[], runMs: numb
   const nodes = peers.map((self) => ({
     self,
     settings: providerSettings(self, self !== 'r'),
-    edition: 2 as const,
     skewMs: rng.below(20_000) - 10_000,
     driftPpm: rng.below(400) - 200
   }))
@@ -34,7 +34,9 @@ function oneJob(seed: number, drawFault: (rng: Rng, peers: string[], runMs: numb
 
 test('without the driver’s guard, random faults reveal stale timers, also those that end a phase', (t) => {
   const found = Array.from({ length: RUNS }, (_, seed) =>
-    simulate(seed, { hash, faulty: true, passesStaleTimers: true }).problems.map((text) => `seed ${seed}, ${text}`)
+    simulate(seed, { hash, faulty: true, driverRevision: Revision.queues }).problems.map(
+      (text) => `seed ${seed}, ${text}`
+    )
   ).flat()
   for (const kind of [/I12 \w+: provider\/phase\/\S+ fired \d+ ms early/, /I12 \w+: requester\/\S+\/phase fired/]) {
     const example = found.find((text) => kind.test(text))

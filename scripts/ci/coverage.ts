@@ -188,7 +188,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'testnet/demo.ts': rootless('demo'),
   'testnet/examples': [],
   'testnet/guarantees': [],
-  'testnet/sim': ['testnet/experiment', 'testnet/cli']
+  'testnet/sim': ['testnet/experiment', 'testnet/cli', 'testnet/replay']
 }
 
 /**

@@ -52,12 +52,6 @@ async function requireConsent(json: boolean): Promise<void> {
     throw new TestnetError('ERR_TESTNET_ROOT', `nothing was started; ${advice}`)
 }
 
-/** @throws TestnetError ERR_TESTNET_START with the reason, if the providers can run no jobs */
-export async function requireRuntime(testnet: Testnet): Promise<void> {
-  const missing = (await testnet.status(testnet.node(0)))?.provider.settings.runtimeMissing
-  if (missing) throw new TestnetError('ERR_TESTNET_START', `this machine cannot run jobs: ${missing}`)
-}
-
 /** One line on what a testnet does not show. Undefined if it has namespaces, the full sandbox and WireGuard. */
 export async function describeMode(testnet: Testnet): Promise<string | undefined> {
   const isolation = (await testnet.status(testnet.node(0)))?.provider.isolation

@@ -2,7 +2,7 @@
  * `swarm-testnet sim` and its subcommands: the simulator. Each subcommand's module is loaded only when it is used. In
  * the help texts, a cell is one combination of swept parameter values.
  */
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CompareFlags } from './sim/compare.ts'
 import type { InteropFlags } from './sim/interop.ts'
 import type { MergeFlags } from './sim/merge.ts'
@@ -12,6 +12,9 @@ import type { ScheduleFlags } from './sim/schedule.ts'
 import type { ValidateFlags } from './sim/validate.ts'
 import type { VerifyFlags } from './sim/verify.ts'
 import type { CalibrateFlags } from './sim/calibrate.ts'
+import type { TestnetFlags } from './sim/testnet.ts'
+import { chooseMode } from './mode.ts'
+import { SANDBOX_SETTINGS } from '../../node/core/offering/sandbox.ts'
 
 const HELP_EPILOG = `
 Examples:
@@ -36,6 +39,7 @@ export function addSim(program: Command): void {
   addAuthoringCommands(sim)
   addRunCommands(sim)
   addAnalysisCommands(sim)
+  addTestnet(sim)
   addCalibrate(sim)
   sim
     .command('validate')
@@ -50,6 +54,26 @@ export function addSim(program: Command): void {
     )
     .option('--json', 'print rows {id, published, ours, tolerance, pass} as JSON on stdout')
     .action(async (ids: string[], flags: ValidateFlags) => (await import('./sim/validate.ts')).validateRows(ids, flags))
+}
+
+function addTestnet(sim: Command): void {
+  sim
+    .command('testnet')
+    .description(
+      "replay a scenario's jobs, churn and faults on real nodes, and show the metrics beside the simulator's"
+    )
+    .argument('<file>', 'scenario file, YAML or JSON')
+    .option('--seed <n>', 'random seed (default: the one in the file)', parseSeed)
+    .option('--set <field=value>', 'set a field, like population.peer.count=10', collectValues)
+    .option('--out <folder>', 'directory for the jobs and event logs (default: out/NAME)')
+    .addOption(
+      new Option('--sandbox <level>', "the providers' sandbox, as for `up` (default: full)").choices(SANDBOX_SETTINGS)
+    )
+    .option('--json', 'print the result as JSON on stdout')
+    .action(async (file: string, flags: TestnetFlags) => {
+      const request = { sandbox: flags.sandbox, namespaceFlags: {}, withNat: false, json: flags.json === true }
+      await (await import('./sim/testnet.ts')).replayOnTestnet(file, flags, () => chooseMode(request))
+    })
 }
 
 function addCalibrate(sim: Command): void {

@@ -1,4 +1,4 @@
-/** Reads job arrival times from a file with one time per line, or from a table with a time column. */
+/** Reads the job trace of a scenario without a revision, which uses only the arrival times. */
 import { readTable } from '../sim/churn/trace-table.ts'
 import {
   isTime,

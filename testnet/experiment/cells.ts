@@ -113,7 +113,7 @@ function suggestField({ path, keys: [key = ''] }: z.core.$ZodIssueUnrecognizedKe
  * Fields that accept a string as shorthand for a map, with the key that the string goes under: `churn: none` means
  * `churn: {model: none}`.
  */
-const SHORTHAND_KEYS: Readonly<Record<string, string>> = { churn: 'model', latency: 'type' }
+const SHORTHAND_KEYS: Readonly<Record<string, string>> = { churn: 'model', latency: 'type', trace: 'file' }
 
 function setField(
   target: Record<string, unknown>,

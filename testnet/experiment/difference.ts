@@ -8,6 +8,7 @@ import { metricOf } from '../sim/metrics/metrics.ts'
 import { estimate } from './estimate.ts'
 import type { SummaryCell } from './summary.ts'
 import { keyOf } from './table.ts'
+import { isCount } from '../sim/metrics/zeros.ts'
 
 /**
  * The difference in one statistic: the mean of B minus A over all pairs, with its 95 % Student's t confidence interval.
@@ -46,12 +47,14 @@ export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
   const seeds = a.seeds.filter((seed) => b.seeds.includes(seed))
   if (seeds.length === 0)
     throw new UsageError('the two have no seed in common, so there are no pairs', 'run both with the same --seeds')
-  const rowsOfB = new Map(b.rows.map((row) => [keyOf(row), row]))
-  const rows = a.rows.flatMap((row): Difference[] => {
-    const other = rowsOfB.get(keyOf(row))
+  const [rowsOfA, rowsOfB] = [a, b].map((cell) => new Map(cell.rows.map((row) => [keyOf(row), row])))
+  const allRows = new Map([...a.rows, ...b.rows].map((row) => [keyOf(row), row]))
+  const rows = [...allRows].flatMap(([key, row]): Difference[] => {
+    // Results of earlier editions lack their zeros, and two experiments may have counted different things.
+    const missing = isCount(row) ? 0 : null
     const pairs = seeds.flatMap((seed): Array<[number, number]> => {
-      const left = row.values[a.seeds.indexOf(seed)]
-      const right = other?.values[b.seeds.indexOf(seed)]
+      const left = rowsOfA?.get(key)?.values[a.seeds.indexOf(seed)] ?? missing
+      const right = rowsOfB?.get(key)?.values[b.seeds.indexOf(seed)] ?? missing
       return typeof left === 'number' && typeof right === 'number' ? [[left, right]] : []
     })
     if (pairs.length === 0) return []

@@ -19,6 +19,9 @@ import { resolveScenario } from './resolve.ts'
 import { type Summary, summarize } from './summary.ts'
 import { metricsCsvLines } from './metrics-csv.ts'
 import { warningsOf } from './warnings.ts'
+import { withSameMetrics } from '../sim/metrics/zeros.ts'
+import { scenarioWarnings } from './scenario-warnings.ts'
+import { jobsCsv } from './jobs-csv.ts'
 
 /** An experiment that is ready to run. */
 export interface Experiment {
@@ -81,7 +84,7 @@ export function planExperiment(
 
 function checkLevel({ level }: Scenario, { at }: ParsedScenario): void {
   if (level === 'S') return
-  const suggestedCommand = level === 'R' ? 'swarm-testnet sim calibrate' : 'swarm-testnet up, then swarm-testnet churn'
+  const suggestedCommand = level === 'R' ? 'swarm-testnet sim calibrate' : 'swarm-testnet sim testnet'
   throw new UsageError(`${at(['level'])}: sim run does level S; level ${level} is for ${suggestedCommand}`)
 }
 
@@ -140,7 +143,7 @@ export function resultOf(
   finished: readonly RunOutcome[],
   wallMs: number
 ): ExperimentResult {
-  const outcomes = finished
+  const outcomes = (edition < 3 ? finished : withSameMetrics(finished))
     .map((outcome) => ({ ...outcome, rep: seeds.indexOf(outcome.seed) }))
     .toSorted((a, b) => a.cell - b.cell || a.rep - b.rep)
   const measurements = summarize(
@@ -152,7 +155,9 @@ export function resultOf(
     edition
   )
   const scenarios = cells.map(({ scenario }) => scenario)
-  const summary = { ...measurements, warnings: warningsOf(scenarios, measurements, outcomes, edition) }
+  const ofScenarios = edition < 3 ? [] : cells.flatMap(({ cell, scenario }) => scenarioWarnings(cell.file, scenario))
+  const warnings = [...new Set(ofScenarios), ...warningsOf(scenarios, measurements, outcomes, edition)]
+  const summary = { ...measurements, warnings }
   return { summary, outcomes, wallMs }
 }
 
@@ -167,9 +172,13 @@ export function resultTexts(
 ): Record<string, string> {
   const sweepCells = asReleased ? undefined : cells.map(({ cell }) => cell)
   const lines = metricsCsvLines(outcomes, (cell) => cellMeasuredFromMs({ cells }, cell), sweepCells)
+  const runsWithJobs = outcomes.flatMap(({ cell, seed, jobs }) =>
+    jobs === undefined ? [] : { key: { cell, seed, ...cells[cell]?.cell.parameters }, jobs }
+  )
   return {
     'summary.json': `${JSON.stringify(summary, undefined, 2)}\n`,
-    'metrics.csv': `${[...lines].join('\n')}\n`
+    'metrics.csv': `${[...lines].join('\n')}\n`,
+    ...(runsWithJobs.length > 0 && { 'jobs.csv': jobsCsv(runsWithJobs) })
   }
 }
 

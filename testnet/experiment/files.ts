@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { UsageError } from '../../node/app/command/errors.ts'
 import { decodeText } from '../../node/core/disk/text-file.ts'
+import { gunzipSync } from 'node:zlib'
 
 /** A data file as the manifest lists it. */
 export interface DataFile {
@@ -46,7 +47,7 @@ export class Files {
     }
     if (!this.read.some((file) => file.path === path))
       this.read.push({ path, bytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') })
-    return decodeText(bytes, path)
+    return decodeText(path.endsWith('.gz') ? decompressed(bytes, path) : bytes, path)
   }
 
   /**
@@ -71,5 +72,13 @@ export class Files {
     }
     if (rows.length === 0) throw new UsageError(`${location}: ${path} is empty`)
     return rows
+  }
+}
+
+function decompressed(bytes: Buffer, path: string): Buffer {
+  try {
+    return gunzipSync(bytes)
+  } catch (cause) {
+    throw new UsageError(`${path} cannot be decompressed: ${(cause as Error).message}`, 'download it again', { cause })
   }
 }

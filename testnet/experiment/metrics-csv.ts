@@ -26,7 +26,7 @@ export function* metricsCsvLines(
     const extraColumns = cells === undefined ? '' : `,${[seed, ...sweptValues].join()}`
     const withoutSeries = { ...metrics, series: {} }
     for (const { metric, statistic, value } of runValues(withoutSeries, measuredFromMs(cell)))
-      yield `${cell},${rep},,${statistic === 'value' ? metric : `${metric}.${statistic}`},${value}${extraColumns}`
+      yield `${cell},${rep},,${quoteCsv(statistic === 'value' ? metric : `${metric}.${statistic}`)},${value}${extraColumns}`
     for (const [metric, { points }] of Object.entries(metrics.series))
       for (const [atMs, value] of points) yield `${cell},${rep},${atMs / 1000},${metric},${value}${extraColumns}`
   }

@@ -20,6 +20,8 @@ import { makeFolder } from '../../node/core/disk/folder.ts'
 /** Files and folders that an experiment writes. */
 const RESULT_NAMES = ['summary.json', 'metrics.csv', 'report.html', 'tables.tex', 'figures', 'inputs', 'manifest.json']
 
+const JOBS_HEADER = 'cell,seed,'
+
 const OTHER_DIR_HINT = 'choose another directory with --out'
 
 /**
@@ -75,7 +77,13 @@ export function moveEarlierResults(folder: string, summary: string): string | un
   const stamp = statSync(oldSummaryPath).mtime.toISOString().replaceAll(':', '')
   const backupDir = join(folder, 'earlier', stamp)
   mkdirSync(backupDir, { recursive: true })
-  for (const name of RESULT_NAMES)
+  for (const name of hasForeignJobs(folder) ? RESULT_NAMES : [...RESULT_NAMES, 'jobs.csv'])
     if (existsSync(join(folder, name))) renameSync(join(folder, name), join(backupDir, name))
   return backupDir
+}
+
+/** Whether the directory has a `jobs.csv` that no experiment wrote. With `--out .`, it may be the user's trace. */
+export function hasForeignJobs(folder: string): boolean {
+  const path = join(folder, 'jobs.csv')
+  return existsSync(path) && !readFileSync(path, 'utf8').startsWith(JOBS_HEADER)
 }

@@ -3,6 +3,7 @@ import type { Violation } from '../../protocol/checker/checker.ts'
 import type { Edition } from '../sim/edition.ts'
 import type { MetricValues } from '../sim/metrics/values.ts'
 import type { ScenarioFile } from './schema.ts'
+import type { JobRow } from '../sim/workload/job-row.ts'
 
 /** One run of one cell (a parameter combination of the sweep) with one seed. */
 export interface RunTask {
@@ -45,6 +46,7 @@ export interface RunOutcome {
   violations: Violation[]
   /** The number of jobs that ended in the measured phase, keyed by cause. */
   ends: Record<string, number>
+  jobs?: JobRow[]
   wallMs: number
   cpuMs: number
   presence?: Presence

@@ -7,6 +7,7 @@ import { durationMs, type Scenario } from '../sim/scenario/scenario.ts'
 import { linkBytesPerMs } from '../sim/workload/exchange.ts'
 import type { LocateField } from './resolve.ts'
 import type { ScenarioFile } from './schema.ts'
+import { providersWith } from './job-trace/read.ts'
 
 /** Adversaries that have no effect without jobs. */
 const JOB_ADVERSARIES: ReadonlySet<string> = new Set(['liar', 'hoarder', 'double-booker'])
@@ -51,10 +52,14 @@ function checkJobs(file: ScenarioFile, { population, workload: { jobs } }: Scena
     if (file.prices !== undefined) throw new UsageError(`${locate(['prices'])}: dynamic pricing ${problem}`)
     return
   }
-  const providers = population.reduce((sum, { gpu, count }) => sum + (gpu === undefined ? 0 : count), 0)
+  const providers = providersWith(1, population)
   if (providers === 0)
     throw new UsageError(
       `${locate(['workload', 'jobs'])}: no node offers GPUs; add them to a population class, like gpu: A100:80GB:1`
+    )
+  if (jobs.gpus !== undefined && providersWith(jobs.gpus, population) < jobs.nodes.least)
+    throw new UsageError(
+      `${locate(['workload', 'jobs', 'gpus'])}: too few nodes offer ${jobs.gpus} GPUs; use fewer, or larger providers`
     )
   if (jobs.nodes.least > providers)
     throw new UsageError(
@@ -82,7 +87,8 @@ function checkPrices({ prices }: ScenarioFile, scenario: Scenario, locate: Locat
 export function whyExchangeHasNoEffect({ population, workload: { jobs }, modules }: Scenario): string | undefined {
   if (jobs?.exchange === undefined) return undefined
   // A workload module sets each job's node count itself.
-  if (jobs.nodes.most < 2 && modules.workload === undefined)
+  const hasTracedGangs = jobs.trace?.jobs.some(({ nodes = 1 }) => nodes > 1) === true
+  if (jobs.nodes.most < 2 && !hasTracedGangs && modules.workload === undefined)
     return 'a job on one node exchanges nothing; set workload.jobs.nodes to 2 or more'
   if (population.some((each) => each.gpu !== undefined && linkBytesPerMs(each) < Infinity)) return undefined
   return 'it takes no time, because all providers have unlimited bandwidth; give their class some, like bandwidth: 1Gbit'

@@ -11,6 +11,8 @@ import { fieldAndText, valueOf, valuesOf } from './flag-values.ts'
 import { type LocateField, DEFAULT_REPLICATIONS, resolveScenario } from './resolve.ts'
 import { type ScenarioFile, ScenarioSchema } from './schema.ts'
 import { checkPlausible, whyExchangeHasNoEffect } from './plausible.ts'
+import type { Scenario } from '../sim/scenario/scenario.ts'
+import { scenarioWarnings } from './scenario-warnings.ts'
 
 /** A parsed scenario file. */
 export interface ParsedScenario {
@@ -66,6 +68,19 @@ export function cellsOf(parsed: ParsedScenario, { set = [], sweep = [], zip }: O
   if (!noEffectReasons.includes(undefined))
     throw new UsageError(`${parsed.at(['workload', 'jobs', 'exchange'])}: ${noEffectReasons[0]}`)
   return cells
+}
+
+/** Reads a scenario for a single run: with the values of `--set`, and without its sweep. @throws UsageError */
+export function readSingleScenario(
+  path: string,
+  set: readonly string[] = []
+): { scenario: Scenario; warnings: string[] } {
+  const parsed = readScenario(path)
+  const { sweep, ...withoutSweep } = parsed.file
+  const [{ file }] = cellsOf({ ...parsed, file: withoutSweep }, { set }) as [Cell]
+  const { scenario } = resolveScenario(file, parsed.folder, parsed.at)
+  const sweepWarnings = sweep === undefined ? [] : ['sweep: no effect on a single run; choose its values with --set']
+  return { scenario, warnings: [...sweepWarnings, ...scenarioWarnings(file, scenario)] }
 }
 
 /**

@@ -22,12 +22,15 @@ for (const line of lines) {
   })
 }
 
-test('the files of a result from before the editions of metrics are made again, byte by byte', async (t) => {
-  const { manifest, read, cells } = readManifest(fileURLToPath(new URL('released/first-edition.json', import.meta.url)))
-  const experiment = { ...planExperiment(read, cells, manifest.seeds, 1), edition: editionOf(manifest) }
-  const texts = resultTexts(experiment, await runExperiment(experiment))
-  t.deepEqual(
-    manifest.results.map(({ file }) => hash('sha256', texts[file] ?? '')),
-    manifest.results.map((each) => each.sha256)
-  )
-})
+for (const edition of ['first', 'second'])
+  test(`the files of a result of the ${edition} edition of metrics are made again, byte by byte`, async (t) => {
+    const { manifest, read, cells } = readManifest(
+      fileURLToPath(new URL(`released/${edition}-edition.json`, import.meta.url))
+    )
+    const experiment = { ...planExperiment(read, cells, manifest.seeds, 1), edition: editionOf(manifest) }
+    const texts = resultTexts(experiment, await runExperiment(experiment))
+    t.deepEqual(
+      manifest.results.map(({ file }) => hash('sha256', texts[file] ?? '')),
+      manifest.results.map((each) => each.sha256)
+    )
+  })

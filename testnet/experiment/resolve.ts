@@ -45,14 +45,16 @@ export function resolveScenario(
   folder: string,
   locate: LocateField
 ): { scenario: sim.Scenario; files: Files } {
+  checkRevision(file, locate)
   const files = new Files(folder)
   const { init = '0ms', transition = '0ms', measure } = file.phases
   const churn = new ChurnList(files)
-  const { latency = 'regions8', loss = 0 } = file.network ?? {}
+  const { latency = 'regions8', loss = 0, private: isPrivate } = file.network ?? {}
   const classes = classesOf(file)
   const scenario: sim.Scenario = {
     name: file.name,
     level: file.level ?? 'S',
+    ...withoutUndefined({ revision: file.revision }),
     seed: file.seed ?? 1,
     phases: { initMs: timeMs(init), transitionMs: timeMs(transition), measureMs: timeMs(measure) },
     population: classes.map((each, index) => {
@@ -63,9 +65,13 @@ export function resolveScenario(
       )
     }),
     churn: churn.specs,
-    network: { latency: latencySpec(latency, files, locate), loss: parseFraction(loss) },
+    network: {
+      latency: latencySpec(latency, files, locate),
+      loss: parseFraction(loss),
+      ...withoutUndefined({ isPrivate })
+    },
     protocol: protocolOptions(file),
-    workload: workloadSpec(file.workload, files, locate),
+    workload: {},
     faults: (file.faults ?? []).map(faultSpec),
     adversaries: (file.adversary ?? []).map(adversarySpec),
     modules: modulesOf(file, files, locate),
@@ -74,7 +80,23 @@ export function resolveScenario(
       ? {}
       : { diurnal: { periodMs: timeMs(file.diurnal.period ?? '1d'), depth: parseFraction(file.diurnal.depth) } })
   }
+  // A job trace is fitted to the population and the phases.
+  scenario.workload = workloadSpec(file.workload, scenario, files, locate)
   return { scenario, files }
+}
+
+/** Refuses the settings that earlier revisions do not have. */
+function checkRevision({ revision, network, workload: { jobs } }: ScenarioFile, locate: LocateField): void {
+  if (revision !== undefined) return
+  const hasWholeTrace = typeof jobs?.trace === 'object' || (jobs?.trace !== undefined && jobs.duration === undefined)
+  const key = hasWholeTrace
+    ? 'trace'
+    : (['gpus', 'wait', 'ray', 'discovery', 'scheduler'] as const).find((each) => jobs?.[each] !== undefined)
+  if (key === undefined && network?.private === undefined) return
+  throw new UsageError(
+    `${locate(key === undefined ? ['network', 'private'] : ['workload', 'jobs', key])}: this needs the current revision`,
+    'add `revision: current`, or pass --set revision=current'
+  )
 }
 
 function classesOf({ population }: ScenarioFile): NodeClassFile[] {

@@ -27,7 +27,7 @@ export async function runOne(task: RunTask, options: SimulateOptions = {}): Prom
   const cpuAtStart = process.threadCpuUsage()
   const result = await simulate(scenario, task.seed, { ...limits, ...options })
   const cpu = process.threadCpuUsage(cpuAtStart)
-  const { metrics, traceHash, events, endedMs, partial, violations, ends, schedule } = result
+  const { metrics, traceHash, events, endedMs, partial, violations, ends, jobs, schedule } = result
   return {
     cell: task.cell,
     rep: task.rep,
@@ -40,6 +40,7 @@ export async function runOne(task: RunTask, options: SimulateOptions = {}): Prom
     partial,
     violations,
     ends,
+    ...(scenario.workload.jobs === undefined ? {} : { jobs }),
     wallMs: Math.round(performance.now() - startedAt),
     cpuMs: Math.round((cpu.user + cpu.system) / 1000),
     ...(task.presenceOf === undefined ? {} : { presence: presenceOf(schedule, task.presenceOf, endedMs) })

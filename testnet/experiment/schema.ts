@@ -10,6 +10,7 @@ import { KAD_NETWORKS, type KadNetworkName } from '../sim/scenario/kad-networks.
 import { NATS } from '../sim/scenario/scenario.ts'
 import { distribution, map, number, oneOf, fraction, path, rate, size, text, time, integer } from './fields.ts'
 import { parseFraction as partOf } from './units.ts'
+import { FIELDS } from './job-trace/columns.ts'
 
 /** The version of the format that this program reads and writes. */
 export const SCENARIO_FORMAT = 'swarm-scenario/1'
@@ -196,6 +197,25 @@ const speeds = map({
     .describe('Requesters learn from runs. With false they go by data sheets alone. Default: true.')
 })
 
+const jobTrace = z.union(
+  [
+    path(),
+    map({
+      file: path(),
+      from: time('0ms')
+        .optional()
+        .describe('The time in the trace at which the run begins. Dates count from the first job. Default: 0s.'),
+      scale: number(0.00001, 1000)
+        .optional()
+        .describe('Multiplies the arrival times, durations and time limits. Default: 1.'),
+      columns: map(Object.fromEntries(FIELDS.map((field) => [field, text('a heading, or none').optional()])))
+        .optional()
+        .describe('The headings of columns that are not found by their usual names.')
+    })
+  ],
+  { error: 'a path, or a map like {file: jobs.csv, from: 30d}' }
+)
+
 const workload = map({
   lookups: map({
     every: time('1ms', '1000d', ['never']).describe(
@@ -221,12 +241,31 @@ const workload = map({
   }).optional(),
   jobs: map({
     every: time().optional().describe('Mean time between two jobs of all requesters together.'),
-    trace: path().optional().describe('File with the arrival times of jobs: a time in seconds on each line.'),
+    trace: jobTrace
+      .optional()
+      .describe('File with jobs: CSV, the Standard Workload Format, or one arrival time per line.'),
     nodes: jobNodeCount.optional().describe('Providers that a job needs. Default: 1.'),
+    gpus: integer(1, 64).optional().describe('GPUs that a job needs on each provider. Default: 1.'),
+    wait: time('0ms').optional().describe('How long a job waits for busy providers. Default: the whole run.'),
+    ray: z
+      .boolean({ error: 'true or false' })
+      .optional()
+      .describe('Jobs start Ray, which takes about 4 s. Default: true.'),
+    scheduler: oneOf(['swarm', 'fifo', 'easy'])
+      .optional()
+      .describe(
+        'Swarm, or a central scheduler as a baseline: first in, first out, or EASY backfilling. Default: swarm.'
+      ),
+    discovery: oneOf(['kademlia', 'ideal'])
+      .optional()
+      .describe(
+        'How nodes find the holders of adverts. ideal: they know them, which is cheaper to simulate. Default: kademlia.'
+      ),
     duration: z
       .union([time(), map({ mean: time(), shape: oneOf(['constant', 'exponential', 'lognormal']) })], {
         error: 'a time like 1h, or a map like {mean: 1h, shape: lognormal}'
       })
+      .optional()
       .describe('How long a job runs if nothing is lost. A time alone is the same for all jobs.'),
     minNodes: fraction().optional().describe('A job goes on as long as this part of its nodes is left. Default: 100%.'),
     checkpoint: map({
@@ -247,14 +286,16 @@ const workload = map({
     calls: z
       .boolean()
       .optional()
-      .describe(
-        'Busy providers call the requesters that wait, in turn, as nodes do since 0.3. Default: requesters only ask again.'
-      ),
+      .describe('Without a revision: providers keep queues, as in release 0.3. Default: false.'),
     speeds: speeds
       .optional()
       .describe('How fast programs are on each GPU and at each provider. Default: equally fast everywhere.')
   })
     .refine(({ every, trace }) => (every === undefined) !== (trace === undefined), { error: 'either every or trace' })
+    .refine(({ every, duration }) => every === undefined || duration !== undefined, {
+      error: 'a time like 1h',
+      path: ['duration']
+    })
     .optional()
 })
 
@@ -337,6 +378,11 @@ export const ScenarioSchema = map({
     .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, { error: NAME_HINT })
     .describe('Names the experiment.'),
   description: z.string().optional().describe('What the experiment is for. It is shown in the report.'),
+  revision: oneOf(['current'])
+    .optional()
+    .describe(
+      'Runs the protocol that nodes run. Default: that of release 0.2, so that older scenarios keep their results.'
+    ),
   level: oneOf(['S', 'R', 'T'])
     .optional()
     .describe(
@@ -347,7 +393,7 @@ export const ScenarioSchema = map({
     .describe('Seed of the first replication. The next replications count up from it. Default: 1.'),
   replications: integer(1, 10_000).optional().describe('Runs of each cell if there is no --seeds. Default: 3.'),
   phases: map({
-    init: time('0ms').optional().describe('The network forms, and there is no workload. Default: 0s.'),
+    init: time('0ms').optional().describe('The network forms, and nothing is measured. Default: 0s.'),
     transition: time('0ms').optional().describe('The workload runs, and nothing is measured. Default: 0s.'),
     measure: time('1s').describe('The workload runs and is measured.')
   }).describe('The three parts of a run.'),
@@ -364,13 +410,19 @@ export const ScenarioSchema = map({
     ),
   network: map({
     latency: latency.optional().describe('One-way delays. Default: regions8, with a jitter of 0.1.'),
+    private: z
+      .boolean({ error: 'true or false' })
+      .optional()
+      .describe(
+        'All nodes are members of a private network, and take turns in queues. Default: false, the open network.'
+      ),
     loss: fraction().optional().describe('Part of all messages that is lost. Default: 0.')
   }).optional(),
   protocol: map({
     kad: kad.optional(),
     gossip: gossip.optional(),
     swarm: map({
-      heartbeat: time('10ms', '1h').describe('Time between two heartbeats of a lease. Default: 1s.')
+      heartbeat: time('10ms', '1h').describe('Has no effect: leases send a heartbeat every second.')
     }).optional()
   }).optional(),
   workload: workload.describe('What the nodes do. Workloads that are not listed do not run.'),

@@ -147,8 +147,15 @@ function rowsOf(outcomes: readonly RunOutcome[], measuredFromMs: number, edition
   }
   const runs = outcomes.map(({ metrics }) => metrics)
   return [...rowsByKey.values()]
-    .map((row) => (edition === 1 ? toFirstEditionRow(row) : withEstimate(row, runs)))
+    .map((row) =>
+      edition === 1 ? toFirstEditionRow(row) : withEstimate(row, edition >= 3 && isRatioOfTimes(row.metric) ? [] : runs)
+    )
     .sort(compareRows)
+}
+
+/** Milliseconds are no independent trials, so the rule of three does not hold for them. */
+function isRatioOfTimes(metric: string): boolean {
+  return metricOf(metric)?.under?.some((name) => name.endsWith('_ms')) === true
 }
 
 function withEstimate(

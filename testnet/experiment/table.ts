@@ -20,7 +20,8 @@ const SHOWN_STATISTICS: ReadonlySet<string> = new Set(['value', 'mean', 'p50', '
 /** Whether summary tables show a row. Counters are shown only if they have a preferred direction (`better`). */
 export function isHeadline({ metric, statistic }: Pick<SummaryRow, 'metric' | 'statistic'>): boolean {
   const { kind, better } = metricOf(metric) ?? OBSERVER_METRIC
-  if (metric.includes('/')) return kind === 'series' || (metric.startsWith('bytes') && statistic === 'mean')
+  if (metric.includes('/'))
+    return kind === 'series' || (/^(bytes|job_wait_by_size)/.test(metric) && statistic === 'mean')
   return SHOWN_STATISTICS.has(statistic) && (kind !== 'counter' || better !== undefined)
 }
 

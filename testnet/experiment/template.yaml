@@ -4,6 +4,7 @@
 format: swarm-scenario/1
 name: first
 description: What this experiment is for. It is shown at the top of the report.
+revision: current       # the protocol that nodes run
 
 seed: 1                 # of the first replication; the next ones count up from it
 replications: 3         # number of runs if there is no --seeds
@@ -37,10 +38,11 @@ network:
   latency: regions8     # or {type: constant, delay: 50ms}, {type: uniform, least: 20ms, most: 150ms},
                         #    {type: coordinates, file: FILE}, {type: matrix, file: FILE, unit: ms, of: rtt}
   loss: 0.1%            # of messages
+  # private: true       # a private network, whose members take turns in queues
 
-# Parameters of the protocols. The defaults are those of js-libp2p.
+# Parameters of the protocols. The defaults are those of js-libp2p, or of Swarm's nodes if there are jobs.
 protocol:
-  kad: { k: 20, alpha: 10 }                           # or {like: ipfs-2022}: look-ups and slow peers of IPFS
+  kad: { k: 20 }                                      # or {like: ipfs-2022}: look-ups and slow peers of IPFS
   # gossip: {d: 6, dLow: 4, dHigh: 12, heartbeat: 1s, idontwant: 512B}
 
 # What the nodes do. Workloads that are not listed do not run.
@@ -49,11 +51,15 @@ workload:
   # records: {count: 100, validity: 24h, republish: never, probe: 30m}
   # gossip: {every: 10s, size: 1kB}                   # of all nodes together
   # jobs:                                             # needs a class with GPUs
-  #   every: 10m
+  #   every: 10m                                      # or trace: FILE, a CSV or SWF file with whole jobs
   #   nodes: {least: 1, most: 4}
   #   duration: 30m                                   # or {mean: 5m, shape: lognormal}
   #   checkpoint: {every: 10m, takes: 30s, restore: 60s}
-  #   calls: true                                     # busy providers call who waits, as nodes do since 0.3
+  #   gpus: 1                                         # on each node
+  #   wait: 1h                                        # for busy providers; default: the whole run
+  #   ray: true                                       # starting Ray takes about 4 s
+  #   scheduler: swarm                                # or a central baseline: fifo, easy
+  #   discovery: kademlia                             # or ideal, which is cheaper in large runs
   #   exchange: {size: 100MB, every: 10s}             # gradients, over the bandwidth of the providers
   #   speeds: {families: 8, learn: true}              # programs differ in speed by GPU and provider
 

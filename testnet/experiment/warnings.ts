@@ -11,6 +11,7 @@ import { type Measurements, unmeasuredSeries } from './summary.ts'
 
 /** When job durations vary, 99 % of jobs are shorter than this multiple of the mean. */
 const LONGEST_JOB_FACTOR = 6
+const MAX_UNSTARTED_PART = 0.05
 
 /**
  * The warnings for all scenarios of a sweep, without duplicates.
@@ -26,10 +27,22 @@ export function warningsOf(
   const runs = measurements.cells.reduce((most, { seeds }) => Math.max(most, seeds.length), 0)
   const warnings = [
     unmeasuredWarning(scenarios, measurements, outcomes),
+    edition < 3 ? undefined : unstartedWarning(outcomes),
     ...scenarios.map((scenario) => longJobsWarning(scenario, edition)),
     ...scenarios.flatMap((scenario) => shortTraceWarnings(scenario, runs))
   ]
   return [...new Set(warnings.filter((text) => text !== undefined))]
+}
+
+/** Means over the jobs that started or succeeded flatter a scheduler that leaves many waiting. */
+function unstartedWarning(outcomes: readonly RunOutcome[]): string | undefined {
+  const parts = [...Map.groupBy(outcomes, ({ cell }) => cell).values()].map((runs) => {
+    const jobs = runs.flatMap((run) => run.jobs ?? []).filter(({ isMeasured }) => isMeasured)
+    return jobs.filter(({ startedMs }) => startedMs === undefined).length / Math.max(1, jobs.length)
+  })
+  const worst = Math.max(...parts)
+  if (worst < MAX_UNSTARTED_PART) return undefined
+  return `up to ${Math.round(worst * 100)} % of the jobs never started, and are missing from job_wait and job_slowdown; jobs.csv has their outcomes`
 }
 
 /** Lists metrics that are missing from the table because they have no measurements. */

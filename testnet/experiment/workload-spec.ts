@@ -1,11 +1,14 @@
 /** Converts a scenario's `workload` field into the simulator's form, with units parsed and defaults filled in. */
 import { UsageError } from '../../node/app/command/errors.ts'
 import type { FieldPath } from '../../node/core/text/schema-fields.ts'
-import type { WorkloadSpec } from '../sim/scenario/scenario.ts'
+import { type WorkloadSpec, durationMs, type Scenario } from '../sim/scenario/scenario.ts'
 import { readArrivals } from './arrivals.ts'
 import type { Files } from './files.ts'
 import type { WorkloadFile } from './schema.ts'
 import { parseFraction, sizeBytes, timeMs, timeOrNeverMs } from './units.ts'
+import { isCurrent } from '../sim/scenario/revision.ts'
+import type { JobsSpec } from '../sim/workload/jobs.ts'
+import { readJobTrace } from './job-trace/read.ts'
 
 /** How much providers with the same GPU differ: the standard deviation of the logarithm of their speed. */
 const DEFAULT_PROVIDER_SPREAD = 0.3
@@ -16,7 +19,12 @@ type JobsFile = NonNullable<WorkloadFile['jobs']>
  * Resolves a `workload` field.
  * @throws UsageError if a node range or an arrival trace is invalid
  */
-export function workloadSpec(config: WorkloadFile, files: Files, locate: (path: FieldPath) => string): WorkloadSpec {
+export function workloadSpec(
+  config: WorkloadFile,
+  scenario: Scenario,
+  files: Files,
+  locate: (path: FieldPath) => string
+): WorkloadSpec {
   const { lookups, records, gossip, jobs } = config
   return {
     ...(lookups === undefined ? {} : { lookups: { everyMs: timeOrNeverMs(lookups.every) } }),
@@ -24,7 +32,15 @@ export function workloadSpec(config: WorkloadFile, files: Files, locate: (path: 
     ...(gossip === undefined
       ? {}
       : { gossip: { everyMs: timeMs(gossip.every), sizeBytes: sizeBytes(gossip.size ?? '1kB') } }),
-    ...(jobs === undefined ? {} : { jobs: jobsSpec(jobs, files, locate) })
+    ...(jobs === undefined
+      ? {}
+      : {
+          jobs: {
+            ...jobsSpec(jobs, locate),
+            ...traceSpec(jobs, scenario, files, locate),
+            ...(isCurrent(scenario) && currentSpec(jobs, scenario))
+          }
+        })
   }
 }
 
@@ -48,12 +64,8 @@ function recordsSpec({
  * `exchange` is data that a job's members send each other. With `calls`, busy providers queue requesters and notify
  * them in order. `minNodesPart` is the fraction of its nodes that a job needs to keep running.
  */
-function jobsSpec(
-  config: JobsFile,
-  files: Files,
-  locate: (path: FieldPath) => string
-): NonNullable<WorkloadSpec['jobs']> {
-  const { every, trace, nodes = 1, duration, minNodes = 1, checkpoint, speeds, exchange, calls } = config
+function jobsSpec(config: JobsFile, locate: (path: FieldPath) => string): NonNullable<WorkloadSpec['jobs']> {
+  const { every, nodes = 1, duration = '1ms', minNodes = 1, checkpoint, speeds, exchange, calls } = config
   const range = typeof nodes === 'number' ? { least: nodes, most: nodes } : nodes
   if (range.most < range.least)
     throw new UsageError(
@@ -68,9 +80,6 @@ function jobsSpec(
     checkpointEveryMs: checkpoint === undefined ? 0 : timeMs(checkpoint.every),
     checkpointMs: checkpoint === undefined ? 0 : timeMs(checkpoint.takes ?? '30s'),
     restoreMs: checkpoint === undefined ? 0 : timeMs(checkpoint.restore ?? '60s'),
-    ...(trace === undefined
-      ? {}
-      : { atMs: readArrivals(trace, files.text(trace, locate(['workload', 'jobs', 'trace']))) }),
     ...(exchange === undefined
       ? {}
       : { exchange: { bytes: sizeBytes(exchange.size), everyMs: timeMs(exchange.every) } }),
@@ -85,4 +94,43 @@ function jobsSpec(
           }
         })
   }
+}
+
+/** The settings that only the current revision has. */
+function currentSpec(
+  { gpus, wait, ray = true, discovery = 'kademlia', scheduler = 'swarm' }: JobsFile,
+  scenario: Scenario
+): Partial<JobsSpec> {
+  return {
+    // Longer than the run, so that no job gives up in its last moment.
+    waitMs: wait === undefined ? durationMs(scenario) + 1_000 : timeMs(wait),
+    usesRay: ray,
+    discovery,
+    ...(gpus !== undefined && { gpus }),
+    ...(scheduler !== 'swarm' && { central: scheduler })
+  }
+}
+
+function traceSpec(
+  config: JobsFile,
+  scenario: Scenario,
+  files: Files,
+  locate: (path: FieldPath) => string
+): Pick<JobsSpec, 'atMs' | 'trace'> {
+  if (config.trace === undefined) return {}
+  const {
+    file,
+    from = '0ms',
+    scale = 1,
+    columns = {}
+  } = typeof config.trace === 'string' ? { file: config.trace } : config.trace
+  const location = locate(['workload', 'jobs', 'trace'])
+  const text = files.text(file, location)
+  if (!isCurrent(scenario)) return { atMs: readArrivals(file, text) }
+  const trace = readJobTrace(file, text, { ...scenario, columns, scale, fromMs: timeMs(from) })
+  if (config.duration !== undefined || trace.jobs[0]?.durationMs !== undefined) return { trace }
+  throw new UsageError(
+    `${location}: ${file} has no durations`,
+    'set workload.jobs.duration, or name their column in trace.columns.duration'
+  )
 }

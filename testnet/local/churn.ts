@@ -14,6 +14,12 @@ import type { Testnet } from './testnet.ts'
 export interface ChurnOptions {
   /** The playback speed factor. Default: 1. */
   speed?: number
+  /** The node of each slot. Default: the providers. */
+  nodes?: readonly NodePlan[]
+  /** Called at time 0 of the schedule. */
+  onBegin?: () => void
+  /** Called before a node starts with an empty data directory. */
+  onNewIdentity?: (node: NodePlan) => void
   /** Called after each event. */
   onEvent?: (done: ExecutedEvent) => void
   /** Stops the playback early. Events in progress still finish, and the logs are still checked. */
@@ -77,7 +83,10 @@ class SchedulePlayer {
     this.#testnet = testnet
     this.#schedule = schedule
     this.#options = options
-    this.#slotNodes = testnet.nodes.filter(({ role }) => role === 'provider').slice(0, schedule.nodes)
+    this.#slotNodes = (options.nodes ?? testnet.nodes.filter(({ role }) => role === 'provider')).slice(
+      0,
+      schedule.nodes
+    )
     if (this.#slotNodes.length < schedule.nodes)
       throw new TestnetError(
         'ERR_TESTNET_CHURN',
@@ -92,6 +101,7 @@ class SchedulePlayer {
     const { speed = 1, signal } = this.#options
     const prepared = await this.#prepare()
     const startMs = performance.now()
+    this.#options.onBegin?.()
     for (const event of this.#schedule.events) {
       const dueMs = startMs + event.t / speed
       await this.#wait(dueMs - performance.now())
@@ -152,7 +162,10 @@ class SchedulePlayer {
     if (event === ChurnKind.leave) await this.#testnet.stop(node)
     if (event === ChurnKind.crash) await this.#testnet.kill(node)
     if (event !== ChurnKind.up) return
-    if (isNew) await this.#testnet.replaceNode(node)
+    if (isNew) {
+      await this.#testnet.replaceNode(node)
+      this.#options.onNewIdentity?.(node)
+    }
     this.#identities[slot] = identity
     await this.#testnet.start(node)
   }

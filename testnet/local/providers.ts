@@ -3,6 +3,7 @@ import { responseJson, type ApiClient } from '../../node/app/http/client.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import type { NodePlan } from './plan.ts'
 import { until } from './process.ts'
+import { TestnetError } from './command.ts'
 
 interface TestnetNodes {
   nodes: readonly NodePlan[]
@@ -50,4 +51,10 @@ export async function waitForProviders(
     }
     await until(`${node.name} to find ${expectedCount} providers`, search, timeoutMs)
   }
+}
+
+/** @throws TestnetError ERR_TESTNET_START with the reason, if the providers can run no jobs */
+export async function requireRuntime(testnet: TestnetNodes): Promise<void> {
+  const missing = (await testnet.status(testnet.nodes[0] as NodePlan))?.provider.settings.runtimeMissing
+  if (missing) throw new TestnetError('ERR_TESTNET_START', `this machine cannot run jobs: ${missing}`)
 }

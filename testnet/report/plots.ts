@@ -12,6 +12,7 @@ import { bucketCard, card, cdfCard, type Group, labelledCdfCard, seriesCard, swe
 import type { ShadedRange } from './frame.ts'
 import { heatMap } from './heat.ts'
 import { formatNumber, metricTitle, displayUnit } from '../experiment/format.ts'
+import { GROUPED_METRICS } from '../sim/metrics/scheduling.ts'
 
 /** Cards of all series and distributions, in the order of `METRICS`. */
 export function plotCards(
@@ -26,7 +27,7 @@ export function plotCards(
   const labels = new Map<string, string[]>()
   for (const name of distributions) {
     const [base = '', label] = name.split('/')
-    if (label !== undefined) labels.set(base, [...(labels.get(base) ?? []), label])
+    if (label !== undefined && !(base in GROUPED_METRICS)) labels.set(base, [...(labels.get(base) ?? []), label])
   }
   const unlabelled = distributions.filter((name) => !name.includes('/') && !labels.has(name))
   const byLabel = [...labels].map(([metric, metricLabels]) => {

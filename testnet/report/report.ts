@@ -10,7 +10,7 @@ import { formatEndCauses } from '../experiment/ends.ts'
 import { cellName } from '../experiment/cells.ts'
 import type { Manifest } from '../experiment/manifest.ts'
 import { shownNodes } from '../experiment/presence.ts'
-import { durationMs, measuredFromMs, nodeCount, type Scenario } from '../sim/scenario/scenario.ts'
+import { durationMs, measuredFromMs, nodeCount, type Scenario, runsSwarm } from '../sim/scenario/scenario.ts'
 import { captionNote, subtitle } from './subtitle.ts'
 import type { ShadedRange } from './frame.ts'
 import type { Group } from './cards.ts'
@@ -21,6 +21,7 @@ import { STYLE } from './style.ts'
 import { escaped } from './svg.ts'
 import { cellTables, headlineTiles, runTable } from './tables.ts'
 import { formatSpan } from '../experiment/format.ts'
+import { groupCards } from './groups.ts'
 
 /** The inputs of a report. */
 export interface ReportParts {
@@ -48,6 +49,7 @@ export function renderReport({ experiment, finished, manifest }: ReportParts): s
     `<p class="facts">${escaped(subtitle(experiment, finished, manifest))}</p>`,
     summary.cells.length === 1 ? headlineTiles(summary) : '',
     section('Cells side by side', sweepCards(experiment, summary), note),
+    section('Jobs by size and by user', groupCards(summary), note),
     section('Time series', [...presenceCards(groups, firstScenario), ...plots.series], note),
     section('Distributions', plots.distributions, note),
     '<h2>Figures</h2>',
@@ -94,7 +96,7 @@ function badges({ cells }: Experiment, { summary, outcomes }: ExperimentResult):
   const badge = (kind: string, text: string): string => `<span class="state ${kind}">${escaped(text)}</span>`
   return [
     partial ? badge('bad', `partial: ${runs.finished} of ${runs.planned} runs are finished`) : '',
-    invariantsBadge(cells.some(({ scenario }) => scenario.workload.jobs !== undefined)),
+    invariantsBadge(cells.some(({ scenario }) => runsSwarm(scenario))),
     expectedCount === 0 ? '' : badge('', `${expectedCount} invariants were broken by adversaries, as expected`),
     ...warnings.map((text) => badge('', text))
   ].join('')

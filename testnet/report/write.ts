@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { type Experiment, type ExperimentResult, resultTexts } from '../experiment/experiment.ts'
 import { copyInputs, inputsOf } from '../experiment/inputs.ts'
 import { makeManifest, type ResultFile } from '../experiment/manifest.ts'
-import { moveEarlierResults } from '../experiment/out-folder.ts'
+import { moveEarlierResults, hasForeignJobs } from '../experiment/out-folder.ts'
 import { captionsIn, plotsIn } from './plot-files.ts'
 import { figuresTex, tableTex } from './latex.ts'
 import { renderReport } from './report.ts'
@@ -14,6 +14,8 @@ import { captionNote } from './subtitle.ts'
 export interface WriteOutcome {
   /** The backup directory to which an earlier experiment's files were moved, if any. */
   aside: string | undefined
+  /** Whether `jobs.csv` was not written, because the directory has another file of that name. */
+  keptJobs: boolean
   /** Characters that no available font covers. The PDF files show them as boxes. */
   missingLetters: string
 }
@@ -33,6 +35,8 @@ export async function writeExperiment(
   const { read, cells, seeds, workers } = experiment
   const { summary, outcomes, wallMs } = finished
   const texts = resultTexts(experiment, finished)
+  const keptJobs = 'jobs.csv' in texts && hasForeignJobs(folder)
+  if (keptJobs) delete texts['jobs.csv']
   const backupDir = isResuming ? undefined : moveEarlierResults(folder, texts['summary.json'] ?? '')
   const results = Object.entries(texts).map(([file, text]) => writeResultFile(folder, file, text))
   const { name } = read.file
@@ -61,7 +65,7 @@ export async function writeExperiment(
     writeFileSync(join(plotFolder, file), svg)
     writeFileSync(join(plotFolder, file.replace(/svg$/, 'pdf')), await pdfs.draw(svg))
   }
-  return { aside: backupDir, missingLetters: [...pdfs.missing].join('') }
+  return { aside: backupDir, keptJobs, missingLetters: [...pdfs.missing].join('') }
 }
 
 function writeResultFile(folder: string, file: string, text: string): ResultFile {

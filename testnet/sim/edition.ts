@@ -5,24 +5,31 @@
  * - Edition 1 is implied by a manifest without an edition. `gossip_latency` and `gossip_hops` also counted nodes that
  *   rejoined after a message was published, confidence intervals needed only two runs, and the short-job warning also
  *   applied to jobs of equal length.
- * - Edition 2 is the current one.
+ * - Edition 2 left out counters that stayed at zero, so their means were too high. A lost lead was no suspicion.
+ * - Edition 3 is the current one.
  */
 import type { MetricValues } from './metrics/values.ts'
+import { SCHEDULING_METRICS } from './metrics/scheduling.ts'
 
-export type Edition = 1 | 2
+export type Edition = 1 | 2 | 3
 
 /** The edition of new results. */
-export const EDITION: Edition = 2
+export const EDITION: Edition = 3
 
-/** Metrics that edition 1 does not have. */
-const METRICS_ADDED_IN_EDITION_2: ReadonlySet<string> = new Set(['record_first_time'])
+/** The edition that added each metric, if it was not the first. */
+const ADDED_IN: Readonly<Record<string, number>> = {
+  record_first_time: 2,
+  restart_time: 3,
+  discovery_time: 3,
+  ...Object.fromEntries(Object.keys(SCHEDULING_METRICS).map((name) => [name, 3]))
+}
 
 /** Leaves out the metrics that an edition does not have. */
 export function metricsOf(edition: Edition, values: MetricValues): MetricValues {
   if (edition === EDITION) return values
   const withoutAdded = <V>(byName: Record<string, V>): Record<string, V> =>
     Object.fromEntries(
-      Object.entries(byName).filter(([name]) => !METRICS_ADDED_IN_EDITION_2.has(name.split('/')[0] as string))
+      Object.entries(byName).filter(([name]) => (ADDED_IN[name.split('/')[0] as string] ?? 1) <= edition)
     )
   return {
     ...values,

@@ -13,6 +13,8 @@ import type { Traffic } from './net/traffic.ts'
 import type { Tunnel } from './net/routes.ts'
 import type { Change, LoadedModules, Request, SeenLookup, SeenMessage } from './scenario/modules.ts'
 import type { Scenario } from './scenario/scenario.ts'
+import type { Metric } from './metrics/metric.ts'
+import type { JobRow } from './workload/job-row.ts'
 
 /** The state and services shared by all parts of a run. */
 export interface World {
@@ -98,6 +100,8 @@ export interface Part {
   readonly kindNames?: readonly string[]
   /** The names of the facts that the part adds to the trace, mapped to their codes. */
   readonly factNames?: Readonly<Record<string, number>>
+  /** The metrics that it records. Its counters are zero if it never counts them. */
+  readonly metrics?: Readonly<Record<string, Metric>>
   /** Estimates the bytes of memory needed for a scenario. Called before `start`. */
   bytesFor?(scenario: Scenario): number
   /** Called after a partition began (true) or healed (false). */
@@ -111,6 +115,8 @@ export interface Part {
   request?(request: Request): boolean
   /** The number of jobs that ended in the measured phase, by cause. Called after `finish`. */
   ends?(): ReadonlyMap<string, number>
+  /** What became of each job. Called after `finish`. */
+  jobs?(): JobRow[]
   /** The invariant violations. Called after `finish`. */
   violations?(): Violation[]
 }

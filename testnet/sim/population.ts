@@ -7,6 +7,7 @@ import type { Part } from './part.ts'
 import type { Change } from './scenario/modules.ts'
 import { durationMs, type FaultSpec } from './scenario/scenario.ts'
 import type { RunWorld } from './world.ts'
+import { NODE_METRICS } from './metrics/nodes.ts'
 
 const CHANGE = 0
 const MEASURE = 1
@@ -33,6 +34,7 @@ export interface PopulationListener {
 /** The first component of every run. */
 export class PopulationPart implements Part {
   readonly name = 'churn'
+  readonly metrics = NODE_METRICS
   readonly kinds = 5
   readonly kindNames = ['change', 'measure', 'cut', 'heal', 'count']
   #world: RunWorld
@@ -125,6 +127,6 @@ export class PopulationPart implements Part {
 
 type Partition = Extract<FaultSpec, { kind: 'partition' }>
 
-function partitionsOf(faults: readonly FaultSpec[]): Partition[] {
+export function partitionsOf(faults: readonly FaultSpec[]): Partition[] {
   return faults.filter((fault): fault is Partition => fault.kind === 'partition')
 }

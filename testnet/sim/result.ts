@@ -5,6 +5,7 @@ import type { Edition } from './edition.ts'
 import type { MetricValues } from './metrics/values.ts'
 import type { Part } from './part.ts'
 import type { LoadedModules } from './scenario/modules.ts'
+import type { JobRow } from './workload/job-row.ts'
 
 /**
  * One entry of a run's trace: a kernel event, a fact (an outcome that a simulator component added to the trace hash),
@@ -56,6 +57,7 @@ export interface RunResult {
   violations: Violation[]
   /** The number of jobs that ended in the measured phase, by cause. Empty if there were none. */
   ends: Record<string, number>
+  jobs: JobRow[]
   /** Whether the run was stopped before its end. */
   partial: boolean
   /** Virtual time at which it ended. */

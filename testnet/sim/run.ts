@@ -20,6 +20,7 @@ import { RequestsPart } from './modules/requests.ts'
 import { durationMs, nodeCount, type Scenario } from './scenario/scenario.ts'
 import { KindNames, listenerOf } from './trace-names.ts'
 import { RunWorld, type TraceListener } from './world.ts'
+import { withZeroCounters } from './metrics/zeros.ts'
 
 /** About how many events run between two checks of the abort signal. */
 const SLICE_EVENTS = 200_000
@@ -139,13 +140,16 @@ export class Run {
   finish(): RunResult {
     const { world } = this
     for (const part of this.#parts) part.finish()
+    const values = metricsOf(this.#edition, world.metrics.values())
+    const declared = Object.fromEntries(this.#parts.flatMap(({ metrics = {} }) => Object.entries(metrics)))
     return {
       seed: world.seed,
-      metrics: metricsOf(this.#edition, world.metrics.values()),
+      metrics: this.#edition < 3 ? values : withZeroCounters(values, declared),
       traceHash: world.hash.digest(),
       events: world.kernel.events,
       violations: this.#parts.flatMap((part) => part.violations?.() ?? []),
       ends: Object.fromEntries(this.#parts.flatMap((part) => [...(part.ends?.() ?? [])])),
+      jobs: this.#parts.flatMap((part) => part.jobs?.() ?? []),
       partial: world.kernel.now < durationMs(world.scenario),
       endedMs: world.kernel.now,
       schedule: world.schedule

@@ -4,26 +4,11 @@
  */
 import type { Schedule } from '../sim/churn/schedule.ts'
 import { SWARM_GOSSIPSUB } from '../sim/scenario/gossip-options.ts'
-import type { KadOptions } from '../sim/scenario/kad-options.ts'
+import { SWARM_KAD } from '../sim/scenario/kad-options.ts'
 import { UNCONSTRAINED_NODE, type Scenario } from '../sim/scenario/scenario.ts'
 
-/**
- * The kad-dht settings of `node/network/p2p/libp2p.ts`, with the bucket size of the `public` profile. A lookup has two
- * paths with up to three parallel requests each, and every request opens a stream. A routing table keeps k peers for
- * each 64th of the id space, which in a network of this size is all of them, and is refreshed soon after the node
- * starts. A request times out after 5 s, the minimum of libp2p's `AdaptiveTimeout`, which grows with observed request
- * times.
- */
-export const NODE_KAD: Readonly<Partial<KadOptions>> = Object.freeze({
-  k: 20,
-  bucketPlaces: 64,
-  alpha: 3,
-  disjointPaths: 2,
-  onlyCloser: true,
-  requestTrips: 3,
-  timeoutMs: 5_000,
-  refreshMs: 10_000
-})
+/** A node refreshes its routing table soon after it starts. */
+const FIRST_REFRESH_MS = 10_000
 
 /** The interval between node starts. Real networks grow gradually, and that affects their gossip meshes. */
 const STAGGER_MS = 100
@@ -57,7 +42,7 @@ export function calibrationScenario(nodes: number, phases: CalibrationPhases = P
     population: [{ ...UNCONSTRAINED_NODE, name: 'peer', count: nodes, churn: 0 }],
     churn: [{ type: 'schedule', schedule: staggeredStartSchedule(nodes, phases) }],
     network: { latency: { type: 'uniform', leastMs: 20, mostMs: 150 }, loss: 0 },
-    protocol: { kad: { ...NODE_KAD }, gossip: { ...SWARM_GOSSIPSUB } },
+    protocol: { kad: { ...SWARM_KAD, refreshMs: FIRST_REFRESH_MS }, gossip: { ...SWARM_GOSSIPSUB } },
     workload: { lookups: { everyMs: 60_000 }, gossip: { everyMs: 1_000, sizeBytes: 600 } },
     faults: [],
     adversaries: [],

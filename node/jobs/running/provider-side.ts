@@ -264,12 +264,13 @@ export class ProviderSide implements Provider {
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
     const { contacts } = people
-    // `tellsPlaces` makes the provider send queued requesters their queue position.
-    const queueing = { friendNames: contacts.friends, tellsPlaces: true }
     const sharesWithAnyone = config.sharedDirs === 'anyone'
     interpreter.input({
       type: 'command',
-      command: { type: 'setProvider', settings: { ...effectiveSettings, ...queueing, sharesWithAnyone } }
+      command: {
+        type: 'setProvider',
+        settings: { ...effectiveSettings, friendNames: contacts.friends, sharesWithAnyone }
+      }
     })
     interpreter.report({ type: 'contacts', contacts })
     p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])

@@ -50,6 +50,7 @@ import { gpuMib } from '../../fit/split.ts'
 import { priceMismatch } from '../../fit/price.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -104,9 +105,9 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   dequeue(transition, request)
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
   // Speed notes (requesters' signed speed measurements) reveal who has used this provider, so a stranger gets only
-  // those about its own program. Real nodes run edition 2; edition 1 exists for old simulation traces.
+  // those about its own program.
   const sharesAllNotes =
-    transition.options.edition !== 2 ||
+    !hasRevision(transition.options, Revision.queues) ||
     isOwnerOrFriend(transition, from) ||
     transition.reputation.accounts[from] !== undefined
   const speeds = sharesAllNotes ? notes : notes.filter((note) => note.body.family === body.needs.family)

@@ -7,6 +7,7 @@ import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { countWaiting, queueOf, updateQueue } from '../waiting.ts'
 import { inServingOrder } from './round-robin.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 
 export const QUEUE_POSITIONS_TIMER = 'provider/places'
 
@@ -50,7 +51,7 @@ export function reportQueuePosition(
   via: 'gossip' | 'direct'
 ): Pick<Refusal, 'queue'> {
   const { live } = transition.state
-  if (live.settings?.tellsPlaces !== true) return {}
+  if (!hasRevision(transition.options, Revision.current)) return {}
   const queue = queuePositionsOf(live, transition.options.self, transition.at.monoMs).get(entry)
   if (queue === undefined) return {}
   // A polling requester (`againMono` is its next poll) gets no updates, because one would postpone that poll.

@@ -34,6 +34,7 @@ import { backfillRule } from './backfill.ts'
 import { reportQueuePosition } from './places.ts'
 import { trustTierOf, markServed } from './round-robin.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue } from './waiting-order.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
@@ -132,7 +133,7 @@ export function queueRefused(
   const { requester } = request
   // Do not queue it: its requester would never learn of the entry, and so would never leave. A polling requester also
   // sends its offer directly.
-  if (via === 'gossip' && offer.waits !== true && transition.state.live.settings?.tellsPlaces === true) return {}
+  if (via === 'gossip' && offer.waits !== true && hasRevision(transition.options, Revision.current)) return {}
   const isNew = !queueOf(transition).waiting.some((each) => each.requester === requester)
   const entry = enqueue(transition, request, offer)
   if (entry === undefined) return {}

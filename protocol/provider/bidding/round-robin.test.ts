@@ -5,10 +5,10 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { Bench, running } from '../_bench.ts'
 import { alice, JOB, named, NEEDS, REQUESTER, SETTINGS } from '../_fixtures.ts'
 
-const FRIENDLY: ProviderSettings = { ...SETTINGS, friends: ['anna', 'laptop', 'ben'], tellsPlaces: true }
+const FRIENDLY: ProviderSettings = { ...SETTINGS, friends: ['anna', 'laptop', 'ben'] }
 
 /** A provider with one GPU, which runs a job. */
-const busy = (settings = FRIENDLY): Bench => running({}, new Bench(alice, settings, 1, 2))
+const busy = (settings = FRIENDLY): Bench => running({}, new Bench(alice, settings, 1))
 
 function offerOf(by: string, number: number, needs: Requirements = NEEDS): JobOffer {
   return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...named(`${number}`, by) }

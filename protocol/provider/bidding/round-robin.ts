@@ -7,6 +7,7 @@ import { ownValue } from '../../own-value.ts'
 import type { Waiting } from '../queue-state.ts'
 import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 
 /** How many recently served users are remembered. A forgotten user counts as never served. */
 const MAX_SERVED = 1_024
@@ -40,12 +41,12 @@ function userOf({ settings }: ProviderLive, requester: PeerId): string {
 
 /**
  * Moves a requester to the back of its tier. A reservation counts even if it is not claimed, or a job that cannot start
- * would be first forever. Does nothing in protocol edition 1, which exists only for old simulation traces.
+ * would be first forever.
  */
 export function markServed(transition: Transition, requester: PeerId): void {
   const { live } = transition.state
   const tier = trustTierOf(live, transition.options.self, requester)
-  if (transition.options.edition !== 2 || tier === undefined || tier === 'own') return
+  if (!hasRevision(transition.options, Revision.queues) || tier === undefined || tier === 'own') return
   const { served = [] } = live
   const user = userOf(live, requester)
   if (served.at(-1) === user) return

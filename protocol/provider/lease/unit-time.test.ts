@@ -4,7 +4,7 @@ import { EndCause, type Signed, type UnitTime } from '../../messages/messages.ts
 import { Bench } from '../_bench.ts'
 import { alice, commitOf, JOB, REQUESTER, SETTINGS } from '../_fixtures.ts'
 
-const newest = (): Bench => new Bench(alice, SETTINGS, 1, 2)
+const newest = (): Bench => new Bench(alice, SETTINGS, 1)
 
 /** Runs an attempt for this long, and returns the time that the provider signs for its GPU. */
 function lease(bench: Bench, attempt: number, forMs: number): Signed<UnitTime> | undefined {

@@ -8,9 +8,7 @@ const busy = refusal(RefusalCode.busy, { final: false, retryAfterMs: 60_000, lin
 
 /** A job that waits, since both providers that fit are busy. */
 function waiting(nodes = 1): Script {
-  const script = new Script({ edition: 2 })
-    .input(submitOf(specOf({ waitMs: 600_000 }, { nodes })))
-    .candidates(['p1', 'p2'])
+  const script = new Script().input(submitOf(specOf({ waitMs: 600_000 }, { nodes }))).candidates(['p1', 'p2'])
   return script.receive('p1', busy).receive('p2', busy).pass(1_000)
 }
 
@@ -18,9 +16,9 @@ const free = (script: Script, from: string): Script =>
   script.receive(from, { type: 'free', job: script.job().job, attempt: 1 })
 
 test('offers do not name the job, and say that it waits', (t) => {
-  const script = new Script({ edition: 2 }).input(submitOf(patient)).candidates(['p1'])
+  const script = new Script().input(submitOf(patient)).candidates(['p1'])
   t.like(script.sent('jobOffer')[0]?.body, { name: '', waits: true })
-  const hasty = new Script({ edition: 2 }).input(submitOf()).candidates(['p1'])
+  const hasty = new Script().input(submitOf()).candidates(['p1'])
   t.false('waits' in (hasty.sent('jobOffer')[0]?.body ?? {}))
 })
 
@@ -65,7 +63,7 @@ test('a job that needs no provider any more says so', (t) => {
 })
 
 test('a provider that was just heard to be busy is asked again if it calls while others are asked', (t) => {
-  const script = new Script({ edition: 2 }).input(submitOf(patient)).candidates(['p1', 'p2']).receive('p1', busy)
+  const script = new Script().input(submitOf(patient)).candidates(['p1', 'p2']).receive('p1', busy)
   t.deepEqual(
     free(script, 'p1')
       .sent('jobOffer')

@@ -2,6 +2,7 @@ import test from 'ava'
 import { RefusalCode } from '../../messages/messages.ts'
 import { refusal } from '../_messages.ts'
 import { bidOf, JOB, Script, specOf, submitOf, versions } from '../_script.ts'
+import { Revision } from '../../revision.ts'
 
 test('a submitted job is offered by gossip and directly to the candidates of the lookup', (t) => {
   const script = new Script().input(submitOf())
@@ -63,7 +64,7 @@ test('all are asked if no group of equal versions is large enough, and if the ti
 })
 
 test('an offer fits into 1 KiB with any addresses and name', (t) => {
-  const script = new Script()
+  const script = new Script({ revision: Revision.polling })
   const addrs = Array.from({ length: 9 }, (_, at) => `/ip4/10.0.0.${at}/tcp/4001/p2p/${'1'.repeat(52)}`)
   script.state = script.stateMachine.apply(script.state, {
     type: 'requester/viewChanged',
@@ -81,7 +82,7 @@ test('of a name in another script, an offer contains as many whole letters as fi
     ['模'.repeat(32), '模'.repeat(21)],
     ['модель'.repeat(5), 'модель'.repeat(5)]
   ] as const) {
-    const offer = new Script()
+    const offer = new Script({ revision: Revision.polling })
       .input(submitOf(specOf({ name })))
       .effects.find((effect) => effect.type === 'publish')?.body
     t.is(offer?.type === 'jobOffer' ? offer.name : undefined, short)

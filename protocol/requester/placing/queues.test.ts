@@ -8,7 +8,7 @@ function busy(queue?: QueuePlace): Refusal {
 }
 
 function waiting(first?: QueuePlace, second?: QueuePlace): Script {
-  const script = new Script({ edition: 2 }).input(submitOf(specOf({ waitMs: 600_000 }))).candidates(['p1', 'p2'])
+  const script = new Script().input(submitOf(specOf({ waitMs: 600_000 }))).candidates(['p1', 'p2'])
   return script.receive('p1', busy(first)).receive('p2', busy(second)).pass(1_000)
 }
 

@@ -9,6 +9,7 @@ import { LEAD_LOST_PREFIX, isReplaced, lostPeers, restartsOf } from '../losses.t
 import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
 const FIRST_BACKOFF = 2
@@ -78,9 +79,9 @@ function awaitsMember(transition: Transition, job: Job, gang: Gang): boolean {
   const { heard } = transition.live(job.job)
   const isSaving = (peer: PeerId): boolean =>
     peer === gang.driver &&
-    (transition.context.ignoresLeavingLead
-      ? isReplaced(gang, peer)
-      : !gang.lost?.[peer]?.detail.startsWith(LEAD_LOST_PREFIX))
+    (hasRevision(transition.context, Revision.current)
+      ? !gang.lost?.[peer]?.detail.startsWith(LEAD_LOST_PREFIX)
+      : isReplaced(gang, peer))
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
     if (lost.includes(peer) || job.ends[endKey(gang.attempt, peer)] !== undefined) return false

@@ -47,7 +47,6 @@ export function runPaid(
           settings: { ...settingsOf(self, self !== 'r', [unitOf(`${self}:0`), unitOf(`${self}:1`)]), ...price },
           skewMs,
           driftPpm: 0,
-          edition: 2,
           saveMs,
           usesSnapshots: true
         })

@@ -6,6 +6,7 @@ import { drawFaults, drawScenario, type FaultPlan, type JobPlan, type NodePlan, 
 import { SYNC_COMMAND } from '../world.ts'
 import { CURRENCY, type PaidScenario, type PriceChange, type WalletAction, type WalletPlan } from './plan.ts'
 import { Feature } from '../../fit/features.ts'
+import { Revision } from '../../revision.ts'
 
 /** More than any run can spend. */
 export const PLENTY_MICRO = 100_000_000
@@ -30,7 +31,7 @@ export function drawPaidScenario(seed: number, faulty: boolean, hash: Hash): Pai
     wallets[node.self] = faulty ? drawWallet(rng) : { limitMicro: PLENTY_MICRO, ceilingMicro: PLENTY_MICRO / 10 }
     const price = { currency: CURRENCY, priceMicroPerGpuHour: 250_000 + rng.below(150_000) }
     const saveMs = pick(rng, [0, 20_000, 80_000, 200_000])
-    const paid: NodePlan = { ...shifted, edition: 2, saveMs, settings: { ...node.settings, ...price } }
+    const paid: NodePlan = { ...shifted, revision: Revision.current, saveMs, settings: { ...node.settings, ...price } }
     return rng.below(5) === 0 ? paid : withPaidGrace(paid)
   })
   return {

@@ -168,13 +168,14 @@ function scenarioOf(kinds: readonly Kind[], measureMs: number): Scenario {
   return {
     name: 'standing',
     level: 'S',
+    revision: 'current',
     seed: 1,
     phases: { initMs: 0, transitionMs: 0, measureMs },
     population,
     churn: [],
     network: { latency: { type: 'regions8', jitter: 0.1 }, loss: 0 },
     protocol: { kad: {}, gossip: {} },
-    workload: { jobs: { ...DEFAULT_JOBS_SPEC, calls: true } },
+    workload: { jobs: DEFAULT_JOBS_SPEC },
     faults: [],
     adversaries: [],
     modules: {}

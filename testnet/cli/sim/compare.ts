@@ -11,7 +11,7 @@ import { formatNumber } from '../../experiment/format.ts'
 import type { Scenario } from '../../sim/scenario/scenario.ts'
 import { type CellDifference, compareCells } from '../../experiment/difference.ts'
 import { MIN_RUNS_FOR_INTERVAL } from '../../experiment/estimate.ts'
-import { type Manifest, MANIFEST_FORMAT } from '../../experiment/manifest.ts'
+import { type Manifest, MANIFEST_FORMAT, editionOf } from '../../experiment/manifest.ts'
 import { type Summary, SUMMARY_FORMAT } from '../../experiment/summary.ts'
 import { isHeadline, nameOf, unitOf } from '../../experiment/table.ts'
 import { readResultFile } from '../../experiment/result-file.ts'
@@ -81,6 +81,7 @@ function confounders(a: string, b: string, cellPairs: ReadonlyArray<[number, num
   const churn = ({ runs }: Manifest, cell: number): unknown =>
     seeds.map((seed) => runs.find((run) => run.cell === cell && run.seed === seed)?.scheduleSha256)
   return [
+    ...(differ(editionOf) ? ['A and B have different editions of the metrics: run the older one again'] : []),
     ...(differ(phases) ? ['A and B have different phases: totals grow with the length of a run'] : []),
     ...(differ(churn) ? ['A and B had different churn, which explains some of the differences'] : [])
   ]

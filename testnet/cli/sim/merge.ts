@@ -52,6 +52,7 @@ export function mergeParts(folders: readonly string[], flags: MergeFlags): Promi
     if (backupDir !== undefined) err.line(`earlier results were moved to ${backupDir}`)
     if (json) out.line(JSON.stringify({ folder, wallMs, ...merged.summary }))
     else out.line(summaryTable(out, merged.summary))
+    for (const warning of merged.summary.warnings) err.line(err.colors.yellow(`warning: ${warning}`))
     err.line(`${runs.length} runs of ${folders.length} parts; ${join(folder, 'report.html')}`)
   })
 }

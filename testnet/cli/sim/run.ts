@@ -29,6 +29,8 @@ import { summarize } from '../../experiment/summary.ts'
 import { summaryTable } from '../../experiment/table.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { runAction, CHECK_FAILED_EXIT_CODE, onInterrupt } from './action.ts'
+import { withSameMetrics } from '../../sim/metrics/zeros.ts'
+import { runsSwarm } from '../../sim/scenario/scenario.ts'
 
 /** Flags of both commands. */
 export interface RunFlags {
@@ -88,13 +90,16 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
   const { summary } = finished
   try {
     if (summary.runs.finished > 0) {
-      const { aside: backupDir, missingLetters: missingGlyphs } = await writeExperiment(
-        folder,
-        experiment,
-        finished,
-        earlierRuns.length > 0
-      )
+      const {
+        aside: backupDir,
+        keptJobs,
+        missingLetters: missingGlyphs
+      } = await writeExperiment(folder, experiment, finished, earlierRuns.length > 0)
       if (backupDir !== undefined) output.err.line(`earlier results were moved to ${backupDir}`)
+      if (keptJobs)
+        output.err.line(
+          `warning: ${folder} has a jobs.csv of yours, so the table of jobs was not written; choose another --out`
+        )
       if (missingGlyphs !== '')
         output.err.line(
           `no installed font has ${missingGlyphs}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
@@ -109,9 +114,8 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
   }
   const endingsLine = formatEndCauses(finished.outcomes)
   if (endingsLine !== '') output.err.line(endingsLine)
-  // Invariants are checked only in scenarios that have jobs.
-  const isChecked = experiment.cells.some(({ scenario }) => scenario.workload.jobs !== undefined)
-  for (const warning of summary.warnings) output.err.line(output.err.colors.yellow(warning))
+  const isChecked = experiment.cells.some(({ scenario }) => runsSwarm(scenario))
+  for (const warning of summary.warnings) output.err.line(output.err.colors.yellow(`warning: ${warning}`))
   printClosingSummary(output, finished, { folder, isChecked })
   if (finished.failure !== undefined) throw finished.failure
   if (finished.wasInterrupted) return INTERRUPT_EXIT_CODE
@@ -189,7 +193,7 @@ class PreviewTable {
     const summary = summarize(
       read.file,
       cells.map(({ cell }) => cell),
-      this.#outcomes,
+      withSameMetrics(this.#outcomes),
       planned,
       ({ index }) => cellMeasuredFromMs({ cells }, index)
     )

@@ -2,8 +2,7 @@
 import { scheduleOf } from '../../sim/scenario/schedule.ts'
 import { scheduleLines } from '../../sim/churn/schedule-file.ts'
 import { loadModules } from '../../sim/scenario/load-modules.ts'
-import { cellsOf, readScenario } from '../../experiment/read.ts'
-import { resolveScenario } from '../../experiment/resolve.ts'
+import { readSingleScenario } from '../../experiment/read.ts'
 import { runAction } from './action.ts'
 
 /** Flags of `sim schedule`. */
@@ -16,11 +15,9 @@ export interface ScheduleFlags {
 /** Runs the command. The schedule goes to stdout, and a summary of it to stderr. */
 export function writeSchedule(file: string, flags: ScheduleFlags): Promise<void> {
   return runAction(flags.json, async ({ out, err }) => {
-    const loadedScenario = readScenario(file)
-    const { sweep: _, ...withoutSweep } = loadedScenario.file
-    const [cell] = cellsOf({ ...loadedScenario, file: withoutSweep }, flags.set === undefined ? {} : { set: flags.set })
-    if (cell === undefined) return
-    const { scenario } = resolveScenario(cell.file, loadedScenario.folder, loadedScenario.at)
+    const { scenario } = readSingleScenario(file, flags.set)
+    if (scenario.faults.some(({ kind }) => kind === 'partition'))
+      err.line(err.colors.yellow('warning: partitions are left out of a schedule; `sim testnet` replays them'))
     const seed = flags.seed ?? scenario.seed
     const { churn } = await loadModules(scenario.modules)
     const schedule = scheduleOf(scenario, seed, { churn })

@@ -23,6 +23,8 @@ import {
   validationPage
 } from '../../experiment/validation-report.ts'
 import { runAction, CHECK_FAILED_EXIT_CODE } from './action.ts'
+import { compareJobs } from '../../replay/validation.ts'
+import { canCreateNamespaces } from '../../local/namespaces.ts'
 
 /** Flags of `sim validate`. */
 export interface ValidateFlags {
@@ -71,6 +73,10 @@ async function runChecks(
     traces,
     hashes: traceHashes(SCENARIO_BUDGET_MS),
     levels: levelComparisons(),
+    testnetJobs:
+      process.platform === 'linux' && (await canCreateNamespaces())
+        ? (each) => compareJobs(each, (text) => err.line(text))
+        : undefined,
     otherNode: node === undefined ? undefined : await resolveOtherNodeJs(node)
   }
   const rows: TimedRow[] = []

@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Output } from '../../../node/app/terminal/output.ts'
 import { type Experiment, planExperiment, resultTexts, runExperiment } from '../../experiment/experiment.ts'
-import { editionOf } from '../../experiment/manifest.ts'
+import { editionOf, currentCodeVersion } from '../../experiment/manifest.ts'
 import { changedData, type ManifestFile, readManifest } from '../../experiment/manifest-file.ts'
 import { Progress } from '../../experiment/progress.ts'
 import { INTERRUPT_EXIT_CODE } from '../../../node/app/terminal/interrupt.ts'
 import { runAction, CHECK_FAILED_EXIT_CODE, onInterrupt } from './action.ts'
+import { isCurrent } from '../../sim/scenario/revision.ts'
 
 /** The result of comparing one hash. `what` describes the hashed item. */
 export interface HashCheck {
@@ -41,6 +42,9 @@ export function verifyManifest(path: string, flags: VerifyFlags): Promise<void> 
       ...planExperiment(file.read, file.cells, seeds, flags.workers),
       edition: editionOf(file.manifest)
     }
+    const { commit } = file.manifest.code
+    if (commit !== currentCodeVersion().commit && experiment.cells.some(({ scenario }) => isCurrent(scenario)))
+      output.err.line(`with \`revision: current\`, hashes hold for one commit: if they differ, check out ${commit}`)
     const rows = [...checkResultFiles(file), ...(await repeatRuns(file, experiment, output))]
     return printResult(rows, output)
   })

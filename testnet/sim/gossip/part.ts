@@ -12,6 +12,7 @@ import { GossipMeasures } from './measures.ts'
 import { GOSSIP_KINDS, GossipModel } from './model.ts'
 import { GOSSIPSUB, type GossipOptions } from '../scenario/gossip-options.ts'
 import { MAX_TOPICS } from './overlay.ts'
+import { GOSSIP_METRICS } from '../metrics/gossip.ts'
 
 /** This part's own event kinds, which follow those of the model. */
 const PUBLISH = GOSSIP_KINDS
@@ -32,6 +33,7 @@ export type OnMessage = (node: number, topic: string, payload: number, publisher
 /** The state machines use `subscribe`, `publish` and `onMessage`, which work only after `start`. */
 export class GossipPart implements Part {
   readonly name = 'gossip'
+  readonly metrics = GOSSIP_METRICS
   readonly kinds = GOSSIP_KINDS + 3
   readonly kindNames = [
     'copy',

@@ -12,6 +12,7 @@ import { KAD_DHT, type KadOptions } from '../scenario/kad-options.ts'
 import { Publisher, PUBLISHER_KINDS } from './publisher.ts'
 import { SPARE_BUCKETS } from './tables.ts'
 import { Maintenance } from './maintenance.ts'
+import { DHT_METRICS } from '../metrics/dht.ts'
 
 const FIRST_PUBLISHER_EVENT = KAD_KINDS
 const LOOKUP_EVENT = KAD_KINDS + PUBLISHER_KINDS
@@ -40,6 +41,7 @@ const NODE_OVERHEAD_BYTES = 320
 /** The methods take the run's node indices, while `network`, `members` and `publisher` use DHT peer indices. */
 export class KadPart implements Part {
   readonly name = 'kad'
+  readonly metrics = DHT_METRICS
   readonly kinds = LOOKUP_EVENT + 4
   readonly kindNames = [
     'request',
@@ -107,7 +109,10 @@ export class KadPart implements Part {
     const k = scenario.protocol.kad.k ?? KAD_DHT.k
     const buckets = Math.ceil(Math.log2(Math.max(2, nodes))) + SPARE_BUCKETS
     const records = scenario.workload.records?.count ?? 0
-    return nodes * (buckets * (4 * k + 1) + NODE_OVERHEAD_BYTES) + records * k * 42
+    return (
+      nodes * (buckets * (4 * Math.max(k, this.#baseOptions.bucketPlaces ?? k) + 1) + NODE_OVERHEAD_BYTES) +
+      records * k * 42
+    )
   }
 
   start(world: World, firstKind: number): void {

@@ -4,36 +4,23 @@
  * within 2.5 s. The closest nodes are computed directly from the ids. Stale routing table entries are modeled randomly:
  * such an offline node stores nothing, delays lookups, and is evicted within 5 min.
  */
-import { MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import type { World } from '../part.ts'
 import { Purpose, type Stream } from '../math/random.ts'
 import { type Key, KeySpace } from './key-space.ts'
 import { estimateNetworkSize } from './network-size.ts'
-import { HOLDER_LIMIT_MS, LOOKUP_LIMIT_MS, STALE_MS, STRAGGLER_MS } from './times.ts'
-
-export interface LookupResult {
-  /** Providers in random order, at most `limit`. */
-  nodes: number[]
-  /**
-   * The identity under which each of them stored its advert. A node's identity changes when churn replaces it with a
-   * new peer.
-   */
-  identities: number[]
-  /** The number of live adverts under the keys. `matched` counts the ones that satisfy the query. */
-  seen: number
-  matched: number
-  /** An error message for each holder that did not respond. */
-  failed: string[]
-  /** The lookup's duration. */
-  ms: number
-}
-
-export interface LookupQuery {
-  keys: readonly string[]
-  fits: (node: number) => boolean
-  limit: number
-}
+import { LOOKUP_LIMIT_MS, STALE_MS } from './times.ts'
+import {
+  HolderQuery,
+  HOLDERS,
+  HOLDERS_QUERIED,
+  type LookupQuery,
+  type LookupResult,
+  storeAdvert,
+  WALK_RESULT_SIZE
+} from './holders.ts'
+import type { AdvertTable } from './advert-table.ts'
+import type { Change } from '../scenario/modules.ts'
 
 /** Stores adverts and finds providers. Times are simulated ms since the run began. */
 export interface Directory {
@@ -41,28 +28,16 @@ export interface Directory {
   put(node: number, keys: readonly string[], issuedAtMs: number): void
   /** Removes a node's advert, as a tombstone does. */
   withdraw(node: number): void
-  /** Looks up providers now. The caller should deliver the result `ms` later. */
-  lookup(node: number, query: LookupQuery): LookupResult
+  /** Looks up providers. `onResult` may be called early: the result is due `ms` after this call. */
+  find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void
   /** A node's estimate of how many nodes there are. */
   networkNodes(node: number): number
   /** Called when a node goes online or offline. */
-  onChange(node: number): void
+  onChange(node: number, change: Change): void
 }
 
-const HOLDERS = 5
-const HOLDERS_QUERIED = 8
-/**
- * The number of peers that a DHT walk returns. Those beyond the first 5 are fallbacks for peers that fail to store the
- * advert.
- */
-const WALK_RESULT_SIZE = 16
 /** Round trips of a walk through the DHT: the depth of a look-up among 10,000 nodes. */
 const WALK_HOPS = 3
-const KIB = 1024
-/** Sizes of a page of 32 adverts, of a request, and of one advert that is sent to a holder. */
-const PAGE_BYTES = 16 * KIB
-const REQUEST_BYTES = 300
-const ADVERT_BYTES = 600
 
 /** The advert that a provider has stored. */
 interface StoredAdvert {
@@ -77,7 +52,7 @@ interface StoredAdvert {
   full: ReadonlySet<string>
 }
 
-/** The directory of adverts on the nodes closest to each key. */
+/** The ideal directory, which costs far less CPU time than `KadDirectory`. */
 export class HolderDirectory implements Directory {
   #world: World
   #stream: Stream
@@ -105,9 +80,9 @@ export class HolderDirectory implements Directory {
     let needsRetry = false
     for (const key of keys) {
       if (full.has(key)) continue
-      const { taken, refused, asked } = this.#storeUnderKey(this.#keys.of(key), node, endsAtMs)
-      if (asked > 0 && refused === asked) full.add(key)
-      else if (taken < HOLDERS) needsRetry = true
+      const { copies, isFull } = storeAdvert(this.#world, node, this.#walkResult(this.#keys.of(key)), endsAtMs)
+      if (isFull) full.add(key)
+      else if (copies < HOLDERS) needsRetry = true
     }
     this.#storedAdverts.set(node, { keys, issuedAtMs, versions: needsRetry ? -1 : versions, full })
   }
@@ -122,32 +97,21 @@ export class HolderDirectory implements Directory {
     }
   }
 
-  lookup(node: number, { keys, fits, limit }: LookupQuery): LookupResult {
-    const { now } = this.#world.kernel
-    const newestByProvider = new Map<number, { identity: number; endsAt: number }>()
-    const result: LookupResult = { nodes: [], identities: [], seen: 0, matched: 0, failed: [], ms: 0 }
+  find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
+    onResult(this.lookup(node, query))
+  }
+
+  lookup(node: number, query: LookupQuery): LookupResult {
     const walkMs = this.#walkMs(node)
-    const keysByHolder = new Map<number, Key[]>()
-    for (const name of keys) {
+    const tablesByHolder = new Map<number, AdvertTable[]>()
+    for (const name of query.keys) {
       const key = this.#keys.of(name)
       for (const holder of this.#closestWithStale(key, HOLDERS_QUERIED))
-        keysByHolder.set(holder, [...(keysByHolder.get(holder) ?? []), key])
+        tablesByHolder.set(holder, [...(tablesByHolder.get(holder) ?? []), this.#keys.table(key, holder)])
     }
-    const responseTimesMs: number[] = []
-    let unresponsiveCount = 0
-    for (const [holder, holderKeys] of keysByHolder) {
-      const ms = this.#queryHolder(node, holder, holderKeys, fits, walkMs, newestByProvider, result)
-      if (ms === undefined) unresponsiveCount++
-      else responseTimesMs.push(ms)
-    }
-    result.ms = lookupMs(responseTimesMs, unresponsiveCount, walkMs)
-    for (const [peer, { endsAt }] of newestByProvider) if (endsAt <= now + result.ms) newestByProvider.delete(peer)
-    result.matched = newestByProvider.size
-    const peers = this.#stream.shuffle([...newestByProvider.keys()]).slice(0, limit)
-    result.nodes = peers
-    result.identities = peers.map((peer) => newestByProvider.get(peer)?.identity ?? 0)
-    result.seen = Math.max(result.seen, result.matched)
-    return result
+    const requests = new HolderQuery(this.#world, node, query)
+    for (const [holder, tables] of tablesByHolder) requests.ask({ node: holder, tables, afterMs: walkMs })
+    return requests.result(walkMs, this.#stream)
   }
 
   networkNodes(node: number): number {
@@ -161,24 +125,6 @@ export class HolderDirectory implements Directory {
     this.#keys.onChange(node, isOffline)
   }
 
-  /**
-   * Tries the closest nodes in order until five have stored the advert. Returns how many nodes were tried (`asked`),
-   * stored it (`taken`) or were full (`refused`).
-   */
-  #storeUnderKey(key: Key, node: number, endsAtMs: number): { taken: number; refused: number; asked: number } {
-    const { now } = this.#world.kernel
-    const identity = this.#world.identity[node] as number
-    const counts = { taken: 0, refused: 0, asked: 0 }
-    for (const { node: holder, table } of this.#walkResult(key)) {
-      if (counts.taken === HOLDERS) break
-      counts.asked++
-      if (holder !== node && this.#world.deliver(node, holder, ADVERT_BYTES, 'dht') < 0) continue
-      if (table.put(node, identity, endsAtMs, now)) counts.taken++
-      else counts.refused++
-    }
-    return counts
-  }
-
   /** The closest online nodes, cached until a node near the key goes online or offline. */
   #walkResult(key: Key): Key['walked']['holders'] {
     if (key.walked.version !== key.version) {
@@ -186,49 +132,6 @@ export class HolderDirectory implements Directory {
       key.walked = { version: key.version, holders }
     }
     return key.walked.holders
-  }
-
-  /**
-   * Fetches as many pages from one holder as the lookup's timeout allows.
-   * @returns the ms from the start of the lookup to the last page, or undefined if the holder does not respond
-   */
-  #queryHolder(
-    node: number,
-    holder: number,
-    keys: Key[],
-    fits: (node: number) => boolean,
-    walkMs: number,
-    newestByProvider: Map<number, { identity: number; endsAt: number }>,
-    result: LookupResult
-  ): number | undefined {
-    const world = this.#world
-    const { now } = world.kernel
-    const requestArrivesAt = world.deliver(node, holder, REQUEST_BYTES, 'dht')
-    if (world.online[holder] === 0 || requestArrivesAt < 0) {
-      result.failed.push(`holder ${holder}: no answer`)
-      return undefined
-    }
-    const roundMs = requestArrivesAt - now + world.latency.delayMs(holder, node)
-    const maxPages = Math.floor((LOOKUP_LIMIT_MS - walkMs) / roundMs)
-    let seen = 0
-    let fitting = 0
-    for (const key of keys) {
-      const table = this.#keys.table(key, holder)
-      table.expire(now)
-      seen += table.count
-      for (let index = 0; index < table.count; index++) {
-        const peer = table.nodes[index] as number
-        if (!fits(peer) || ++fitting > maxPages * MAX_PAGE_SIZE) continue
-        const endsAt = table.endsAt[index] as number
-        const previous = newestByProvider.get(peer)
-        if (previous === undefined || previous.endsAt < endsAt)
-          newestByProvider.set(peer, { identity: table.identities[index] as number, endsAt })
-      }
-    }
-    result.seen = Math.max(result.seen, seen)
-    const pagesFetched = Math.min(Math.max(1, maxPages), Math.max(1, Math.ceil(fitting / MAX_PAGE_SIZE)))
-    for (let page = 0; page < pagesFetched; page++) world.deliver(holder, node, PAGE_BYTES, 'dht', true)
-    return walkMs + pagesFetched * roundMs
   }
 
   /** The duration of a DHT walk: one round trip to a random node per hop. */
@@ -253,16 +156,4 @@ export class HolderDirectory implements Directory {
       return agoMs < STALE_MS && agoMs < STALE_MS * this.#stream.uniform()
     })
   }
-}
-
-/**
- * The duration of a lookup. It waits for all holders except the last two, which get only `STRAGGLER_MS`. If more than
- * two are unresponsive, it lasts until the request or the lookup times out.
- */
-function lookupMs(responseTimesMs: readonly number[], unresponsiveCount: number, walkMs: number): number {
-  const lastResponseMs = responseTimesMs.length === 0 ? walkMs : Math.max(...responseTimesMs)
-  const maxStragglers = Math.min(2, responseTimesMs.length + unresponsiveCount - 1)
-  if (unresponsiveCount === 0) return Math.min(lastResponseMs, LOOKUP_LIMIT_MS)
-  if (unresponsiveCount <= maxStragglers) return Math.min(lastResponseMs + STRAGGLER_MS, LOOKUP_LIMIT_MS)
-  return Math.min(walkMs + HOLDER_LIMIT_MS, LOOKUP_LIMIT_MS)
 }

@@ -7,6 +7,7 @@ import { jobIdentifiers, specOf } from '../workload/jobs.ts'
 import type { Directory } from './directory.ts'
 import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
+import type { JobSpec } from '../../../protocol/job-spec.ts'
 
 /** Hoarders' job numbers start here, far above those of real jobs. */
 const FIRST_JOB = 2 ** 40
@@ -33,13 +34,15 @@ export class Hoarding {
   /** Sends an Award to each provider that a lookup finds, each with a different job id. */
   round(node: MachineNode): void {
     const plan = { nodes: 1, minNodes: 0, durationMs: 60_000, checkpointEveryMs: 0, checkpointMs: 0, restoreMs: 0 }
-    const { needs, archive } = specOf({ number: 0, ...plan }, [])
+    const { needs, archive } = specOf({ number: 0, gpus: 1, waitMs: 0, ...plan }, [])
     const fits = this.#offers.fits(needs)
-    const { nodes } = this.#directory.lookup(node.index, {
-      keys: this.#offers.lookupKeys(needs),
-      fits,
-      limit: PROVIDERS_PER_ROUND
+    const query = { keys: this.#offers.lookupKeys(needs), fits, limit: PROVIDERS_PER_ROUND }
+    this.#directory.find(node.index, query, ({ nodes }) => {
+      if (node.isUp) this.#award(node, nodes, { needs, archive })
     })
+  }
+
+  #award(node: MachineNode, nodes: readonly number[], { needs, archive }: Pick<JobSpec, 'needs' | 'archive'>): void {
     for (const provider of nodes) {
       const { job, trace } = jobIdentifiers(this.#host.peerId(node.index), this.#nextJobNumber++)
       const to = this.#host.peerId(provider)

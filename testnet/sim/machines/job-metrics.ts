@@ -1,16 +1,10 @@
 /** Computes job and lease metrics from the event logs of all nodes, as a global observer. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
-import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import type { World } from '../part.ts'
+import type { JobId, PeerId, EndCause } from '../../../protocol/messages/messages.ts'
 import type { Programs, WorkTotals } from './programs.ts'
-
-/** Maps peers to nodes, and reports how long nodes have been offline. */
-export interface NodeStatus {
-  /** The node of a peer, even if it is offline or was replaced; -1 for an unknown peer. */
-  nodeOf(peer: PeerId): number
-  /** The simulated time at which a node went offline or began to hang, or -1 if it is online. */
-  awaySince(node: number): number
-}
+import { EDITION } from '../edition.ts'
+import { JobTable, type MeasuredWorld } from './job-table.ts'
+import { LOST_TRACE_CODE, type NodeStatus, Suspicions } from './suspicions.ts'
 
 interface Job {
   node: number
@@ -20,6 +14,10 @@ interface Job {
   /** Whether the job has leased its providers. */
   matched: boolean
   starts: number
+  /** The last attempt that started. */
+  attempt?: number | undefined
+  /** When the failure began that ended its last attempt. */
+  interruptedAt?: number | undefined
   /** The job's lead. */
   driver: PeerId
   /** The duration of the job's ended leases, summed over all members. */
@@ -48,12 +46,14 @@ const ZERO_TOTALS: TimeTotals = { usefulMs: 0, wastedMs: 0, leasedMs: 0 }
 const SETTLE_MS = 60_000
 
 /** The event codes that are mixed into the trace hash. */
-export const JOB_TRACE_CODES = { started: 401, ended: 402, lost: 403, doubled: 404 } as const
+export const JOB_TRACE_CODES = { started: 401, ended: 402, lost: LOST_TRACE_CODE, doubled: 404 } as const
 
 /** Records the metrics of jobs and leases. */
 export class JobMetrics {
-  #world: World
-  #programs: Programs
+  readonly table: JobTable
+  #suspicions: Suspicions
+  #world: MeasuredWorld
+  #programs: Pick<Programs, 'settle' | 'workOf'>
   #nodes: NodeStatus
   #schedule: (afterMs: number, then: () => void) => void
   #jobs = new Map<JobId, Job>()
@@ -67,17 +67,16 @@ export class JobMetrics {
    * began.
    */
   #timeTotals: TimeTotals = ZERO_TOTALS
-  /** For each node, the start time of its last detected outage, so that each outage is sampled once. */
-  #detectedOutageStart = new Map<number, number>()
-  #partitionedAt = -1
-  #isPartitionDetected = false
 
   constructor(
-    world: World,
-    programs: Programs,
+    world: MeasuredWorld,
+    programs: Pick<Programs, 'settle' | 'workOf'>,
     nodes: NodeStatus,
-    schedule: (afterMs: number, then: () => void) => void
+    schedule: (afterMs: number, then: () => void) => void,
+    edition = EDITION
   ) {
+    this.table = new JobTable(world)
+    this.#suspicions = new Suspicions(world, nodes, edition)
     this.#world = world
     this.#programs = programs
     this.#nodes = nodes
@@ -100,9 +99,9 @@ export class JobMetrics {
       case 'job:leased':
         return this.#onMatched(line.job as JobId)
       case 'job:started':
-        return this.#onStarted(line.job as JobId, line['driver'] as PeerId, node)
+        return this.#onStarted(line.job as JobId, line['driver'] as PeerId, line.attempt, node)
       case 'job:ended':
-        return this.#onEnded(line.job as JobId, String(line['cause']), node)
+        return this.#onEnded(line.job as JobId, line['cause'] as EndCause, node)
       case 'lease:granted':
         return this.#onLeaseGranted(line, node)
       case 'lease:ended':
@@ -113,10 +112,11 @@ export class JobMetrics {
         this.#earningsByNode.set(node, (this.#earningsByNode.get(node) ?? 0) + Number(line['amountMicro'] ?? 0))
         return undefined
       case 'member:lost':
+        return this.#suspicions.add(line, line.peer ?? '', node)
       case 'gang:decided':
-        return this.#onSuspicion(line, line.peer ?? '', node)
+        return this.#onAttemptEnded(line, line.peer ?? '', node)
       case 'job:driver-lost':
-        return this.#onSuspicion(line, this.#jobs.get(line.job as JobId)?.driver ?? '', node)
+        return this.#onAttemptEnded(line, this.#jobs.get(line.job as JobId)?.driver ?? '', node)
       default:
         return undefined
     }
@@ -124,13 +124,12 @@ export class JobMetrics {
 
   /** Ends the leases of a node that has stopped. */
   onDown(node: number): void {
-    this.#detectedOutageStart.delete(node)
+    this.#suspicions.onDown(node)
     for (const [key, lease] of this.#leases) if (lease.node === node) this.#endLease(key)
   }
 
   onPartition(isPartitioned: boolean): void {
-    this.#partitionedAt = isPartitioned ? this.#world.kernel.now : -1
-    this.#isPartitionDetected = false
+    this.#suspicions.onPartition(isPartitioned)
   }
 
   /** Starts the measured phase, discarding earlier earnings and work. */
@@ -151,6 +150,8 @@ export class JobMetrics {
     metrics.count('work_useful_ms', Math.max(0, usefulMs))
     metrics.count('work_wasted_ms', Math.max(0, wastedMs))
     metrics.count('work_overhead_ms', Math.max(0, leasedMs - usefulMs - wastedMs))
+    for (const lease of this.#leases.values()) this.table.addLease(lease)
+    this.table.finish()
     for (const node of providers) this.#world.metrics.sample('reward_micro', this.#earningsByNode.get(node) ?? 0)
   }
 
@@ -177,22 +178,28 @@ export class JobMetrics {
     this.#world.metrics.sample('match_time', this.#world.kernel.now - job.submittedAt)
   }
 
-  #onStarted(id: JobId, driver: PeerId, node: number): void {
+  #onStarted(id: JobId, driver: PeerId, attempt: number | undefined, node: number): void {
     this.#onMatched(id)
     const job = this.#jobs.get(id)
     if (job === undefined) return
     job.driver = driver
+    job.attempt = attempt
+    this.table.onStarted(id)
+    if (job.interruptedAt !== undefined)
+      this.#world.metrics.sample('restart_time', this.#world.kernel.now - job.interruptedAt)
+    job.interruptedAt = undefined
     if (job.starts++ === 0) this.#world.metrics.sample('start_time', this.#world.kernel.now - job.submittedAt)
     this.#world.trace(JOB_TRACE_CODES.started, node, job.starts)
   }
 
-  #onEnded(id: JobId, cause: string, node: number): void {
+  #onEnded(id: JobId, cause: EndCause, node: number): void {
     const job = this.#jobs.get(id)
     if (job === undefined || job.completed !== undefined) return
     const completed = cause === 'succeeded'
     if (this.#world.measuring) this.ends.set(cause, (this.ends.get(cause) ?? 0) + 1)
     const { metrics, kernel } = this.#world
     job.completed = completed
+    this.table.onEnded(id, cause)
     metrics.count('jobs_ended')
     if (completed) metrics.count('jobs_completed')
     if (completed) metrics.sample('job_time', kernel.now - job.submittedAt)
@@ -245,6 +252,7 @@ export class JobMetrics {
     const lease = this.#leases.get(key)
     if (lease === undefined) return
     this.#leases.delete(key)
+    this.table.addLease(lease)
     for (const unit of this.#unitsByLease.get(key) ?? []) {
       const leases = this.#leasesByUnit.get(unit)
       leases?.delete(key)
@@ -263,24 +271,12 @@ export class JobMetrics {
     this.#world.metrics.count('lease_expiries_false')
   }
 
-  /** Counts a suspicion: a node declared a peer lost after a heartbeat timeout. */
-  #onSuspicion(line: LogLine, peer: PeerId, observer: number): void {
-    const { cause, detail = '' } = line as { cause?: string; detail?: string }
-    if ((cause !== 'provider-lost' && cause !== 'driver-lost') || !detail.startsWith('silent')) return
-    const suspect = this.#nodes.nodeOf(peer)
-    if (suspect < 0) return
-    const { metrics, kernel } = this.#world
-    metrics.count('suspicions')
-    this.#world.trace(JOB_TRACE_CODES.lost, observer, suspect)
-    const since = this.#nodes.awaySince(suspect)
-    if (since >= 0) {
-      if (this.#detectedOutageStart.get(suspect) === since) return
-      this.#detectedOutageStart.set(suspect, since)
-      metrics.sample('detection_time', kernel.now - since)
-    } else if (this.#world.isCut(observer, suspect)) {
-      if (!this.#isPartitionDetected) metrics.sample('partition_detection_time', kernel.now - this.#partitionedAt)
-      this.#isPartitionDetected = true
-    } else metrics.count('suspicions_false')
+  /** `observer` has ended an attempt because of `peer`. */
+  #onAttemptEnded(line: LogLine, peer: PeerId, observer: number): void {
+    this.#suspicions.add(line, peer, observer)
+    const job = this.#jobs.get(line.job as JobId)
+    if (job !== undefined && job.attempt === line.attempt)
+      job.interruptedAt ??= this.#suspicions.unreachableSince(peer, observer)
   }
 }
 

@@ -98,7 +98,8 @@ export class KeySpace {
   }
 }
 
-function textHash(text: string): number {
+/** A key's position in the id space. */
+export function textHash(text: string): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)

@@ -1,12 +1,10 @@
-/**
- * Runs a state machine's provider lookup. The directory is queried immediately, and the result is delivered after the
- * latency that the directory reports.
- */
+/** Runs a state machine's provider lookup, and delivers the result after the latency that the directory reports. */
 import type { Effect } from '../../../protocol/effects.ts'
 import type { Directory } from './directory.ts'
 import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 import { peerName } from './peers.ts'
+import type { LookupResult } from './holders.ts'
 
 /**
  * Executes a `lookup` effect. Providers that are offline or have been replaced by the time the result arrives count as
@@ -21,8 +19,10 @@ export function lookUpProviders(
 ): void {
   const { world } = host
   const query = { keys: offers.lookupKeys(needs), fits: offers.fits(needs), limit }
-  const { nodes, identities, seen, matched, failed, ms } = directory.lookup(node.index, query)
-  host.later(node, Math.max(1, ms), () => {
+  const { life } = node
+  const beganAt = world.kernel.now
+  const deliver = ({ nodes, identities, seen, matched, failed, ms }: LookupResult): void => {
+    world.metrics.sample('discovery_time', ms)
     const peers = nodes.map((provider, at) => {
       const peer = peerName(provider, identities[at] as number)
       world.metrics.count('provider_dials')
@@ -33,5 +33,9 @@ export function lookUpProviders(
       type: 'report',
       report: { type: 'candidates', job, attempt, peers, seen, matched, unfit: [], failed }
     })
+  }
+  directory.find(node.index, query, (result) => {
+    if (node.life === life)
+      host.later(node, Math.max(1, result.ms - (world.kernel.now - beganAt)), () => deliver(result))
   })
 }

@@ -4,13 +4,14 @@ import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { World } from '../part.ts'
 import type { Directory } from './directory.ts'
 import type { OnGossip, PubSub } from './pubsub.ts'
+import type { Later } from './kad-walks.ts'
 
 /** Overrides for the default models, and optional hooks. */
 export interface MachineModels {
   /** @default `TreePubSub` */
   pubsub?: (world: World, onGossip: OnGossip) => PubSub
   /** @default `HolderDirectory` */
-  directory?: (world: World) => Directory
+  directory?: (world: World, later: Later) => Directory
   /** A node's IP network as its peers observe it. @default unknown */
   originOf?: (node: number) => string
   /** The compute that a node exchanged with others before the run. A crash loses it. @default none */

@@ -22,6 +22,8 @@ import { Sandbox } from './sandbox.ts'
 import { HeartbeatFastPath } from './steady.ts'
 import type { TimedLease, TimerTable } from './timers.ts'
 import { EPOCH_AT, JOURNAL_MS } from './times.ts'
+import { isCurrent } from '../scenario/revision.ts'
+import type { Revision } from '../../../protocol/revision.ts'
 
 /** A message between two nodes. */
 export interface Packet {
@@ -109,7 +111,7 @@ interface PendingWrite {
 
 /** The value of the monotonic clock when a node starts. */
 const BOOT_MONO = 5
-/** The maximum number of inputs that a hung node buffers. Further inputs are dropped. */
+/** The maximum number of inputs that a hung node buffers. Further messages are dropped. */
 const MAX_STALLED = 4_096
 
 /** A node that runs the protocol state machine. */
@@ -126,6 +128,7 @@ export class MachineNode {
   settings: ProviderSettings
   #host: Host
   #stateMachine: PeerStateMachine
+  #revision: Revision | undefined
   #journal: Journal | undefined
   #timers = new Map<string, number>()
   #driver: Driver<PeerState, PeerRecord>
@@ -145,9 +148,8 @@ export class MachineNode {
     this.rng = rng
     this.settings = settings
     this.#host = host
-    // Do not wait for a lead that is shutting down: that would change the traces of released scenarios, which published
-    // results rely on.
-    this.#stateMachine = factory({ ...peer, self, ignoresLeavingLead: true })
+    this.#revision = peer.revision
+    this.#stateMachine = factory({ ...peer, self })
     const initial = this.#stateMachine.initial()
     this.#driver = this.#createDriver(reputation === undefined ? initial : { ...initial, standing: reputation })
     this.#journal = crashes ? new Journal(this.#stateMachine) : undefined
@@ -183,6 +185,8 @@ export class MachineNode {
       this.#driver = this.#createDriver(this.#journal?.fold() ?? this.#stateMachine.initial())
       this.input({ type: 'restarted' })
     }
+    if (this.#host.world.scenario.network.isPrivate === true)
+      this.input({ type: 'report', report: { type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true } })
     const command = { type: 'setProvider', settings: this.settings } as const
     if (sinceMs === kernel.now) return this.input({ type: 'command', command })
     this.#flushedDriver().step(
@@ -222,6 +226,7 @@ export class MachineNode {
     if (!this.isHung) return
     this.isHung = false
     this.isUp = true
+    if (isCurrent(this.#host.world.scenario)) this.#host.log.emit(this, { event: 'sim:resumed' })
     const stalled = this.#stalled
     this.#stalled = []
     for (const callback of stalled) if (this.isUp) callback()
@@ -230,7 +235,7 @@ export class MachineNode {
   /** Calls `callback` now or, if the node hangs, when it resumes; never after a restart. */
   whenUp(callback: () => void): void {
     if (this.isUp) return callback()
-    if (!this.isHung || this.#stalled.length >= MAX_STALLED) return
+    if (!this.isHung || (this.#stalled.length >= MAX_STALLED && !isCurrent(this.#host.world.scenario))) return
     const { life } = this
     this.#stalled.push(() => {
       if (life === this.life) callback()
@@ -238,7 +243,7 @@ export class MachineNode {
   }
 
   receive(packet: Packet): void {
-    if (!this.isUp) return this.whenUp(() => this.receive(packet))
+    if (!this.isUp) return this.#stalled.length < MAX_STALLED ? this.whenUp(() => this.receive(packet)) : undefined
     const { message, via, number, origin } = packet
     if (message.expiresAt < EPOCH_AT + this.#host.kernel.now - MAX_SKEW_MS) return
     const { body } = message
@@ -248,8 +253,13 @@ export class MachineNode {
   }
 
   fire(timerIndex: number): void {
-    if (!this.isUp) return this.whenUp(() => this.fire(timerIndex))
-    const { timers } = this.#host
+    const { timers, world } = this.#host
+    if (!this.isUp) {
+      const isStillSet = timers.watch(timerIndex)
+      return this.whenUp(() => {
+        if (isStillSet() || !isCurrent(world.scenario)) this.fire(timerIndex)
+      })
+    }
     const { key, beats } = timers.fire(timerIndex)
     if (beats !== undefined) {
       this.#reportCheckpoints(beats.lease)
@@ -308,6 +318,12 @@ export class MachineNode {
     )
   }
 
+  reportStep(lease: string, step: number): void {
+    const epoch = this.state.provider.table.leases[lease]?.epoch
+    if (epoch !== undefined)
+      this.input({ type: 'report', report: { type: 'reported', lease, epoch, metrics: {}, step } })
+  }
+
   /** Handles one input. `message` is the message number, used by the replay checker, or 0 for other inputs. */
   input(input: Input, message = 0): void {
     if (!this.isUp) return this.whenUp(() => this.input(input, message))
@@ -347,8 +363,7 @@ export class MachineNode {
         this.#pendingWrites.push({ writtenAt: this.#lastWriteAt, records, message: this.#currentMessageNumber })
       },
       world: (effect) => this.#runEffect(effect),
-      // Dropping stale timers would change the traces of released scenarios, which published results rely on.
-      passesStaleTimers: true
+      revision: this.#revision
     })
   }
 

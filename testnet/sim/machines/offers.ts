@@ -14,6 +14,7 @@ import { UDP_REACHES } from '../net/routes.ts'
 import type { World } from '../part.ts'
 import type { NodeClass } from '../scenario/scenario.ts'
 import { MAX_TERM_MS } from '../workload/jobs.ts'
+import { isCurrent } from '../scenario/revision.ts'
 
 /** The template shared by the providers of one class and region. */
 export interface ProviderKind {
@@ -83,7 +84,7 @@ export class Offers {
     const kind = this.kindOf(node)
     if (kind === undefined) return { ...NOT_OFFERING, name: self, addrs }
     const units = kind.settings.units.map((unit, at) => ({ ...unit, unit: `GPU-${node}-${at}` }))
-    return { ...kind.settings, units, name: self, addrs }
+    return { ...kind.settings, units, name: self, addrs, ...(isCurrent(this.#world.scenario) && { maxOrphanMs: 0 }) }
   }
 
   lookupKeys(needs: Requirements): string[] {

@@ -11,7 +11,7 @@ import type { Part, World } from '../part.ts'
 import type { Change, Request } from '../scenario/modules.ts'
 import { Purpose } from '../math/random.ts'
 import type { Scenario } from '../scenario/scenario.ts'
-import { TrueSpeeds } from '../workload/true-speeds.ts'
+import type { JobRow } from '../workload/job-row.ts'
 import { drawRoles, type Role } from './adversaries.ts'
 import { Announcer } from './announcer.ts'
 import { JOB_TRACE_CODES, JobMetrics } from './job-metrics.ts'
@@ -31,11 +31,12 @@ import { Prices } from './prices.ts'
 import { Messenger } from './messenger.ts'
 import { Programs } from './programs.ts'
 import { type OnGossip, type PubSub, TreePubSub } from './pubsub.ts'
-import { Submitter } from './submitter.ts'
+import { submitJob } from './submitter.ts'
 import { TimerTable } from './timers.ts'
-
-/** The id of the random stream for program speeds. */
-const SPEEDS_STREAM_ID = -306
+import { JOB_METRICS } from '../metrics/metrics.ts'
+import { EDITION, type Edition } from '../edition.ts'
+import { type JobRequest, JobSource } from './job-source.ts'
+import type { Later } from './kad-walks.ts'
 
 /** The kinds of kernel event that this component handles, as offsets from its first kind. */
 const MESSAGE = 0
@@ -64,6 +65,7 @@ const EVENT_KIND_NAMES = [
 /** The simulator component that runs Swarm's nodes. */
 export class MachinesPart implements Part, Host {
   readonly name = 'machines'
+  readonly metrics = JOB_METRICS
   readonly kinds = EVENT_KIND_NAMES.length
   readonly kindNames = EVENT_KIND_NAMES
   /** The named event codes that this component mixes into the trace hash. */
@@ -83,10 +85,12 @@ export class MachinesPart implements Part, Host {
   #directory!: Directory
   #tree: TreePubSub | undefined
   #presence!: Presence
-  #submitter!: Submitter
+  #source!: JobSource
+  #edition: Edition
   #hoarding!: Hoarding
   #roles = new Map<number, Role>()
   #deferred!: DeferredActions
+  #later: Later = (afterMs, callback) => this.#deferred.schedule(afterMs, undefined, callback)
   /**
    * The kernel event handle of each hoarder's next round. A hoarder is an adversary that reserves GPUs and never uses
    * them.
@@ -100,7 +104,8 @@ export class MachinesPart implements Part, Host {
   /** Undefined if prices are fixed. */
   #prices: Prices | undefined
 
-  constructor(models: MachineModels = {}) {
+  constructor(models: MachineModels = {}, edition = EDITION) {
+    this.#edition = edition
     this.#models = models
   }
 
@@ -137,10 +142,11 @@ export class MachinesPart implements Part, Host {
       }
     })
     this.#deferred = new DeferredActions(world.kernel, firstKind + DEFERRED)
-    const speeds = speedsOf(world)
+    this.#roles = drawRoles(world)
+    this.#source = new JobSource(world, this.#roles)
+    const { speeds } = this.#source
     if (speeds !== undefined) this.#pastRuns = new PastRuns()
     this.programs = new Programs(this, world.metrics, speeds)
-    this.#roles = drawRoles(world)
     this.#offers = new Offers(world)
     this.#peers = new Peers(this, this.#offers, this.#roles, this.#models)
     this.#startModels(firstKind)
@@ -148,11 +154,7 @@ export class MachinesPart implements Part, Host {
       nodeOf: (id: PeerId) => this.#peers.nodeOf(id),
       awaySince: (node: number) => this.#presence.awaySince(node)
     }
-    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, (afterMs, callback) =>
-      this.#deferred.schedule(afterMs, undefined, callback)
-    )
-    const learning = speeds && this.#pastRuns && { speeds, pastRuns: this.#pastRuns }
-    this.#submitter = new Submitter(this, this.#directory, this.#offers, this.#roles, learning)
+    this.#jobMetrics = new JobMetrics(world, this.programs, nodes, this.#later, this.#edition)
     this.#hoarding = new Hoarding(this, this.#directory, this.#offers)
     this.#providers = Array.from({ length: world.nodes }, (_, node) => node).filter((node) => this.#offers.kindOf(node))
     this.#startPrices()
@@ -181,7 +183,7 @@ export class MachinesPart implements Part, Host {
       case GOSSIP:
         return this.#tree?.handle(node, a, b)
       case JOB_ARRIVAL:
-        this.#submitter.submit()
+        this.#submit()
         return this.#scheduleArrival()
       case HOARD_ROUND:
         return this.#runHoardRound(node)
@@ -191,7 +193,7 @@ export class MachinesPart implements Part, Host {
   }
 
   onChange(node: number, change: Change): void {
-    this.#directory.onChange(node)
+    this.#directory.onChange(node, change)
     this.#presence.change(node, change)
     this.#prices?.onChange(node, change)
     if (change === 'up') this.#runHoardRound(node)
@@ -215,12 +217,16 @@ export class MachinesPart implements Part, Host {
     return this.#jobMetrics.ends
   }
 
+  jobs(): JobRow[] {
+    return this.#jobMetrics.table.rows
+  }
+
   violations(): Violation[] {
     return this.#violations
   }
 
   request(request: Request): boolean {
-    return request.kind === 'job' && this.#submitter.submit(request)
+    return request.kind === 'job' && this.#submit(request)
   }
 
   bytesFor(scenario: Scenario): number {
@@ -271,7 +277,7 @@ export class MachinesPart implements Part, Host {
     const onGossip: OnGossip = (node, token) => this.#messenger.onPublication(node, token)
     if (this.#models.pubsub === undefined) this.#tree = new TreePubSub(world, firstKind + GOSSIP, onGossip)
     const pubsub = this.#models.pubsub?.(world, onGossip) ?? (this.#tree as PubSub)
-    this.#directory = this.#models.directory?.(world) ?? new HolderDirectory(world)
+    this.#directory = this.#models.directory?.(world, this.#later) ?? new HolderDirectory(world)
     const hasStateMachine = (node: number): boolean => this.#peers.existingMachine(node)?.isAlive === true
     const keysOf = (node: number): readonly string[] => this.#offers.keysOf(node)
     this.adverts = new Announcer(world, firstKind + ADVERT_TICK, this.#directory, keysOf, hasStateMachine)
@@ -300,7 +306,7 @@ export class MachinesPart implements Part, Host {
     if (prices === undefined) return
     const host = {
       machine: (node: number) => this.machine(node),
-      later: (afterMs: number, callback: () => void) => this.#deferred.schedule(afterMs, undefined, callback),
+      later: this.#later,
       withdraw: (node: number) => this.#presence.withdraw(node)
     }
     this.#prices = new Prices(prices, this.world, host, this.#providers)
@@ -321,8 +327,16 @@ export class MachinesPart implements Part, Host {
     this.#nextHoardEvents.set(node, this.world.kernel.after(afterMs, this.#firstKind + HOARD_ROUND, node))
   }
 
+  #submit(request?: JobRequest): boolean {
+    const { table } = this.#jobMetrics
+    return submitJob(
+      { host: this, directory: this.#directory, source: this.#source, table, pastRuns: this.#pastRuns },
+      request
+    )
+  }
+
   #scheduleArrival(): void {
-    const at = this.#submitter.next()
+    const at = this.#source.nextArrival()
     if (at !== undefined) this.world.kernel.at(at, this.#firstKind + JOB_ARRIVAL)
   }
 
@@ -330,12 +344,4 @@ export class MachinesPart implements Part, Host {
     const machine = this.#peers.existingMachine(node)
     if (machine?.life === life) machine.written()
   }
-}
-
-function speedsOf(world: World): TrueSpeeds | undefined {
-  const { scenario, classOf } = world
-  const spec = scenario.workload.jobs?.speeds
-  if (spec === undefined) return undefined
-  const gpuModels = Array.from(classOf, (index) => scenario.population[index]?.gpu?.model ?? '')
-  return new TrueSpeeds(spec, gpuModels, world.stream(Purpose.topology, SPEEDS_STREAM_ID))
 }

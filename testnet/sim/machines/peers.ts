@@ -15,6 +15,7 @@ import type { MachineModels } from './models.ts'
 import { type Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 import { SimRng } from './rng.ts'
+import { protocolOptionsOf } from '../scenario/revision.ts'
 
 export class Peers {
   /** The number of nodes whose state machine has been created. */
@@ -50,7 +51,7 @@ export class Peers {
       commitDigest: ({ body }) =>
         `${body.job}/${body.attempt}/${body.members.map(({ grant }) => grant.body.epoch).join()}`,
       ranker: modules.ranking?.(ranker) ?? ranker,
-      ...(scenario.workload.jobs?.calls === true ? { edition: 2 as const } : {})
+      ...protocolOptionsOf(scenario)
     }
   }
 

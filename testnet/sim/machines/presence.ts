@@ -9,6 +9,8 @@ import type { Offers } from './offers.ts'
 import type { Peers } from './peers.ts'
 import type { PubSub } from './pubsub.ts'
 import { LEAVE_MS } from './times.ts'
+import { isCurrent } from '../scenario/revision.ts'
+import { reportAsSlow } from './slow-peers.ts'
 
 /** The components that `Presence` updates. */
 export interface PresenceOptions {
@@ -58,8 +60,7 @@ export class Presence {
         peers.existingMachine(node)?.resume()
         return host.programs.onResume(peers.idOf(node))
       case 'hang':
-        peers.existingMachine(node)?.hang()
-        return host.programs.onDown(peers.idOf(node), true)
+        return this.#hang(node)
       case 'leave':
         return this.#leave(node)
       case 'crash':
@@ -67,6 +68,18 @@ export class Presence {
         this.#options.adverts.end(node, false)
         return this.#stopNode(node)
     }
+  }
+
+  #hang(node: number): void {
+    const { peers, host, adverts } = this.#options
+    if (isCurrent(this.#world.scenario)) {
+      // An idle node keeps its connections too, and needs a state machine for what arrives over them.
+      const machine = peers.machine(node)
+      if (!machine.isAlive) machine.start(adverts.beganAt(node))
+      reportAsSlow(host, machine)
+    }
+    peers.existingMachine(node)?.hang()
+    host.programs.onDown(peers.idOf(node), true)
   }
 
   #startNode(node: number): void {

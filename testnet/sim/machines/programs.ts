@@ -10,7 +10,8 @@ import type { NodeClass } from '../scenario/scenario.ts'
 import { exchangeMs, linkBytesPerMs, withExchange } from '../workload/exchange.ts'
 import type { JobPlan } from '../workload/jobs.ts'
 import type { TrueSpeeds } from '../workload/true-speeds.ts'
-import type { WorkHost, WorkNode } from './work-host.ts'
+import type { WorkHost, ProgramNode } from './work-host.ts'
+import { isCurrent } from '../scenario/revision.ts'
 
 /** The work of one job. Progress is measured in ms of running time with all planned nodes. */
 interface JobWork {
@@ -35,7 +36,7 @@ interface JobWork {
 interface Program {
   work: JobWork
   lease: LeaseKey
-  node: WorkNode
+  node: ProgramNode
   /** The active members, lead first. */
   members: PeerId[]
   /** The progress at time `since`. `savedMs` is the checkpointed part of it, and `speed` applies from then on. */
@@ -43,6 +44,8 @@ interface Program {
   savedMs: number
   since: number
   speed: number
+  /** The number of programs on its busiest GPU. */
+  sharing: number
   /** The members that the program is blocked on. It has been blocked since `waitsSince`. */
   waitsFor: Set<PeerId>
   waitsSince: number
@@ -63,7 +66,7 @@ const STEP_MS = 100
 const SUCCEEDED = outcomeOf(EndCause.succeeded, '')
 
 export class Programs {
-  #host: WorkHost
+  #host: WorkHost<ProgramNode>
   #metrics: Recorder
   #speeds: TrueSpeeds | undefined
   #workByJob = new Map<JobId, JobWork>()
@@ -71,7 +74,7 @@ export class Programs {
   #byPeer = new Map<PeerId, Set<Program>>()
 
   /** @param speeds the speed of programs on each node; undefined if they are equally fast everywhere */
-  constructor(host: WorkHost, metrics: Recorder, speeds?: TrueSpeeds) {
+  constructor(host: WorkHost<ProgramNode>, metrics: Recorder, speeds?: TrueSpeeds) {
     this.#host = host
     this.#metrics = metrics
     this.#speeds = speeds
@@ -92,7 +95,7 @@ export class Programs {
   }
 
   /** Starts a program, from the last checkpoint if a member that holds it is online. */
-  start(node: WorkNode, { lease, members }: { lease: LeaseKey; members: PeerId[] }, done: Program['done']): void {
+  start(node: ProgramNode, { lease, members }: { lease: LeaseKey; members: PeerId[] }, done: Program['done']): void {
     const job = lease.slice(0, lease.lastIndexOf('/'))
     const work = this.#workByJob.get(job)
     if (work === undefined) return
@@ -108,6 +111,7 @@ export class Programs {
       savedMs: work.savedMs,
       since: this.#host.kernel.now + restoreMs,
       speed: 0,
+      sharing: 1,
       waitsFor: new Set(),
       waitsSince: 0,
       version: 0,
@@ -270,6 +274,8 @@ export class Programs {
   }
 
   #reschedule(program: Program): void {
+    // This restarts the checkpoint interval, which a neighbor on another GPU must not do.
+    if (isCurrent(this.#host.world.scenario) && program.sharing === this.#sharingFactor(program)) return
     this.#rebase(program)
     program.waitsSince = this.#host.kernel.now
     this.#schedule(program)
@@ -280,7 +286,8 @@ export class Programs {
     const { plan } = program.work
     const version = ++program.version
     program.work.pace = this.#pace(program)
-    program.speed = (program.members.length / plan.nodes / this.#sharingFactor(program)) * program.work.pace
+    program.sharing = this.#sharingFactor(program)
+    program.speed = (program.members.length / plan.nodes / program.sharing) * program.work.pace
     if (program.waitsFor.size > 0) return
     const workMs = (plan.durationMs - program.baseMs) / program.speed
     const { checkpointEveryMs: every, checkpointMs } = plan
@@ -295,13 +302,8 @@ export class Programs {
     })
   }
 
-  /** Reports the steps that are done, as a program does with `swarm.report`. */
   #report(program: Program): void {
-    const { node, lease } = program
-    const epoch = node.state.provider.table.leases[lease]?.epoch
-    if (epoch === undefined) return
-    const step = Math.floor(this.#progress(program).baseMs / STEP_MS)
-    node.input({ type: 'report', report: { type: 'reported', lease, epoch, metrics: {}, step } })
+    program.node.reportStep(program.lease, Math.floor(this.#progress(program).baseMs / STEP_MS))
   }
 
   /** The speed of the slowest member, reduced by the time that members spend exchanging data. */

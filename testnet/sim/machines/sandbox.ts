@@ -17,7 +17,8 @@ import {
   RELAYED_TUNNEL_MS,
   STOP_MS,
   TUNNEL_MS,
-  WORKER_READY_MS
+  WORKER_READY_MS,
+  PLAIN_READY_MS
 } from './times.ts'
 import type { WorkHost, WorkNode } from './work-host.ts'
 
@@ -124,7 +125,9 @@ export class Sandbox {
   #start({ lease, epoch, role }: Extract<Effect, { type: 'startWork' }>): void {
     if (this.#workTable.start({ lease, epoch }) === undefined) return
     if (role === 'head') this.#reportAfter(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
-    this.#reportAfter(role === 'head' ? HEAD_READY_MS : WORKER_READY_MS, { type: 'workReady', lease, epoch })
+    const rayMs = role === 'head' ? HEAD_READY_MS : WORKER_READY_MS
+    const usesRay = this.#host.world.scenario.workload.jobs?.usesRay ?? true
+    this.#reportAfter(usesRay ? rayMs : PLAIN_READY_MS, { type: 'workReady', lease, epoch })
   }
 
   #startProgram({ lease, epoch }: Extract<Effect, { type: 'startProgram' }>): void {

@@ -5,7 +5,7 @@ import { UNCONSTRAINED_NODE, type Scenario } from '../scenario/scenario.ts'
 import { testScenario } from '../_world.ts'
 import { plainModel } from '../churn/model.ts'
 import { exponential } from '../math/distribution.ts'
-import { DEFAULT_JOBS_SPEC } from '../workload/jobs.ts'
+import { DEFAULT_JOBS_SPEC, type JobsSpec } from '../workload/jobs.ts'
 import { MachinesPart } from './part.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
@@ -13,8 +13,9 @@ const MINUTE = 60_000
 const GPU = { model: 'A100', vramMib: 40_960, units: 1, microPerGpuHour: 1_000_000 }
 
 /** Small jobs on nodes that crash, hang, leave and are cut off. Some nodes both ask and give. */
-function scenario(calls: boolean): Scenario {
+function scenario({ revision, ...jobs }: Pick<Scenario, 'revision'> & Partial<JobsSpec>): Scenario {
   return testScenario(0, {
+    ...(revision && { revision }),
     phases: { initMs: 0, transitionMs: 0, measureMs: 30 * MINUTE },
     population: [
       { ...UNCONSTRAINED_NODE, name: 'provider', count: 16, gpu: GPU, churn: 0 },
@@ -30,22 +31,23 @@ function scenario(calls: boolean): Scenario {
         durationMs: { meanMs: 6 * MINUTE, shape: 'exponential' },
         minNodesPart: 0.5,
         checkpointEveryMs: MINUTE,
-        calls
+        ...jobs
       }
     },
     faults: [
       { kind: 'mass-leave', atMs: 8 * MINUTE, part: 0.3, how: 'hang', backAfterMs: 5_000 },
+      { kind: 'mass-leave', atMs: 20 * MINUTE, part: 0.3, how: 'hang', backAfterMs: 90_000 },
       { kind: 'partition', atMs: 15 * MINUTE, forMs: 20_000, part: 0.4 }
     ]
   })
 }
 
-for (const calls of [false, true])
-  test(`a run is the same with and without the shortcut for heartbeats, ${calls ? 'with' : 'without'} calls`, (t) => {
+for (const variant of [{}, { calls: true }, { revision: 'current' }, { revision: 'current', minNodesPart: 0 }] as const)
+  test(`a run is the same with and without the shortcut for heartbeats, with ${JSON.stringify(variant)}`, (t) => {
     t.log(`seed ${seed}`)
     const run = (notesHeartbeats: boolean): { result: ReturnType<Run['finish']>; transitions: number } => {
       const part = new MachinesPart({ notesHeartbeats })
-      const made = new Run(scenario(calls), seed, { parts: [part] })
+      const made = new Run(scenario(variant), seed, { parts: [part] })
       made.advance(30 * MINUTE)
       return { result: made.finish(), transitions: part.transitions }
     }

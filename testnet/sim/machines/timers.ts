@@ -69,6 +69,13 @@ export class TimerTable {
     nodeTimers.clear()
   }
 
+  /** Returns a test for whether a timer has been neither cleared nor set again since this call. */
+  watch(index: number): () => boolean {
+    const timer = this.#entries[index] as TimerEntry
+    const { handle } = timer
+    return () => timer.armed && timer.handle === handle
+  }
+
   /** Marks a timer as fired. Call `settle` after the node has handled it. */
   fire(index: number): Pick<TimerEntry, 'key' | 'beats'> {
     const timer = this.#entries[index] as TimerEntry

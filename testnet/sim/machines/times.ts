@@ -24,6 +24,8 @@ export const HEAD_LISTENING_MS = 60
  */
 export const HEAD_READY_MS = 3_800
 export const WORKER_READY_MS = 4_300
+/** From the start request until the sandbox of a job without Ray is ready. */
+export const PLAIN_READY_MS = 300
 /** Stopping a lease's processes and cleaning up its resources: 38-57 ms, plus network teardown. */
 export const STOP_MS = 70
 /** Packing an output of a small job (assumed). */

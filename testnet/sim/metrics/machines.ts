@@ -34,6 +34,12 @@ export const MACHINE_METRICS = {
     better: 'less',
     what: 'Time from the submission of a job until its program first started.'
   },
+  discovery_time: {
+    kind: 'distribution',
+    unit: 'ms',
+    better: 'less',
+    what: 'Duration of a search for providers in the DHT.'
+  },
   provider_dials: { kind: 'counter', unit: 'messages', what: 'Providers that were asked directly for a bid.' },
   stale_dials: {
     kind: 'counter',
@@ -204,6 +210,12 @@ export const MACHINE_METRICS = {
     unit: 'ms',
     better: 'less',
     what: 'Time from a crash or hang to the first correct suspicion.'
+  },
+  restart_time: {
+    kind: 'distribution',
+    unit: 'ms',
+    better: 'less',
+    what: 'Time from the failure that ended an attempt until the program runs again.'
   },
   partition_detection_time: {
     kind: 'distribution',

@@ -1,6 +1,26 @@
 /** Partitions of the network. There can be up to 31 at the same time, each with two sides. */
 import { Purpose, Stream } from '../math/random.ts'
 
+/** The beginning or end of a scenario's partition number `index`, at time `t`. */
+export interface PartitionChange {
+  t: number
+  index: number
+  part: number
+  begins: boolean
+}
+
+/** The changes that a scenario's faults cause, in order of time. */
+export function partitionChanges(
+  partitions: ReadonlyArray<{ atMs: number; forMs: number; part: number }>
+): PartitionChange[] {
+  return partitions
+    .flatMap(({ atMs, forMs, part }, index) => [
+      { t: atMs, index, part, begins: true },
+      { t: atMs + forMs, index, part, begins: false }
+    ])
+    .sort((a, b) => a.t - b.t)
+}
+
 /**
  * Each partition has one bit per node, which gives the node's side. Two nodes cannot reach each other if they differ in
  * the bit of an active partition.
@@ -38,6 +58,11 @@ export class Partitions {
 
   end(index: number): void {
     this.#active &= ~(1 << index)
+  }
+
+  apply({ index, part, begins }: PartitionChange): void {
+    if (begins) this.begin(index, part)
+    else this.end(index)
   }
 
   isCut(a: number, b: number): boolean {

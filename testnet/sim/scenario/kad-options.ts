@@ -105,3 +105,25 @@ export const KAD_DHT: Readonly<KadOptions> = Object.freeze({
   staleMs: 10_800_000,
   storeFailure: 0
 })
+
+/**
+ * The kad-dht settings of `node/network/p2p/libp2p.ts`, with the bucket size of the `public` profile. A lookup has two
+ * paths with up to three parallel requests each, and every request opens a stream. A request times out after 5 s, the
+ * minimum of libp2p's `AdaptiveTimeout`.
+ */
+export const SWARM_KAD: Readonly<Partial<KadOptions>> = Object.freeze({
+  k: 20,
+  bucketPlaces: 64,
+  alpha: 3,
+  disjointPaths: 2,
+  onlyCloser: true,
+  requestTrips: 3,
+  timeoutMs: 5_000
+})
+
+/** `SWARM_KAD` without the settings that would defeat those of a scenario. */
+export function swarmKadWith({ k, peerTimes, resiliency = Infinity }: Partial<KadOptions>): Partial<KadOptions> {
+  if (peerTimes !== undefined) return KAD_DHT
+  const bucketPlaces = Math.min(255, Math.round(((SWARM_KAD.bucketPlaces as number) * (k ?? KAD_DHT.k)) / KAD_DHT.k))
+  return { ...SWARM_KAD, bucketPlaces, ...(resiliency < Infinity && { disjointPaths: 1 }) }
+}

@@ -122,6 +122,26 @@ export interface ExchangeSpec {
   everyMs: number
 }
 
+/** A job of a trace. What it leaves out comes from the scenario. */
+export interface TracedJob {
+  atMs: number
+  /** Its name in the trace, or else its line number. */
+  id: string
+  durationMs?: number | undefined
+  nodes?: number | undefined
+  /** On each node. */
+  gpus?: number | undefined
+  limitMs?: number | undefined
+  user?: string | undefined
+}
+
+export interface JobTrace {
+  /** In order of arrival. */
+  jobs: readonly TracedJob[]
+  /** What was left out or changed while reading it. */
+  warnings: readonly string[]
+}
+
 /** The workloads to run. Absent ones are disabled. */
 export interface WorkloadSpec {
   /** Look-ups of random targets, a Poisson process for each node. */
@@ -144,6 +164,17 @@ export interface WorkloadSpec {
   jobs?: {
     everyMs: number
     atMs?: readonly number[]
+    trace?: JobTrace
+    /** The GPUs that a job needs on each node. Default: 1. */
+    gpus?: number
+    /** How long a job waits for busy providers. Default: 30 min. */
+    waitMs?: number
+    /** Whether jobs start Ray. Default: true. */
+    usesRay?: boolean
+    /** Whether nodes find the holders of adverts with the Kademlia model, or simply know them. Default: ideal. */
+    discovery?: 'kademlia' | 'ideal'
+    /** A central scheduler that replaces Swarm. */
+    central?: 'fifo' | 'easy'
     nodes: { least: number; most: number }
     durationMs: { meanMs: number; shape: 'constant' | 'exponential' | 'lognormal' }
     /** The minimum number of members that a job needs, as a fraction of its nodes. */
@@ -156,10 +187,7 @@ export interface WorkloadSpec {
     speeds?: SpeedsSpec
     /** Data that the members of a job exchange. Absent: none. */
     exchange?: ExchangeSpec
-    /**
-     * Whether busy providers queue requesters and notify them in order when GPUs free up. If absent, requesters just
-     * retry.
-     */
+    /** Without a revision: whether providers keep queues, as in release 0.3. */
     calls?: boolean
   }
 }
@@ -180,13 +208,15 @@ export interface Scenario {
   name: string
   /** The level of realism. S: models and protocol state machines; R: real libp2p in virtual time; T: real processes. */
   level: 'S' | 'R' | 'T'
+  /** Absent: the protocol and models of earlier releases (`revision.ts`). */
+  revision?: 'current'
   seed: number
   phases: Phases
   population: NodeClass[]
   churn: ChurnSpec[]
   /** A daily cycle that modulates when sessions end: the length of the day, and the amplitude (0 to 1). */
   diurnal?: { periodMs: number; depth: number }
-  network: { latency: LatencySpec; loss: number }
+  network: { latency: LatencySpec; loss: number; isPrivate?: boolean }
   protocol: { kad: Partial<KadOptions>; gossip: Partial<GossipOptions>; heartbeatMs?: number }
   workload: WorkloadSpec
   /** Absent: prices stay the same. */
@@ -202,11 +232,16 @@ export function nodeCount({ population }: Scenario): number {
 }
 
 /** Length of the whole run in virtual ms. */
-export function durationMs({ phases }: Scenario): number {
+export function durationMs({ phases }: Pick<Scenario, 'phases'>): number {
   return phases.initMs + phases.transitionMs + phases.measureMs
 }
 
 /** When the measured phase begins, in virtual ms of the run. */
 export function measuredFromMs({ phases }: Pick<Scenario, 'phases'>): number {
   return phases.initMs + phases.transitionMs
+}
+
+/** Whether Swarm's state machines run, so that there are invariants to check. */
+export function runsSwarm({ workload: { jobs } }: Pick<Scenario, 'workload'>): boolean {
+  return jobs !== undefined && jobs.central === undefined
 }

@@ -53,13 +53,15 @@ export interface Resources {
   hashes?: ((options: { workers: number; node?: string }) => Promise<ReadonlyMap<string, ScenarioHash>>) | undefined
   /** For V18 and V19: comparisons with real libp2p in virtual time and in real processes. */
   levels?: Levels | undefined
+  /** For V23: compares simulated jobs with those of a testnet. */
+  testnetJobs?: ((seed: number) => Promise<readonly LevelMetric[]>) | undefined
   /** For V20: a Node.js binary with a different version of the V8 engine. */
   otherNode?: { path: string; version: string; v8: string } | undefined
 }
 
 /** The definition of a check. Its tolerance belongs to the published statement. Never widen it to make a check pass. */
 export interface Check {
-  /** The check's id, from V1 to V22. */
+  /** The check's id, from V1 to V23. */
   id: string
   /** A description of the quantity that is measured. */
   what: string

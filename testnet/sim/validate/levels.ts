@@ -1,6 +1,6 @@
 /**
  * Validation check V18 compares the models with real libp2p in virtual time, and V19 compares the latter with real
- * processes. Both need packages that the simulator does not import, so the caller injects the comparisons.
+ * processes. V23 compares jobs. All need packages that the simulator does not import, so the caller injects the comparisons.
  */
 import type { CheckResult, Check, LevelMetric } from './check.ts'
 import { digits } from './check.ts'
@@ -29,6 +29,17 @@ export const levelChecks: readonly Check[] = [
         ? skipped(reason ?? NOT_AVAILABLE)
         : evaluateLevelMetrics(await levels.processes(seed), ['R', 'T'])
     }
+  },
+  {
+    id: 'V23',
+    what: 'jobs in the simulator (S) beside real nodes (T): 12 nodes, a crash and a hang',
+    source: 'own experiment: sim testnet',
+    published: 'what T measures',
+    tolerance: 'completion, detection and restart times ±25 %',
+    run: async (seed, { testnetJobs }) =>
+      testnetJobs === undefined
+        ? skipped('real nodes need root on Linux')
+        : evaluateLevelMetrics(await testnetJobs(seed), ['S', 'T'])
   }
 ]
 

@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../protocol/job-spec.ts'
 import { type JobId, type PeerId, PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'
 import { exp } from '../../../protocol/math.ts'
 import type { Stream } from '../math/random.ts'
-import type { ExchangeSpec, WorkloadSpec } from '../scenario/scenario.ts'
+import type { ExchangeSpec, WorkloadSpec, TracedJob } from '../scenario/scenario.ts'
 import { withExchange } from './exchange.ts'
 
 /** The type of `Scenario.workload.jobs`. */
@@ -26,11 +26,15 @@ export const DEFAULT_JOBS_SPEC: Readonly<JobsSpec> = Object.freeze<JobsSpec>({
 })
 
 /** The behavior of a job's simulated program. Only the sandbox model sees it, not the state machines. */
-export interface JobPlan {
+export interface JobPlan extends Partial<Pick<TracedJob, 'id' | 'user' | 'limitMs'>> {
   /** The job's zero-based index in order of arrival. */
   number: number
   /** Number of members that the job needs. */
   nodes: number
+  /** The GPUs of each member. */
+  gpus: number
+  /** How long the job waits for busy providers. */
+  waitMs: number
   /** The minimum number of members needed to continue. 0 means that losing any member ends the job. */
   minNodes: number
   /** The running time without checkpoints, failures and restarts, at speed 1. */
@@ -65,7 +69,8 @@ const ARCHIVE_BYTES = 100_000
  * The times at which jobs are submitted, in ascending order. They come from a trace, or from a Poisson process with the
  * mean interval `everyMs`.
  */
-export function* arrivals({ everyMs, atMs }: JobsSpec, stream: Stream): Generator<number> {
+export function* arrivals({ everyMs, atMs, trace }: JobsSpec, stream: Stream): Generator<number> {
+  for (const job of trace?.jobs ?? []) yield job.atMs
   if (atMs !== undefined) {
     yield* atMs.toSorted((a, b) => a - b)
     return
@@ -79,21 +84,18 @@ export function* arrivals({ everyMs, atMs }: JobsSpec, stream: Stream): Generato
 
 /**
  * Generates a random plan for one job.
- * @param overrides values set by a workload module
+ * @param overrides values set by a trace or a workload module
  */
-export function drawPlan(
-  spec: JobsSpec,
-  number: number,
-  stream: Stream,
-  overrides: { nodes?: number; durationMs?: number } = {}
-): JobPlan {
+export function drawPlan(spec: JobsSpec, number: number, stream: Stream, overrides: Partial<TracedJob> = {}): JobPlan {
   const { least, most } = spec.nodes
   const drawnNodes = least + stream.below(most - least + 1)
   const nodes = Math.max(1, overrides.nodes ?? drawnNodes)
   const durationMs = Math.max(1, Math.round(overrides.durationMs ?? drawDuration(spec, stream)))
-  const { checkpointEveryMs, checkpointMs, restoreMs } = spec
+  const { checkpointEveryMs, checkpointMs, restoreMs, waitMs = WAIT_MS } = spec
+  const { id, user, limitMs, gpus = spec.gpus ?? 1 } = overrides
   const minNodes = Math.min(nodes, Math.ceil(spec.minNodesPart * nodes))
-  return { number, nodes, minNodes, durationMs, checkpointEveryMs, checkpointMs, restoreMs }
+  const plan = { number, nodes, gpus, waitMs, minNodes, durationMs, checkpointEveryMs, checkpointMs, restoreMs }
+  return id === undefined ? plan : { ...plan, id, user, limitMs }
 }
 
 /**
@@ -103,7 +105,7 @@ export function drawPlan(
  * @param family the program family under which requesters learn speeds; empty to disable learning
  */
 export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): JobSpec {
-  const { nodes, minNodes, durationMs, exchange } = plan
+  const { nodes, minNodes, durationMs, exchange, limitMs, waitMs } = plan
   const computeSpeed = plan.program?.slowest ?? 1
   const slowest =
     exchange === undefined ? computeSpeed : withExchange(computeSpeed, exchange.everyMs, exchange.longestMs)
@@ -120,8 +122,9 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
       maxPriceMicroPerGpuHour: 0,
       acceptClaimed: false,
       archiveBytes: ARCHIVE_BYTES,
-      durationMs,
-      termMs: Math.min(MAX_TERM_MS, MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
+      // With a time limit, that is all that a scheduler knows.
+      durationMs: limitMs === undefined ? durationMs : 0,
+      termMs: Math.min(MAX_TERM_MS, limitMs ?? MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
       ray: '',
       python: '',
       minNodes,
@@ -129,7 +132,7 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
     },
     command: ['python', 'train.py'],
     archive: { sha256: 'a'.repeat(64), sizeBytes: ARCHIVE_BYTES },
-    waitMs: WAIT_MS,
+    waitMs,
     dryRun: false,
     confirm: false
   }

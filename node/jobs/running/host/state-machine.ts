@@ -10,28 +10,36 @@ import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
 /** The wallet's signer, and overrides for tests and the testnet. */
-export type StateMachineOverrides = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'edition' | 'vouchers'>
+export type StateMachineOverrides = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'vouchers'>
 
 export function createStateMachine(
   { peer: self, sign }: Pick<Identity, 'peer' | 'sign'>,
   config: Config,
   overrides: StateMachineOverrides = {}
 ): PeerStateMachine {
-  const { network, restarts } = config
+  const { network } = config
+  const options = configuredOptions(config)
   const hash = (data: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(data).digest())
   const seal = (nested: Signed<Message>): Uint8Array => sealEnvelope(nested, { network, sign })
   return createPeer({
     self,
     hash,
     commitDigest: (commit) => Buffer.from(bodyDigest(commit, hash, seal)).toString('hex'),
-    edition: 2,
+    ...options,
     ...overrides,
-    maxRestarts: restarts,
+    terms: { ...options.terms, ...overrides.terms }
+  })
+}
+
+/** The options that follow from a node's settings. A test holds the simulator's options against them. */
+export function configuredOptions(config: Config): Omit<PeerStateMachineOptions, 'self' | 'hash' | 'commitDigest'> {
+  return {
+    maxRestarts: config.restarts,
     // In the open network, a provider earns reputation only for lease intervals that it signed (UnitTime messages),
     // which double-lease proofs need. Older nodes do not sign them, but they cannot join the open network.
-    onlyProved: network === OPEN_NETWORK,
-    terms: { ...termsOf(config), resultBytes: maxResultBytes(config), ...overrides.terms }
-  })
+    onlyProved: config.network === OPEN_NETWORK,
+    terms: { ...termsOf(config), resultBytes: maxResultBytes(config) }
+  }
 }
 
 type ConfiguredTerms = Pick<Config, 'phaseTimeoutMs' | 'orphanMs' | 'retentionMs'>

@@ -1,0 +1,80 @@
+import { gzipSync } from 'node:zlib'
+import test, { type ExecutionContext } from 'ava'
+import { currentScenario } from '../_scenario.ts'
+
+function read(t: ExecutionContext, content: string | Uint8Array, options = '', file = 'jobs.csv') {
+  const yaml = `phases: {measure: 1h}
+population: [{class: big, count: 1, gpu: "A100:80GB:8"}, {class: small, count: 3, gpu: "A100:80GB:4"}, {class: user, count: 2}]
+workload: {jobs: {trace: {file: ${file}, ${options}}}}`
+  const { scenario, warnings } = currentScenario(t, yaml, { [file]: content })
+  const jobs = scenario.workload.jobs!.trace!.jobs.map((job) =>
+    [job.id, job.user, job.atMs, job.durationMs, job.limitMs, job.nodes, job.gpus]
+      .map((value) => value ?? '-')
+      .join(' ')
+  )
+  return { jobs, warnings: warnings.join('\n') }
+}
+
+test('dates count from the first job, rows may be unsorted, and GPUs are those of all nodes', (t) => {
+  const { jobs, warnings } = read(
+    t,
+    `job_id,user,vc,gpu_num,node_num,submit_time,start_time,end_time,duration
+8,bo,x,8,2,2024-05-01 10:01:00,2024-05-01 10:05:00,2024-05-01 10:06:00,60
+7,"Lee, A",x,1,1,2024-05-01 10:00:00,2024-05-01 10:00:00,2024-05-01 10:00:30,30
+9,bo,x,0,1,2024-05-01 10:02:00,,,5
+10,bo,x,1,1,2024-05-02 10:02:00,,,5`
+  )
+  t.deepEqual(jobs, ['7 Lee, A 0 30000 - 1 1', '8 bo 60000 60000 - 2 4'])
+  t.regex(warnings, /not used: vc, start_time, end_time/)
+  t.regex(warnings, /2 of 4 jobs .* 1 without GPUs, 1 after the run/)
+})
+
+test('a duration may be an end minus a start, and `from` and `scale` choose the times', (t) => {
+  const text = 'name,num_gpu,creation_time,deletion_time,scheduled_time\na,1,5,50,5\nb,0.5,700,900,800\nc,1,710,720,'
+  const { jobs, warnings } = read(t, text, 'from: 10m, scale: 0.5')
+  t.deepEqual(jobs, ['b - 50000 50000 - 1 1'])
+  t.regex(warnings, /1 before the run, 1 without a duration/)
+  t.regex(warnings, /1 jobs get more GPUs/)
+})
+
+const SWF = `; Version: 2.2
+; Note: fields, separated by spaces
+  1  0 5 100  8 -1 -1  8 200 -1 1 3 1 -1 1 -1 -1 -1
+  1  0 5  40  8 -1 -1  8 200 -1 2 3 1 -1 1 -1 -1 -1
+  2 10 5  50 -1 -1 -1 16  -1 -1 1 4 1 -1 1 -1 -1 -1
+  3 20 5  -1  1 -1 -1  1  60 -1 5 4 1 -1 1 -1 -1 -1
+  4 30 5  10 64 -1 -1 64  60 -1 1 4 1 -1 1 -1 -1 -1
+  5 40 5   0  1 -1 -1  1  60 -1 0 9 1 -1 1 -1 -1 -1
+`
+
+test('the Standard Workload Format is read, also compressed or under another name', (t) => {
+  for (const [file, content] of [
+    ['log.swf.gz', gzipSync(SWF)],
+    ['log.txt', SWF]
+  ] as const) {
+    const { jobs, warnings } = read(t, content, '', file)
+    t.deepEqual(jobs, ['1 3 0 100000 200000 1 8', '2 4 10000 50000 - 4 4', '5 9 40000 1 60000 1 1'])
+    t.regex(warnings, /1 without a duration, 1 too large/)
+    t.regex(warnings, /3 users share 2 requesters/)
+  }
+})
+
+test('units, clock times, decimal commas and named columns are understood', (t) => {
+  const text = '\uFEFFwhen_min;Run time (h);Timelimit;gpu\r\n1,5;0,5;1-02:00:00;V100\r\n2;1;UNLIMITED;T4\r\n'
+  t.deepEqual(read(t, text, 'columns: {arrival: when_min, gpus: none}').jobs, [
+    '2 - 90000 1800000 93600000 - -',
+    '3 - 120000 3600000 - - -'
+  ])
+})
+
+for (const [text, message] of [
+  ['arrival,duration\n1,soon', /line 2, column duration: 'soon'/],
+  ['arrival,duration\n1,2,5', /line 2: it has 3 columns instead of 2/],
+  ['arrival,duration,gpus\n1,2', /line 2: it has 2 columns instead of 3/],
+  ['arrival,duration\n1,"3,600"', /thousands/],
+  ['when,duration\n1,2', /which of the columns when, duration/],
+  ['arrival\n1', /no durations/],
+  ['1,2\n3,4', /columns have no names/],
+  ['arrival,duration\n9999,2', /no job for this run: 1 after the run/]
+] as const)
+  test(`a trace is refused with ${message}`, (t) => void t.throws(() => read(t, text), { message }))

@@ -1,0 +1,198 @@
+/** The job metrics of the current revision, against values that are computed in another way. */
+import test, { type ExecutionContext } from 'ava'
+import type { LogLine } from '../../protocol/checker/checker.ts'
+import { EPOCH_AT } from '../sim/machines/times.ts'
+import { createParts } from '../sim/parts.ts'
+import { simulate } from '../sim/run.ts'
+import { currentScenario, scenarioFile } from './_scenario.ts'
+import { compareCells } from './difference.ts'
+import { planExperiment, resultTexts, runExperiment } from './experiment.ts'
+import { cellsOf, readScenario } from './read.ts'
+
+const seed = Number(process.env['SWARM_SEED'] ?? 1)
+const sum = (values: number[]): number => values.reduce((total, value) => total + value, 0)
+
+async function run(t: ExecutionContext, yaml: string, files = {}, set: string[] = []) {
+  t.log(`seed ${seed}`)
+  const { scenario } = currentScenario(t, yaml, files, set)
+  const lines: Array<LogLine & { index: number }> = []
+  const onLine = (line: LogLine, index: number) => lines.push({ ...line, t: line.t - EPOCH_AT, index })
+  const result = await simulate(scenario, seed, { parts: createParts(scenario, undefined, { onLine }) })
+  t.deepEqual(result.violations, [])
+  return { ...result, ...result.metrics, events: (name: string) => lines.filter(({ event }) => event === name) }
+}
+
+const LAB = `phases: {transition: 5m, measure: 25m}
+population:
+  - {class: gpu, count: 6, gpu: "A100:80GB:4", churn: {on: "exponential(15m)", off: "exponential(3m)", crashes: 100%}}
+  - {class: user, count: 3}
+network: {private: true}
+workload: {jobs: {every: 30s, nodes: {least: 1, most: 2}, gpus: 2, duration: 2m}}`
+
+test('the job metrics follow from the event log', async (t) => {
+  const { events, counters, distributions, ratios, schedule } = await run(t, LAB)
+  const [from, to] = [300_000, 1_800_000]
+  // A job arrives one journal write, 1 ms, before its first line.
+  const close = (actual: number | null | undefined, expected: number, name: string) =>
+    t.true(expected > 0 && Math.abs(actual! / expected - 1) < 1e-3, `${name}: ${actual} and ${expected}`)
+  const hasMean = (name: string, values: number[]) =>
+    close(distributions[name]?.mean, sum(values) / values.length, name)
+  const jobs = events('job:submitted').map(({ job, t: at, node, nodes }) => ({
+    at,
+    groups: ['', `_by_size/${2 * Number(nodes)}`, `_by_user/${node}`],
+    job,
+    starts: events('job:started').filter((line) => line.job === job),
+    end: events('job:ended').find((line) => line.job === job)
+  }))
+  const succeeded = jobs.filter(({ end }) => end?.['cause'] === 'succeeded' && end.t >= from)
+  t.is(counters['jobs_completed'], succeeded.length)
+  t.is(counters['jobs_unstarted'], jobs.filter(({ at, starts }) => at >= from && starts.length === 0).length)
+  hasMean(
+    'job_time',
+    succeeded.map(({ at, end }) => end!.t - at)
+  )
+  hasMean(
+    'job_restarts',
+    jobs.filter(({ end, starts }) => end && end.t >= from && starts[0]).map(({ starts }) => starts.length - 1)
+  )
+
+  const crashes = schedule.events.filter(({ event }) => event === 'crash')
+  const measured = (begin: number, ...ends: Array<{ t: number } | undefined>) =>
+    Math.max(0, Math.min(to, ...ends.map((end) => end?.t ?? to)) - Math.max(from, begin))
+  const nextCrash = (node: number, at: number) => crashes.find((crash) => crash.node === node && crash.t >= at)
+  const sessions = [
+    ...schedule.online.map((node) => ({ node, t: 0 })),
+    ...schedule.events.filter(({ event }) => event === 'up')
+  ]
+  const online = sum(
+    sessions.filter(({ node }) => node < 6).map(({ node, t: at }) => 4 * measured(at, nextCrash(node, at)))
+  )
+  close(counters['gpu_online_ms'], online, 'gpu_online_ms')
+  for (const group of ['', '_by_size/2', '_by_size/4', '_by_user/n7']) {
+    const own = jobs.filter(({ groups }) => groups.includes(group))
+    const arrived = own.filter(({ at, starts }) => at >= from && starts.length > 0)
+    hasMean(
+      `job_wait${group}`,
+      arrived.map(({ at, starts }) => starts[0]!.t - at)
+    )
+    hasMean(
+      `job_slowdown${group}`,
+      arrived.filter((job) => succeeded.includes(job)).map(({ at, end }) => (end!.t - at) / 120_000)
+    )
+    const leased = events('lease:granted')
+      .filter((line) => own.some(({ job }) => job === line.job))
+      .map(({ t: at, index, job, attempt, units }) => {
+        const end = events('lease:ended').find(
+          (line) => line.index === index && line.job === job && line.attempt === attempt
+        )
+        return (units as string[]).length * measured(at, end, nextCrash(index, at))
+      })
+    close({ ...ratios, ...counters }[`utilization${group}`], sum(leased) / online, `utilization${group}`)
+    if (group === '') close(counters['gpu_leased_ms'], sum(leased), 'gpu_leased_ms')
+  }
+})
+
+const schedule = (...events: Array<[number, number, string]>): string =>
+  [
+    { format: 'swarm-churn/1', nodes: 3, durationMs: 600_000, online: [0, 1] },
+    ...events.map(([at, node, event]) => ({ t: at * 1000, node, event, identity: 0 }))
+  ]
+    .map((line) => JSON.stringify(line))
+    .join('\n')
+
+const ONE_JOB = `phases: {measure: 10m}
+population: [{class: gpu, count: 3, gpu: "A100:80GB:1", churn: "schedule:churn"}, {class: user, count: 1}]
+workload: {jobs: {trace: jobs}}`
+
+// One of the two nodes is the lead. The times are those of protocol/README.md, section 9.
+for (const node of [0, 1])
+  for (const [event, seconds] of [
+    ['crash', 10],
+    ['hang', 60]
+  ] as const)
+    test(`a ${event} of member ${node} is noticed after ${seconds} s`, async (t) => {
+      const files = { jobs: 'arrival,duration,nodes\n1,200,2', churn: schedule([20, 2, 'up'], [60, node, event]) }
+      const { distributions, events, counters } = await run(t, ONE_JOB, files)
+      t.true(
+        Math.abs(distributions['detection_time']!.mean! - seconds * 1000) < 3_000,
+        JSON.stringify(distributions['detection_time'])
+      )
+      t.is(distributions['restart_time']?.mean, events('job:started')[1]!.t - 60_000)
+      t.like(counters, { jobs_completed: 1, suspicions: 1, suspicions_false: 0 })
+    })
+
+test('providers that hang while jobs are placed break no invariant, and fire no stale timer', async (t) => {
+  const yaml = `phases: {measure: 8m}
+population: [{class: gpu, count: 50, gpu: "A100:80GB:1"}, {class: user, count: 8}]
+workload: {jobs: {trace: jobs, duration: 1m}}
+faults: [{kind: mass-leave, at: 60s, part: 50%, how: hang, back: 3m}]`
+  const { ends } = await run(t, yaml, { jobs: Array.from({ length: 20 }, (_, index) => 59 + index / 20).join('\n') })
+  t.deepEqual(Object.keys(ends), ['succeeded'])
+})
+
+test('the central schedulers start and end jobs at the times worked out by hand', async (t) => {
+  const files = { jobs: 'arrival,duration,nodes,limit\n0,100,1,\n1,50,2,\n2,30,1,200\n3,90,1,40', churn: schedule() }
+  const times = async (scheduler: string, churn = files.churn) =>
+    (await run(t, ONE_JOB, { ...files, churn }, [`workload.jobs.scheduler=${scheduler}`])).jobs.map(
+      ({ startedMs, endedMs, outcome }) => `${Math.round(startedMs! / 1000)}-${Math.round(endedMs! / 1000)} ${outcome}`
+    )
+  t.deepEqual(await times('fifo'), ['0-100 succeeded', '100-150 succeeded', '150-180 succeeded', '150-190 term-over'])
+  t.deepEqual(await times('easy'), ['0-100 succeeded', '100-150 succeeded', '150-180 succeeded', '3-43 term-over'])
+  t.like(await times('fifo', schedule([20, 0, 'crash'], [130, 2, 'up'])), ['0-120 succeeded', '130-180 succeeded'])
+})
+
+test('Swarm and the central schedulers get the same jobs', async (t) => {
+  const jobsOf = async (scheduler: string) =>
+    (await run(t, LAB, {}, [`workload.jobs.scheduler=${scheduler}`, 'phases.measure=5m'])).jobs.map(
+      ({ plan, node, submittedMs }) => ({ plan, node, submittedMs })
+    )
+  const jobs = await jobsOf('swarm')
+  t.true(jobs.length > 5)
+  t.deepEqual(await jobsOf('easy'), jobs)
+})
+
+test("Kademlia's settings and churn affect how jobs find providers", async (t) => {
+  const yaml = `phases: {transition: 1m, measure: 4m}
+population: [{class: gpu, count: 80, gpu: "A100:80GB:1"}, {class: user, count: 20}]
+workload: {jobs: {every: 10s, duration: 10s}}`
+  const discovery = async (faults: string, ...set: string[]) => {
+    const { distributions, counters } = await run(t, `${yaml}\n${faults}`, {}, set)
+    return {
+      ms: distributions['discovery_time']!.mean!,
+      found: counters['provider_dials']!,
+      messages: counters['messages_sent/dht']!
+    }
+  }
+  const calm = await discovery('')
+  t.true(calm.found > 0)
+  t.true((await discovery('', 'protocol.kad.k=4')).messages < calm.messages / 1.5)
+  t.true((await discovery('', 'protocol.kad.timeout=1ms')).found < calm.found)
+  t.true((await discovery('faults: [{kind: mass-leave, at: 1m, part: 40%}]')).ms > calm.ms * 1.2)
+})
+
+test('a counter that stayed at zero counts in the summary, the CSV and comparisons', async (t) => {
+  const yaml = `phases: {measure: 10m}
+population: [{class: peer, count: 10, churn: {on: "exponential(2h)", off: "exponential(10m)"}}]
+workload: {lookups: {every: 2h}}`
+  const read = readScenario(scenarioFile(t, yaml))
+  const seeds = [0, 1, 2, 3, 4, 5, 6, 7]
+  const experiment = planExperiment(read, cellsOf(read), seeds, 1)
+  const result = await runExperiment(experiment)
+  const schedules = await Promise.all(
+    seeds.map(async (each) => (await simulate(experiment.cells[0]!.scenario, each)).schedule)
+  )
+  const crashes = schedules.map(({ events }) => events.filter(({ event }) => event === 'crash').length)
+  t.true(crashes.includes(0) && sum(crashes) > 0)
+  const cell = result.summary.cells[0]!
+  const row = (metric: string, statistic = 'value') =>
+    cell.rows.find((each) => each.metric === metric && each.statistic === statistic)
+  t.like(row('node_crashes'), { values: crashes, value: sum(crashes) / 8 })
+  t.is(row('node_hangs')?.value, 0)
+  t.deepEqual(row('lookup_rpcs', 'n')?.values, row('lookups')?.values)
+  t.is(resultTexts(experiment, result)['metrics.csv']!.match(/,node_crashes,/g)?.length, 8)
+  const older = (await runExperiment({ ...experiment, edition: 2 })).summary.cells[0]!
+  t.like(
+    compareCells(older, cell).rows.find(({ metric }) => metric === 'node_crashes'),
+    { a: sum(crashes) / 8, difference: 0, n: 8 }
+  )
+})

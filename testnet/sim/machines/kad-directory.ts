@@ -1,0 +1,114 @@
+/**
+ * Provider discovery over the Kademlia model, as in `closest.ts` and `adverts/` of `node/network/p2p`. Providers and
+ * requesters walk the DHT to the holders of a key, so bucket size, timeouts and churn decide whom they find.
+ */
+import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
+import type { KadPart } from '../kad/part.ts'
+import { Purpose } from '../math/random.ts'
+import type { World } from '../part.ts'
+import type { Change } from '../scenario/modules.ts'
+import { AdvertTable } from './advert-table.ts'
+import type { Directory } from './directory.ts'
+import {
+  HolderQuery,
+  HOLDERS_QUERIED,
+  type LookupQuery,
+  type LookupResult,
+  sendAdvert,
+  storeAdvert
+} from './holders.ts'
+import { KadWalks, type Later } from './kad-walks.ts'
+import { estimateNetworkSize } from './network-size.ts'
+import { LOOKUP_LIMIT_MS } from './times.ts'
+
+interface Advert {
+  keys: readonly string[]
+  issuedAtMs: number
+  /** Keys whose holders were all full. Only the next advert tries them again. */
+  full: Set<string>
+}
+
+export class KadDirectory implements Directory {
+  #world: World
+  #kad: KadPart
+  #walks: KadWalks
+  #adverts = new Map<number, Advert>()
+  #tablesByHolder = new Map<number, Map<string, AdvertTable>>()
+
+  constructor(world: World, kad: KadPart, later: Later) {
+    this.#world = world
+    this.#kad = kad
+    this.#walks = new KadWalks(world, kad, later)
+  }
+
+  put(node: number, keys: readonly string[], issuedAtMs: number): void {
+    const previous = this.#adverts.get(node)
+    const advert = previous?.issuedAtMs === issuedAtMs ? previous : { keys, issuedAtMs, full: new Set<string>() }
+    this.#adverts.set(node, advert)
+    const store = (key: string, closest: number[]): void => {
+      if (this.#adverts.get(node) !== advert || this.#world.online[node] === 0) return
+      const holders = closest.map((holder) => ({ node: holder, table: this.#table(holder, key) }))
+      if (storeAdvert(this.#world, node, holders, issuedAtMs + ADVERT_TTL_MS).isFull) advert.full.add(key)
+    }
+    // The network has formed before the run begins.
+    if (this.#world.kernel.now === 0) for (const key of keys) store(key, this.#walks.trulyClosest(key))
+    else
+      this.#walks.forPublication(
+        node,
+        keys.filter((key) => !advert.full.has(key)),
+        store
+      )
+  }
+
+  /** A leaving node is already offline in the Kademlia model, so its tombstones go to the holders that it knows. */
+  withdraw(node: number): void {
+    for (const key of this.#adverts.get(node)?.keys ?? [])
+      for (const holder of this.#walks.closestKnown(node, key).slice(0, HOLDERS_QUERIED))
+        if (sendAdvert(this.#world, node, holder)) this.#table(holder, key).drop(node)
+    this.#adverts.delete(node)
+  }
+
+  find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
+    const { kernel } = this.#world
+    const beganAt = kernel.now
+    const requests = new HolderQuery(this.#world, node, query)
+    const asked = new Set<number>()
+    const ask = (closest: number[]): void => {
+      for (const holder of closest.slice(0, HOLDERS_QUERIED).filter((each) => !asked.has(each))) {
+        asked.add(holder)
+        const tables = query.keys.map((key) => this.#table(holder, key))
+        requests.ask({ node: holder, tables, afterMs: kernel.now - beganAt })
+      }
+    }
+    // Known peers are queried while the walks run.
+    for (const key of query.keys) ask(this.#walks.closestKnown(node, key))
+    const walks: number[][] = []
+    for (const key of query.keys)
+      this.#walks.forLookup(node, key, (closest) => {
+        if (walks.push(closest) < query.keys.length) return
+        const walkMs = kernel.now - beganAt
+        if (walkMs < LOOKUP_LIMIT_MS) for (const holders of walks) ask(holders)
+        const result = requests.result(walkMs, this.#world.stream(Purpose.protocol, -401))
+        if (result.failed.length > 0) this.#walks.forget(node)
+        onResult({ ...result, ms: Math.max(result.ms, walkMs) })
+      })
+  }
+
+  networkNodes(node: number): number {
+    const { peers, peerOf } = this.#kad.members
+    const ids = Uint32Array.from(peerOf, (peer) => peers.ids[peer] as number)
+    return estimateNetworkSize(ids, node, (other) => peers.serves(peerOf[other] as number))
+  }
+
+  onChange(node: number, change: Change): void {
+    this.#walks.forget(node)
+    if (change === 'leave' || change === 'crash') this.#tablesByHolder.delete(node)
+  }
+
+  #table(holder: number, key: string): AdvertTable {
+    const tables = this.#tablesByHolder.get(holder) ?? new Map<string, AdvertTable>()
+    const table = tables.get(key) ?? new AdvertTable()
+    this.#tablesByHolder.set(holder, tables.set(key, table))
+    return table
+  }
+}

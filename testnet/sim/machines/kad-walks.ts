@@ -1,0 +1,107 @@
+/** Finds the nodes closest to a key with the Kademlia model, with the deadlines and caches of `node/network/p2p/closest.ts`. */
+import { distanceOf } from '../kad/ids.ts'
+import type { KadPart } from '../kad/part.ts'
+import type { World } from '../part.ts'
+import { WALK_RESULT_SIZE } from './holders.ts'
+import { textHash } from './key-space.ts'
+import { LOOKUP_LIMIT_MS } from './times.ts'
+
+/** Calls `callback` after a delay in virtual time. */
+export type Later = (afterMs: number, callback: () => void) => void
+/** Receives nodes, nearest first. */
+type OnClosest = (closest: number[]) => void
+
+const WALK_TIMEOUT_MS = 4_000
+const CACHE_TTL_MS = 30_000
+/** If a routing table has fewer peers, one walk shows whether it holds the whole network. */
+const SMALL_NETWORK = 32
+
+export class KadWalks {
+  #world: World
+  #kad: KadPart
+  #later: Later
+  #recentWalks = new Map<number, Map<string, { atMs: number; closest: number[] }>>()
+  #buffer: Int32Array
+
+  constructor(world: World, kad: KadPart, later: Later) {
+    this.#world = world
+    this.#kad = kad
+    this.#later = later
+    this.#buffer = new Int32Array(Math.max(WALK_RESULT_SIZE, kad.network.tables.distances.length))
+  }
+
+  /** Walks to each key anew. In a small network, one walk refreshes the routing table for all of them. */
+  forPublication(node: number, keys: readonly string[], onClosest: (key: string, closest: number[]) => void): void {
+    if (this.#tableSize(node) >= SMALL_NETWORK) {
+      for (const key of keys) this.#walk(node, key, WALK_TIMEOUT_MS, (closest) => onClosest(key, closest))
+      return
+    }
+    this.#walk(node, String(node), WALK_TIMEOUT_MS, () => {
+      for (const key of keys) onClosest(key, this.closestKnown(node, key))
+    })
+  }
+
+  /** Walks to a key, unless the node has recently done so. */
+  forLookup(node: number, key: string, onClosest: OnClosest): void {
+    const recent = this.#recentWalks.get(node)?.get(key)
+    if (recent !== undefined && this.#world.kernel.now - recent.atMs < CACHE_TTL_MS) onClosest(recent.closest)
+    else this.#walk(node, key, LOOKUP_LIMIT_MS, onClosest)
+  }
+
+  /** Drops a node's recent walks. */
+  forget(node: number): void {
+    this.#recentWalks.delete(node)
+  }
+
+  /** The closest nodes in a node's routing table. Some may be offline. */
+  closestKnown(node: number, key: string): number[] {
+    const { network, members } = this.#kad
+    const limit = Math.min(WALK_RESULT_SIZE, network.options.k)
+    const count = network.tables.closest(members.peerOf[node] as number, textHash(key), limit, this.#buffer)
+    return this.#byDistance(key, [node, ...this.#bufferedNodes(count)])
+  }
+
+  /** The closest online nodes of the whole network. */
+  trulyClosest(key: string): number[] {
+    return this.#bufferedNodes(this.#kad.network.peers.closest(textHash(key), WALK_RESULT_SIZE, this.#buffer))
+  }
+
+  /** At the deadline, the result comes from the routing table. */
+  #walk(node: number, key: string, timeoutMs: number, onClosest: OnClosest): void {
+    let isDone = false
+    this.#later(timeoutMs, () => {
+      if (!isDone) onClosest(this.closestKnown(node, key))
+      isDone = true
+    })
+    this.#kad.lookup(node, textHash(key), (found) => {
+      if (isDone) return
+      isDone = true
+      const closest = this.#byDistance(key, [node, ...found])
+      const walks = this.#recentWalks.get(node) ?? new Map()
+      if (found.length > 0) this.#recentWalks.set(node, walks.set(key, { atMs: this.#world.kernel.now, closest }))
+      onClosest(closest)
+    })
+  }
+
+  /** The nodes of the peers in the buffer, without peers that a new identity has replaced. */
+  #bufferedNodes(count: number): number[] {
+    const { nodeOf, peerOf } = this.#kad.members
+    const peers = [...this.#buffer.subarray(0, count)]
+    return peers.filter((peer) => peerOf[nodeOf[peer] as number] === peer).map((peer) => nodeOf[peer] as number)
+  }
+
+  #byDistance(key: string, nodes: number[]): number[] {
+    const { peers, peerOf } = this.#kad.members
+    const target = textHash(key)
+    const distance = (node: number): number => distanceOf(peers.ids[peerOf[node] as number] as number, target)
+    return [...new Set(nodes)].sort((a, b) => distance(a) - distance(b)).slice(0, WALK_RESULT_SIZE)
+  }
+
+  #tableSize(node: number): number {
+    const { network, members } = this.#kad
+    let size = 0
+    for (let bucket = 0; bucket < network.tables.buckets; bucket++)
+      size += network.tables.size(members.peerOf[node] as number, bucket)
+    return size
+  }
+}
