@@ -23,6 +23,7 @@ const ENGINE_TESTS = [
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
 const GUARANTEE_TESTS = 'testnet/guarantees'
+const INTEROP_TEST = 'testnet/examples/py-libp2p'
 const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
 const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
 const RAY_TESTS = [
@@ -36,7 +37,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   charts: ['testnet/clusters/kubernetes'],
   'package-lock.json': [...NPM_PACKAGE_TESTS, ...local('released')],
   'package.json': NPM_PACKAGE_TESTS,
-  proto: local('released'),
+  proto: [...local('released'), INTEROP_TEST],
   protocol: [...local('job', 'released'), 'testnet/virtual', 'testnet/sim'],
   'protocol/map': [...local('map'), differential('map')],
   'protocol/market': local('split-placement'),
@@ -154,7 +155,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
-  'node/network/p2p': [...local('closed-network', 'mdns', 'proxy'), ...cli('network/network'), 'testnet/virtual'],
+  'node/network/p2p': [
+    ...local('closed-network', 'mdns', 'proxy'),
+    ...cli('network/network'),
+    'testnet/virtual',
+    INTEROP_TEST
+  ],
   'node/network/streams': [...local('streams'), ...rootless('shared-network', 'training'), 'testnet/gpu/nccl'],
 
   'node/python': [...local('job'), ...rootless('features')],

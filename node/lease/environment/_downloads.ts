@@ -65,14 +65,18 @@ export async function downloadWheels(...requirements: string[]): Promise<string>
   })
 }
 
-/** A folder for the PYTHONPATH of `python3` that has these requirements. */
-export async function downloadPackages(requirements: string[]): Promise<string> {
+/**
+ * A folder for the PYTHONPATH of `python3` that has these requirements.
+ * @param fromSource the packages to build, because they have no wheel
+ */
+export async function downloadPackages(requirements: string[], fromSource: string[] = []): Promise<string> {
   const { stdout: version } = await execa('python3', ['--version'])
   return await cached('packages', [version, requirements], async (folder, cancelSignal) => {
     // The system's Python may have no pip of its own.
     const venv = join(folder, '.venv')
     await execa('python3', ['-m', 'venv', venv], { cancelSignal })
-    const install = ['install', '--quiet', '--no-compile', '--only-binary=:all:', '--target', folder, ...requirements]
+    const formats = ['--only-binary=:all:', ...fromSource.map((name) => `--no-binary=${name}`)]
+    const install = ['install', '--quiet', '--no-compile', ...formats, '--target', folder, ...requirements]
     await execa(join(venv, 'bin', 'pip'), install, { cancelSignal })
     await rm(venv, { recursive: true })
   })
