@@ -159,6 +159,19 @@ test('a message that is received again changes nothing, at any stage (I9)', (t) 
   }
 })
 
+test('one Release closes a gang that has not started, and its duplicate writes nothing (I9)', (t) => {
+  const bench = new Bench()
+  const grant = bench.granted()
+  const release = { type: 'release', job: JOB, attempt: 1, cause: 'not-started' } as const
+  bench.prepared().hear(REQUESTER, commitOf([grant]))
+  bench.hear(REQUESTER, release).stopped()
+  const { length } = bench.journal
+  bench.hear(REQUESTER, release)
+  t.deepEqual(bench.journal.slice(length), [])
+  t.is(bench.gang()?.phase, 'closed')
+  t.is(bench.sent('withdrawn').length, 1)
+})
+
 test('reports with another epoch are dropped (I3)', (t) => {
   const bench = new Bench()
   bench.granted()

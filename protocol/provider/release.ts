@@ -4,6 +4,7 @@
  */
 import type { Command } from '../inputs.ts'
 import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
+import { hasRevision, Revision } from '../revision.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
 import { announceStop } from './gang/heartbeat.ts'
 import { endLease } from './lease/ending.ts'
@@ -46,6 +47,8 @@ function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: E
   const hasOutcome = gang.outcome !== undefined
   if (gang.started === undefined) {
     endUnstarted(transition, gang, detail, '')
+    // The Release that causes the outcome also confirms it. Otherwise its duplicate would close the gang (I9).
+    if (hasRevision(transition.options, Revision.current)) transition.updateMember(gang.lease, { answered: true })
     endLease(transition, row, cause, detail)
     sendWithdrawn(transition, row)
   } else if (!hasOutcome) {
