@@ -1,5 +1,5 @@
 /** Providers that failed a requester's earlier jobs are ranked last for some hours. */
-import { EndCause, type PeerId } from '../messages/messages.ts'
+import { EndCause, type PeerId, type Outcome } from '../messages/messages.ts'
 
 /** When each provider was last at fault for the end of a job, by this peer's wall clock. */
 export type PastFailures = Readonly<Record<PeerId, number>>
@@ -19,6 +19,18 @@ const PROVIDER_FAULTS: readonly EndCause[] = [
 /** Whether an end with this cause is the fault of the provider that it names. */
 export function isProviderFault(cause: EndCause): boolean {
   return PROVIDER_FAULTS.includes(cause)
+}
+
+/** When each provider was last at fault for one of these ends of jobs and attempts. */
+export function failuresIn(
+  ends: ReadonlyArray<{ outcome: Pick<Outcome, 'peer' | 'cause'> | undefined; at: number | undefined }>
+): PastFailures {
+  const failures: Record<PeerId, number> = {}
+  for (const { outcome, at = 0 } of ends) {
+    if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause)) continue
+    failures[outcome.peer] = Math.max(failures[outcome.peer] ?? 0, at)
+  }
+  return failures
 }
 
 /** How long ago a provider failed a job. Undefined if it did not, or if the failure has expired. */

@@ -1,4 +1,4 @@
-/** Runs the simulator with the command of the README, but with two runs instead of ten. */
+/** Runs the simulator with the command of the README, but with two runs instead of four. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,7 @@ import { commandsOf, readmeBlock } from './readme.ts'
 test("the README's command for the simulator runs a scenario and writes a report", async (t) => {
   t.timeout(300_000)
   const [written = ''] = commandsOf(readmeBlock(/swarm-testnet sim run/))
-  const command = written.replace('--seeds 0..9', '--seeds 0..1')
+  const command = written.replace('--seeds 0..3', '--seeds 0..1')
   t.not(command, written)
   const cwd = mkdtempSync(join(tmpdir(), 'swarm-readme-'))
   t.teardown(() => rmSync(cwd, { recursive: true }))

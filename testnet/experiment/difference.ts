@@ -9,6 +9,7 @@ import { estimate } from './estimate.ts'
 import type { SummaryCell } from './summary.ts'
 import { keyOf } from './table.ts'
 import { isCount } from '../sim/metrics/zeros.ts'
+import { hasMetric } from '../sim/edition.ts'
 
 /**
  * The difference in one statistic: the mean of B minus A over all pairs, with its 95 % Student's t confidence interval.
@@ -50,8 +51,8 @@ export function compareCells(a: SummaryCell, b: SummaryCell): CellDifference {
   const [rowsOfA, rowsOfB] = [a, b].map((cell) => new Map(cell.rows.map((row) => [keyOf(row), row])))
   const allRows = new Map([...a.rows, ...b.rows].map((row) => [keyOf(row), row]))
   const rows = [...allRows].flatMap(([key, row]): Difference[] => {
-    // Results of earlier editions lack their zeros, and two experiments may have counted different things.
-    const missing = isCount(row) ? 0 : null
+    // Results of earlier editions lack their zeros, but also the metrics that were added since.
+    const missing = isCount(row) && hasMetric(1, row.metric) ? 0 : null
     const pairs = seeds.flatMap((seed): Array<[number, number]> => {
       const left = rowsOfA?.get(key)?.values[a.seeds.indexOf(seed)] ?? missing
       const right = rowsOfB?.get(key)?.values[b.seeds.indexOf(seed)] ?? missing

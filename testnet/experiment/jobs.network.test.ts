@@ -31,7 +31,8 @@ workload: {jobs: {every: 30s, nodes: {least: 1, most: 2}, gpus: 2, duration: 2m}
 
 test('the job metrics follow from the event log', async (t) => {
   const { events, counters, distributions, ratios, schedule } = await run(t, LAB)
-  const [from, to] = [300_000, 1_800_000]
+  const from = 300_000
+  const to = 1_800_000
   // A job arrives one journal write, 1 ms, before its first line.
   const close = (actual: number | null | undefined, expected: number, name: string) =>
     t.true(expected > 0 && Math.abs(actual! / expected - 1) < 1e-3, `${name}: ${actual} and ${expected}`)
@@ -140,6 +141,19 @@ test('the central schedulers start and end jobs at the times worked out by hand'
   t.deepEqual(await times('easy'), ['0-100 succeeded', '100-150 succeeded', '150-180 succeeded', '3-43 term-over'])
   t.like(await times('fifo', schedule([20, 0, 'crash'], [130, 2, 'up'])), ['0-120 succeeded', '130-180 succeeded'])
 })
+
+for (const scheduler of ['swarm', 'fifo'])
+  test(`${scheduler}: a short hang costs no progress, hung GPUs do not count, and an instant job has a wait`, async (t) => {
+    const churn = schedule([30, 0, 'hang'], [33, 0, 'resume'], [300, 0, 'hang'], [300, 1, 'hang'])
+    const jobs = `arrival,duration,nodes\n0,100,2\n${[120, 140, 160, 180].map((at) => `${at},0,1\n`).join('')}250,100,2`
+    const result = await run(t, ONE_JOB, { churn, jobs }, [
+      `workload.jobs.scheduler=${scheduler}`,
+      'workload.jobs.ray=false'
+    ])
+    t.like(result.jobs, [{ restarts: 0, outcome: 'succeeded' }])
+    t.like(result.counters, { jobs_unstarted: 0, gpu_online_ms: 597_000 })
+    t.true(Math.abs(result.ratios['utilization']! - 303 / 597) < 0.03, String(result.ratios['utilization']))
+  })
 
 test('Swarm and the central schedulers get the same jobs', async (t) => {
   const jobsOf = async (scheduler: string) =>

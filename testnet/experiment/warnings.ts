@@ -8,10 +8,11 @@ import { EDITION } from '../sim/edition.ts'
 import { durationMs, measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
 import type { RunOutcome } from './outcome.ts'
 import { type Measurements, unmeasuredSeries } from './summary.ts'
+import type { JobRow } from '../sim/workload/job-row.ts'
 
 /** When job durations vary, 99 % of jobs are shorter than this multiple of the mean. */
 const LONGEST_JOB_FACTOR = 6
-const MAX_UNSTARTED_PART = 0.05
+const MAX_MISSING_PERCENT = 5
 
 /**
  * The warnings for all scenarios of a sweep, without duplicates.
@@ -27,7 +28,7 @@ export function warningsOf(
   const runs = measurements.cells.reduce((most, { seeds }) => Math.max(most, seeds.length), 0)
   const warnings = [
     unmeasuredWarning(scenarios, measurements, outcomes),
-    edition < 3 ? undefined : unstartedWarning(outcomes),
+    ...(edition < 3 ? [] : unfinishedWarnings(scenarios, outcomes)),
     ...scenarios.map((scenario) => longJobsWarning(scenario, edition)),
     ...scenarios.flatMap((scenario) => shortTraceWarnings(scenario, runs))
   ]
@@ -35,14 +36,23 @@ export function warningsOf(
 }
 
 /** Means over the jobs that started or succeeded flatter a scheduler that leaves many waiting. */
-function unstartedWarning(outcomes: readonly RunOutcome[]): string | undefined {
-  const parts = [...Map.groupBy(outcomes, ({ cell }) => cell).values()].map((runs) => {
-    const jobs = runs.flatMap((run) => run.jobs ?? []).filter(({ isMeasured }) => isMeasured)
-    return jobs.filter(({ startedMs }) => startedMs === undefined).length / Math.max(1, jobs.length)
-  })
-  const worst = Math.max(...parts)
-  if (worst < MAX_UNSTARTED_PART) return undefined
-  return `up to ${Math.round(worst * 100)} % of the jobs never started, and are missing from job_wait and job_slowdown; jobs.csv has their outcomes`
+function unfinishedWarnings(scenarios: readonly Scenario[], outcomes: readonly RunOutcome[]): string[] {
+  const jobsByCell = [...Map.groupBy(outcomes, ({ cell }) => cell).values()].map((runs) =>
+    runs.flatMap((run) => run.jobs ?? []).filter(({ isMeasured }) => isMeasured)
+  )
+  const warning = (isMissing: (job: JobRow) => boolean, text: string): string[] => {
+    const percent = Math.max(...jobsByCell.map((jobs) => (100 * jobs.filter(isMissing).length) / (jobs.length || 1)))
+    return percent < MAX_MISSING_PERCENT ? [] : [`up to ${Math.round(percent)} % of the jobs ${text}; see jobs.csv`]
+  }
+  // For generated jobs, `longJobsWarning` knows whether those that still run are the long ones.
+  const hasTrace = scenarios.some(({ workload }) => workload.jobs?.trace !== undefined)
+  return [
+    ...warning(({ startedMs }) => startedMs === undefined, 'never started, and are missing from job_wait'),
+    ...warning(
+      ({ endedMs }) => hasTrace && endedMs === undefined,
+      'had not ended, and are missing from job_time and job_slowdown'
+    )
+  ]
 }
 
 /** Lists metrics that are missing from the table because they have no measurements. */

@@ -127,7 +127,7 @@ function traceSpec(
   const location = locate(['workload', 'jobs', 'trace'])
   const text = files.text(file, location)
   if (!isCurrent(scenario)) return { atMs: readArrivals(file, text) }
-  const trace = readJobTrace(file, text, { ...scenario, columns, scale, fromMs: timeMs(from) })
+  const trace = readJobTrace(file, text, { ...scenario, columns, scale, gpus: config.gpus ?? 1, fromMs: timeMs(from) })
   if (config.duration !== undefined || trace.jobs[0]?.durationMs !== undefined) return { trace }
   throw new UsageError(
     `${location}: ${file} has no durations`,

@@ -102,7 +102,8 @@ function sideBySide(simulated: MetricValues, real: MetricValues): ComparedMetric
     const [left, right] = sides.map((side) => side.get(metric))
     const unit = (left ?? right)?.unit
     if (unit === undefined) return []
-    const [simulator, testnet] = [left?.value ?? null, right?.value ?? null]
+    const simulator = left?.value ?? null
+    const testnet = right?.value ?? null
     const difference = simulator === testnet ? 0 : simulator === null || !testnet ? null : simulator / testnet - 1
     return { metric, unit, simulator, testnet, difference }
   })

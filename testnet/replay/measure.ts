@@ -35,6 +35,7 @@ export function measure(
   }
   const applyChurn = ({ t, node, event }: ChurnEvent): void => {
     awaySince[node] = event === 'up' || event === 'resume' ? -1 : t
+    if (event === 'hang' || event === 'resume') jobMetrics.onHang(node, event === 'hang')
     if (event === 'crash' || event === 'leave') jobMetrics.onDown(node)
   }
   const applyPartition = (change: PartitionChange): void => {

@@ -11,26 +11,18 @@ import { figuresTex, tableTex } from './latex.ts'
 import { renderReport } from './report.ts'
 import { captionNote } from './subtitle.ts'
 
-export interface WriteOutcome {
-  /** The backup directory to which an earlier experiment's files were moved, if any. */
-  aside: string | undefined
-  /** Whether `jobs.csv` was not written, because the directory has another file of that name. */
-  keptJobs: boolean
-  /** Characters that no available font covers. The PDF files show them as boxes. */
-  missingLetters: string
-}
-
 /**
  * Writes summary.json, metrics.csv, report.html and its plots, manifest.json, and copies of the scenario's inputs.
  * @param isResuming true if the folder holds a partial result of the same experiment, which is overwritten without a
  * backup
+ * @returns notes for the user
  */
 export async function writeExperiment(
   folder: string,
   experiment: Experiment,
   finished: ExperimentResult,
   isResuming = false
-): Promise<WriteOutcome> {
+): Promise<string[]> {
   mkdirSync(folder, { recursive: true })
   const { read, cells, seeds, workers } = experiment
   const { summary, outcomes, wallMs } = finished
@@ -65,7 +57,14 @@ export async function writeExperiment(
     writeFileSync(join(plotFolder, file), svg)
     writeFileSync(join(plotFolder, file.replace(/svg$/, 'pdf')), await pdfs.draw(svg))
   }
-  return { aside: backupDir, keptJobs, missingLetters: [...pdfs.missing].join('') }
+  const notes = [
+    backupDir !== undefined && `earlier results were moved to ${backupDir}`,
+    keptJobs &&
+      `warning: ${folder} has a jobs.csv of yours, so the table of jobs was not written; choose another --out`,
+    pdfs.missing.size > 0 &&
+      `no installed font has ${[...pdfs.missing].join('')}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
+  ]
+  return notes.filter((note) => note !== false)
 }
 
 function writeResultFile(folder: string, file: string, text: string): ResultFile {

@@ -24,13 +24,15 @@ const ADDED_IN: Readonly<Record<string, number>> = {
   ...Object.fromEntries(Object.keys(SCHEDULING_METRICS).map((name) => [name, 3]))
 }
 
+export function hasMetric(edition: Edition, name: string): boolean {
+  return (ADDED_IN[name.split('/')[0] as string] ?? 1) <= edition
+}
+
 /** Leaves out the metrics that an edition does not have. */
 export function metricsOf(edition: Edition, values: MetricValues): MetricValues {
   if (edition === EDITION) return values
   const withoutAdded = <V>(byName: Record<string, V>): Record<string, V> =>
-    Object.fromEntries(
-      Object.entries(byName).filter(([name]) => (ADDED_IN[name.split('/')[0] as string] ?? 1) <= edition)
-    )
+    Object.fromEntries(Object.entries(byName).filter(([name]) => hasMetric(edition, name)))
   return {
     ...values,
     counters: withoutAdded(values.counters),

@@ -89,22 +89,9 @@ async function run(file: string, flags: RunFlags, output: Output): Promise<numbe
   )
   const { summary } = finished
   try {
-    if (summary.runs.finished > 0) {
-      const {
-        aside: backupDir,
-        keptJobs,
-        missingLetters: missingGlyphs
-      } = await writeExperiment(folder, experiment, finished, earlierRuns.length > 0)
-      if (backupDir !== undefined) output.err.line(`earlier results were moved to ${backupDir}`)
-      if (keptJobs)
-        output.err.line(
-          `warning: ${folder} has a jobs.csv of yours, so the table of jobs was not written; choose another --out`
-        )
-      if (missingGlyphs !== '')
-        output.err.line(
-          `no installed font has ${missingGlyphs}: figures/*.pdf show boxes instead. Install a font that has them, and run this again`
-        )
-    }
+    if (summary.runs.finished > 0)
+      for (const note of await writeExperiment(folder, experiment, finished, earlierRuns.length > 0))
+        output.err.line(note)
     // Keep the stored runs of a partial result, so that shards can be merged and an interrupted experiment can resume.
     if (!summary.partial) store.remove()
   } finally {

@@ -65,6 +65,11 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
       `${file}: which of the columns ${headings.join(', ')} has the arrival times?`,
       `name it in the scenario: trace: {file: ${file}, columns: {arrival: HEADING}}`
     )
+  if ([names.start, names.end].some((name = 'none') => name !== 'none') && names.duration === undefined) {
+    if (columns.start === undefined || columns.end === undefined)
+      throw new UsageError(`${file}: a duration needs both a start and an end`, 'name both in trace.columns')
+    delete columns.duration
+  }
   if (columns.duration !== undefined || columns.start === undefined || columns.end === undefined) {
     delete columns.start
     delete columns.end

@@ -37,6 +37,12 @@ test('a duration may be an end minus a start, and `from` and `scale` choose the 
   t.regex(warnings, /1 jobs get more GPUs/)
 })
 
+test('named columns win, and the steps of a Slurm job are no jobs', (t) => {
+  const text = 'JobID|Submit|Elapsed|a|b\n1|0|00:01:00|5|7\n1.batch|0|00:01:00|5|7\n1.0|1|00:00:50|5|7'
+  t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - - -'])
+  t.deepEqual(read(t, text, 'columns: {start: a, end: b}').jobs, ['1 - 0 2000 - - -'])
+})
+
 const SWF = `; Version: 2.2
 ; Note: fields, separated by spaces
   1  0 5 100  8 -1 -1  8 200 -1 1 3 1 -1 1 -1 -1 -1

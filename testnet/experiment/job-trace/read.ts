@@ -6,6 +6,8 @@ import { type JobValues, valuesOf } from './values.ts'
 
 export interface TraceOptions extends Pick<Scenario, 'population' | 'phases'> {
   columns: ColumnNames
+  /** The GPUs on each node, if the trace does not say. */
+  gpus: number
   /** The time in the trace at which the run begins. */
   fromMs: number
   /** Multiplies all times of the trace. */
@@ -15,18 +17,23 @@ export interface TraceOptions extends Pick<Scenario, 'population' | 'phases'> {
 /** Larger arrival times are dates, which count from the first one. */
 const MAX_RELATIVE_TIME_MS = 20 * 365 * 86_400_000
 
+/** `sacct` lists the steps of a job below it. */
+const SLURM_STEP = /^(.+)\.(?:batch|extern|interactive|\d+)$/
+
 /** @throws UsageError if the trace is invalid, or has no job for this run */
 export function readJobTrace(file: string, text: string, options: TraceOptions): JobTrace {
   const table = readColumns(file, text, options.columns)
   const all = table.rows.map((row) => valuesOf(file, table, row))
   const firstMs = all.reduce((first, { atMs = Infinity }) => Math.min(first, atMs), Infinity)
   const originMs = (firstMs > MAX_RELATIVE_TIME_MS ? firstMs : 0) + options.fromMs
+  const ids = new Set(all.map(({ id }) => id))
   const leftOut = new Map<string, number>()
   const jobs: TracedJob[] = []
   let roundedUp = 0
   for (const values of all) {
     const job = jobOf(values, originMs, options)
-    const reason = whyLeftOut(job, table, options)
+    const isStep = ids.has(SLURM_STEP.exec(job.id)?.[1] ?? '')
+    const reason = isStep ? 'steps of other jobs' : whyLeftOut(job, table, options)
     if (reason !== undefined) leftOut.set(reason, (leftOut.get(reason) ?? 0) + 1)
     else jobs.push(job)
     if (reason === undefined && (job.nodes ?? 0) * (job.gpus ?? 0) > (values.gpus ?? Infinity)) roundedUp++
@@ -81,6 +88,7 @@ function whyLeftOut(job: TracedJob, { columns }: JobColumns, options: TraceOptio
   if (job.atMs >= durationMs(options)) return 'after the run'
   if (job.durationMs === undefined && (columns.duration ?? columns.end) !== undefined) return 'without a duration'
   if (!job.gpus && columns.gpus !== undefined) return 'without GPUs'
-  if (providersWith(job.gpus ?? 1, options.population) < (job.nodes ?? 1)) return 'too large for the providers'
+  if (providersWith(job.gpus ?? options.gpus, options.population) < (job.nodes ?? 1))
+    return 'too large for the providers'
   return undefined
 }

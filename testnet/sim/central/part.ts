@@ -1,6 +1,6 @@
 /**
  * A central scheduler, as a baseline for Swarm. It gets the same jobs, programs and churn, and is measured by the same
- * code. It is ideal: it learns of everything at once, sends no messages, and starts a job in no time.
+ * code. It is ideal: it learns of a crash at once, sends no messages, and starts a job in no time.
  */
 import { EndCause, type JobId } from '../../../protocol/messages/messages.ts'
 import { drawRoles } from '../machines/adversaries.ts'
@@ -16,6 +16,7 @@ import type { Change, Request } from '../scenario/modules.ts'
 import { gpusByNode, type JobRow } from '../workload/job-row.ts'
 import type { JobPlan } from '../workload/jobs.ts'
 import { addGpus, type Allocation, type Demand, jobsToStart, nodesWith } from './policy.ts'
+import { LOST_ALL_MS } from '../../../protocol/limits.ts'
 
 interface Job extends Demand {
   id: JobId
@@ -37,6 +38,8 @@ export class CentralPart implements Part {
   #programs!: Programs
   #jobMetrics!: JobMetrics
   #gpus: number[] = []
+  /** When each node last joined, left, hung or resumed. */
+  #changedAt: number[] = []
   /** In order of arrival. */
   #queue: Job[] = []
   #running = new Map<Job, Allocation>()
@@ -56,8 +59,8 @@ export class CentralPart implements Part {
     }
     const later = (_: ProgramNode, afterMs: number, callback: () => void): void => this.#later(afterMs, callback)
     this.#programs = new Programs({ kernel: world.kernel, world, peer, later }, world.metrics, this.#source.speeds)
-    const withoutSuspects = { nodeOf: () => -1, awaySince: () => -1 }
-    this.#jobMetrics = new JobMetrics(world, this.#programs, withoutSuspects, (ms, then) => this.#later(ms, then))
+    const nodes = { nodeOf: Number, awaySince: (node: number) => this.#changedAt[node] ?? -1 }
+    this.#jobMetrics = new JobMetrics(world, this.#programs, nodes, (ms, then) => this.#later(ms, then))
     this.#awaitArrival()
   }
 
@@ -65,17 +68,20 @@ export class CentralPart implements Part {
     this.#deferred.fire(action)
   }
 
-  /** A job that loses a member returns to its place in the queue, if it can restart. */
   onChange(node: number, change: Change): void {
-    for (const [job, { members }] of this.#running) {
-      if (change === 'up' || change === 'resume' || !members.includes(node)) continue
-      this.#log('gang:decided', job)
-      this.#release(job)
-      if (job.plan.minNodes === 0) this.#end(job, EndCause.providerLost)
-      else this.#queue = [...this.#queue, job].sort((a, b) => a.plan.number - b.plan.number)
-    }
-    // Wait for the other nodes that fail in the same moment.
-    this.#later(1, () => this.#startJobs())
+    const { self } = this.#programNode(node)
+    const { now } = this.#world.kernel
+    this.#changedAt[node] = now
+    if (change === 'hang' || change === 'resume') this.#jobMetrics.onHang(node, change === 'hang')
+    if (change === 'resume') this.#programs.onResume(self)
+    if (change === 'leave' || change === 'crash') this.#giveUp(node)
+    if (change === 'hang') {
+      this.#programs.onDown(self, true)
+      // As patient as Swarm, or a short hang would cost the baseline a job's progress.
+      this.#later(LOST_ALL_MS, () => {
+        if (this.#changedAt[node] === now) this.#giveUp(node)
+      })
+    } else this.#startJobsSoon()
   }
 
   onMeasure(): void {
@@ -96,6 +102,24 @@ export class CentralPart implements Part {
 
   jobs(): JobRow[] {
     return this.#jobMetrics.table.rows
+  }
+
+  /** The jobs of a lost node return to their places in the queue, if they can restart. */
+  #giveUp(node: number): void {
+    for (const [job, { members }] of this.#running) {
+      if (!members.includes(node)) continue
+      this.#log('gang:decided', job, node)
+      this.#release(job)
+      this.#log('job:offered', job)
+      if (job.plan.minNodes === 0) this.#end(job, EndCause.providerLost)
+      else this.#queue = [...this.#queue, job].sort((a, b) => a.plan.number - b.plan.number)
+      this.#startJobsSoon()
+    }
+  }
+
+  /** Waits for the other nodes that change in the same moment. */
+  #startJobsSoon(): void {
+    this.#later(1, () => this.#startJobs())
   }
 
   #awaitArrival(): void {
@@ -175,7 +199,10 @@ export class CentralPart implements Part {
   /** Gives the metrics the line that a node would write. */
   #log(event: string, { id: job, attempt, requester }: Job, node = requester, cause?: EndCause): void {
     const { now } = this.#world.kernel
-    this.#jobMetrics.add({ t: now, mono: now, node: String(node), event, job, attempt, cause }, node)
+    this.#jobMetrics.add(
+      { t: now, mono: now, node: String(node), peer: String(node), event, job, attempt, cause },
+      node
+    )
     this.#world.note(node, () => `${event} job=${job}`)
   }
 

@@ -31,6 +31,8 @@ interface Lease {
   job: JobId
   node: number
   since: number
+  /** Since when its provider has not hung. Infinity while it hangs. */
+  usableSince: number
 }
 
 /** Leased time, and how much of it was useful or wasted work. All values are summed over members. */
@@ -96,6 +98,8 @@ export class JobMetrics {
     switch (event) {
       case 'job:submitted':
         return this.#onSubmitted(line.job as JobId, node)
+      case 'job:offered':
+        return this.table.onOffered(line.job as JobId)
       case 'job:leased':
         return this.#onMatched(line.job as JobId)
       case 'job:started':
@@ -126,6 +130,15 @@ export class JobMetrics {
   onDown(node: number): void {
     this.#suspicions.onDown(node)
     for (const [key, lease] of this.#leases) if (lease.node === node) this.#endLease(key)
+  }
+
+  /** The GPUs of a hung node count as neither online nor utilized. */
+  onHang(node: number, hangs: boolean): void {
+    for (const lease of this.#leases.values()) {
+      if (lease.node !== node) continue
+      this.table.addLease(lease)
+      lease.usableSince = hangs ? Infinity : this.#world.kernel.now
+    }
   }
 
   onPartition(isPartitioned: boolean): void {
@@ -234,7 +247,7 @@ export class JobMetrics {
     if (this.#leases.has(key)) return
     const { metrics, kernel, trace } = this.#world
     metrics.count('assignments')
-    this.#leases.set(key, { job: line.job as JobId, node, since: kernel.now })
+    this.#leases.set(key, { job: line.job as JobId, node, since: kernel.now, usableSince: kernel.now })
     const units = (Array.isArray(line['units']) ? (line['units'] as string[]) : []).map((unit) => `${node}/${unit}`)
     this.#unitsByLease.set(key, units)
     let isDoubleLeased = false

@@ -1,5 +1,5 @@
 /** Keeps a row for each job of a run. */
-import type { EndCause, JobId } from '../../../protocol/messages/messages.ts'
+import { EndCause, type JobId } from '../../../protocol/messages/messages.ts'
 import type { World } from '../part.ts'
 import { measuredFromMs } from '../scenario/scenario.ts'
 import { gpusByNode, type JobRow, onlineGpuMsOf, recordJobRows } from '../workload/job-row.ts'
@@ -37,15 +37,24 @@ export class JobTable {
     row.outcome = 'running'
   }
 
-  onEnded(job: JobId, cause: EndCause): void {
+  onOffered(job: JobId): void {
     const row = this.#rowsByJob.get(job)
-    if (row !== undefined) Object.assign(row, { outcome: cause, endedMs: this.#world.kernel.now })
+    if (row?.outcome === 'running') row.outcome = 'waiting'
   }
 
-  /** Counts one member's lease, from `since` until now. */
-  addLease({ job, since }: { job: JobId; since: number }): void {
+  onEnded(job: JobId, cause: EndCause): void {
     const row = this.#rowsByJob.get(job)
-    const measuredMs = this.#world.kernel.now - Math.max(since, measuredFromMs(this.#world.scenario))
+    if (row === undefined) return
+    row.outcome = cause
+    row.endedMs = this.#world.kernel.now
+    // The result of a very short program can overtake the message of its start.
+    if (cause === EndCause.succeeded) row.startedMs ??= row.endedMs - row.plan.durationMs
+  }
+
+  /** Counts one member's lease, from `usableSince` until now. */
+  addLease({ job, usableSince }: { job: JobId; usableSince: number }): void {
+    const row = this.#rowsByJob.get(job)
+    const measuredMs = this.#world.kernel.now - Math.max(usableSince, measuredFromMs(this.#world.scenario))
     if (row !== undefined && measuredMs > 0) row.leasedGpuMs += row.plan.gpus * measuredMs
   }
 

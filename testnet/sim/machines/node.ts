@@ -21,7 +21,7 @@ import { SimRng } from './rng.ts'
 import { Sandbox } from './sandbox.ts'
 import { HeartbeatFastPath } from './steady.ts'
 import type { TimedLease, TimerTable } from './timers.ts'
-import { EPOCH_AT, JOURNAL_MS } from './times.ts'
+import { EPOCH_AT, JOURNAL_MS, SUSPEND_GAP_MS } from './times.ts'
 import { isCurrent } from '../scenario/revision.ts'
 import type { Revision } from '../../../protocol/revision.ts'
 
@@ -136,6 +136,7 @@ export class MachineNode {
   #lastWriteAt = 0
   #currentMessageNumber = 0
   #bootAt = 0
+  #hungAt = 0
   #stalled: Array<() => void> = []
   /** The heartbeat fast path. Undefined if every heartbeat goes through the state machine. */
   #fastPath: HeartbeatFastPath | undefined
@@ -219,6 +220,7 @@ export class MachineNode {
     if (!this.isUp) return
     this.isUp = false
     this.isHung = true
+    this.#hungAt = this.#host.kernel.now
   }
 
   /** Ends a hang and handles the buffered inputs in order. */
@@ -226,7 +228,11 @@ export class MachineNode {
     if (!this.isHung) return
     this.isHung = false
     this.isUp = true
-    if (isCurrent(this.#host.world.scenario)) this.#host.log.emit(this, { event: 'sim:resumed' })
+    if (isCurrent(this.#host.world.scenario)) {
+      this.#host.log.emit(this, { event: 'sim:resumed' })
+      if (this.#host.kernel.now - this.#hungAt > SUSPEND_GAP_MS)
+        this.input({ type: 'report', report: { type: 'woke' } })
+    }
     const stalled = this.#stalled
     this.#stalled = []
     for (const callback of stalled) if (this.isUp) callback()

@@ -194,6 +194,7 @@ export class MachinesPart implements Part, Host {
 
   onChange(node: number, change: Change): void {
     this.#directory.onChange(node, change)
+    if (change === 'hang' || change === 'resume') this.#jobMetrics.onHang(node, change === 'hang')
     this.#presence.change(node, change)
     this.#prices?.onChange(node, change)
     if (change === 'up') this.#runHoardRound(node)

@@ -1,5 +1,5 @@
 /**
- * Models the liveness monitor of real nodes (`pulse.ts` in `node/network/p2p`). The kernel of a hung node still
+ * Models the liveness monitor of real nodes (`p2p/connections/pulse.ts`). The kernel of a hung node still
  * acknowledges TCP segments, so its peers take it for slow rather than dead, and wait longer.
  */
 import { HEARTBEAT_EVERY_MS, LOST_ALL_MS } from '../../../protocol/limits.ts'

@@ -1,11 +1,17 @@
 /** Submits jobs to the state machines of their requesters. */
 import { isCurrent } from '../scenario/revision.ts'
-import { jobIdentifiers, specOf } from '../workload/jobs.ts'
+import { jobIdentifiers, specOf, currentSpecOf } from '../workload/jobs.ts'
 import type { Directory } from './directory.ts'
 import type { JobRequest, JobSource } from './job-source.ts'
 import type { JobTable } from './job-table.ts'
-import type { Host } from './node.ts'
+import type { Host, MachineNode } from './node.ts'
 import type { PastRuns } from './past-runs.ts'
+import { EPOCH_AT } from './times.ts'
+import { failuresIn } from '../../../protocol/market/past-failures.ts'
+import { lastFailure } from '../../../protocol/requester/losses.ts'
+
+/** A real node remembers the lost attempts of a job only until a few minutes after its end. */
+const ATTEMPTS_KEPT_MS = 300_000
 
 export interface SubmitterParts {
   host: Host
@@ -28,13 +34,21 @@ export function submitJob({ host, directory, source, table, pastRuns }: Submitte
   table.add(job, plan, node)
   host.programs.add(job, plan)
   const learns = scenario.workload.jobs?.speeds?.learns === true
-  const spec = specOf(plan, [], plan.gpus, learns ? source.speeds?.families[plan.program?.family ?? -1] : undefined)
-  // What a node adds to every submission.
-  if (isCurrent(scenario)) Object.assign(spec, { outlastsSilence: plan.minNodes === 0, prices: [] })
+  const family = learns ? source.speeds?.families[plan.program?.family ?? -1] : undefined
+  const spec = isCurrent(scenario) ? currentSpecOf(plan, family) : specOf(plan, [], 1, family)
   const machine = host.machine(node)
+  if (isCurrent(scenario)) reportPastFailures(machine, EPOCH_AT + host.kernel.now)
   if (pastRuns !== undefined)
     machine.input({ type: 'report', report: { type: 'pastRuns', runs: pastRuns.of(machine.self) } })
   machine.input({ type: 'report', report: { type: 'networkSize', nodes: directory.networkNodes(node) } })
   machine.input({ type: 'command', command: { type: 'submitJob', job, trace, spec } })
   return true
+}
+
+function reportPastFailures(machine: MachineNode, nowAt: number): void {
+  const ends = Object.values(machine.state.requester.jobs).flatMap((job) => [
+    { outcome: nowAt - (job.endedAt ?? nowAt) < ATTEMPTS_KEPT_MS ? lastFailure(job) : undefined, at: job.lostAt },
+    { outcome: job.outcome, at: job.endedAt }
+  ])
+  machine.input({ type: 'report', report: { type: 'pastFailures', failures: failuresIn(ends) } })
 }

@@ -34,6 +34,8 @@ export const PACK_MS = 50
 export const OUTPUT_BYTES = 65_536
 /** How long a leaving node takes to end its leases and withdraw its advert (`swarm start` allows 15 s). */
 export const LEAVE_MS = 3_000
+/** After a longer hang, a node concludes that its host was suspended. */
+export const SUSPEND_GAP_MS = 30_000
 /** The timeout for dialing an unresponsive host. */
 export const DIAL_TIMEOUT_MS = 10_000
 /** The fraction of crashed nodes whose host resets connections, so that a dial fails after one round trip (assumed). */

@@ -28,8 +28,12 @@ export const GROUPED_METRICS: Readonly<Record<string, Metric>> = {
 }
 
 export const SCHEDULING_METRICS: Readonly<Record<string, Metric>> = {
-  gpu_online_ms: { kind: 'counter', unit: 'GPU ms', what: 'GPU time of the providers that were online or hung.' },
-  gpu_leased_ms: { kind: 'counter', unit: 'GPU ms', what: 'GPU time under leases.' },
+  gpu_online_ms: {
+    kind: 'counter',
+    unit: 'GPU ms',
+    what: 'GPU time of the providers that were online, and did not hang.'
+  },
+  gpu_leased_ms: { kind: 'counter', unit: 'GPU ms', what: 'Their GPU time under leases.' },
   utilization: {
     kind: 'ratio',
     unit: '1',

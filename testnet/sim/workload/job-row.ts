@@ -67,7 +67,7 @@ export function gpusByNode({ population }: Pick<Scenario, 'population'>): number
   return population.flatMap(({ count, gpu }) => Array.from({ length: count }, () => gpu?.units ?? 0))
 }
 
-/** The GPU time of the nodes that ran between two moments. A hung node counts, since it keeps its leases. */
+/** The GPU time of the nodes that were online between two moments. */
 export function onlineGpuMsOf(
   gpus: readonly number[],
   { online, events }: Pick<Schedule, 'online' | 'events'>,
@@ -76,9 +76,12 @@ export function onlineGpuMsOf(
   const untilEnd = (node: number, atMs: number): number =>
     (gpus[node] ?? 0) * Math.max(0, toMs - Math.max(fromMs, atMs))
   let total = online.reduce((sum, node) => sum + untilEnd(node, 0), 0)
+  const current = new Set(online)
   for (const { t, node, event } of events) {
-    if (event === 'up') total += untilEnd(node, t)
-    if (event === 'leave' || event === 'crash') total -= untilEnd(node, t)
+    if (event === 'up' || event === 'resume') {
+      current.add(node)
+      total += untilEnd(node, t)
+    } else if (current.delete(node)) total -= untilEnd(node, t)
   }
   return total
 }

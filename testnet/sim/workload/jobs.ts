@@ -7,6 +7,7 @@ import { exp } from '../../../protocol/math.ts'
 import type { Stream } from '../math/random.ts'
 import type { ExchangeSpec, WorkloadSpec, TracedJob } from '../scenario/scenario.ts'
 import { withExchange } from './exchange.ts'
+import { DEFAULT_TERM_MS } from '../../../protocol/limits.ts'
 
 /** The type of `Scenario.workload.jobs`. */
 export type JobsSpec = NonNullable<WorkloadSpec['jobs']>
@@ -105,7 +106,7 @@ export function drawPlan(spec: JobsSpec, number: number, stream: Stream, overrid
  * @param family the program family under which requesters learn speeds; empty to disable learning
  */
 export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): JobSpec {
-  const { nodes, minNodes, durationMs, exchange, limitMs, waitMs } = plan
+  const { nodes, minNodes, durationMs, exchange, waitMs } = plan
   const computeSpeed = plan.program?.slowest ?? 1
   const slowest =
     exchange === undefined ? computeSpeed : withExchange(computeSpeed, exchange.everyMs, exchange.longestMs)
@@ -122,9 +123,8 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
       maxPriceMicroPerGpuHour: 0,
       acceptClaimed: false,
       archiveBytes: ARCHIVE_BYTES,
-      // With a time limit, that is all that a scheduler knows.
-      durationMs: limitMs === undefined ? durationMs : 0,
-      termMs: Math.min(MAX_TERM_MS, limitMs ?? MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
+      durationMs,
+      termMs: Math.min(MAX_TERM_MS, MIN_TERM_MS + Math.ceil(TERM_MULTIPLIER * longestMs)),
       ray: '',
       python: '',
       minNodes,
@@ -136,6 +136,16 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
     dryRun: false,
     confirm: false
   }
+}
+
+/** The specification as today's nodes submit it. With a time limit, that is all that a scheduler knows of its duration. */
+export function currentSpecOf(plan: JobPlan, family = ''): JobSpec {
+  const { needs, ...spec } = specOf(plan, [], plan.gpus, family)
+  const times =
+    plan.limitMs === undefined
+      ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
+      : { termMs: Math.min(MAX_TERM_MS, plan.limitMs), durationMs: 0 }
+  return { ...spec, needs: { ...needs, ...times }, outlastsSilence: plan.minNodes === 0, prices: [] }
 }
 
 /** Derives the job id and trace id from the requester and the job's number. */

@@ -1,6 +1,5 @@
 /** Reports to the state machine which providers have failed this node's jobs, so that it tries them last. */
-import { isProviderFault, FAILURE_TTL_MS } from '../../../../protocol/market/past-failures.ts'
-import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import { failuresIn, FAILURE_TTL_MS } from '../../../../protocol/market/past-failures.ts'
 import { lastFailure } from '../../../../protocol/requester/losses.ts'
 import type { SwarmNode } from '../../node.ts'
 import type { NodeParts } from '../parts.ts'
@@ -21,10 +20,6 @@ export async function reportPastFailures(parts: NodeParts, node: Pick<SwarmNode,
   // failures.
   const { proofs, measured } = parts
   const misbehaving = [...proofs.all.map(({ peer }) => peer), ...measured.bad].map((peer) => [peer, clock.wallMs()])
-  const failures: Record<PeerId, number> = Object.fromEntries(misbehaving)
-  for (const { outcome, at = 0 } of ends) {
-    if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause)) continue
-    failures[outcome.peer] = Math.max(failures[outcome.peer] ?? 0, at)
-  }
+  const failures = { ...failuresIn(ends), ...Object.fromEntries(misbehaving) }
   interpreter.report({ type: 'pastFailures', failures })
 }
