@@ -8,6 +8,7 @@ import { currentScenario, scenarioFile } from './_scenario.ts'
 import { compareCells } from './difference.ts'
 import { planExperiment, resultTexts, runExperiment } from './experiment.ts'
 import { cellsOf, readScenario } from './read.ts'
+import { withSameMetrics } from '../sim/metrics/zeros.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const sum = (values: number[]): number => values.reduce((total, value) => total + value, 0)
@@ -154,6 +155,16 @@ for (const scheduler of ['swarm', 'fifo'])
     t.like(result.counters, { jobs_unstarted: 0, gpu_online_ms: 597_000 })
     t.true(Math.abs(result.ratios['utilization']! - 303 / 597) < 0.03, String(result.ratios['utilization']))
   })
+
+test('a run without any GPU online lowers no mean of utilization', async (t) => {
+  const runs = []
+  for (const churn of [schedule(), schedule().replace('[0,1]', '[]')])
+    runs.push(await run(t, ONE_JOB, { churn, jobs: 'arrival,duration\n0,300' }, ['workload.jobs.scheduler=fifo']))
+  t.deepEqual(
+    withSameMetrics(runs).map(({ metrics }) => metrics.counters['utilization_by_size/1']),
+    [0.25, undefined]
+  )
+})
 
 test('Swarm and the central schedulers get the same jobs', async (t) => {
   const jobsOf = async (scheduler: string) =>

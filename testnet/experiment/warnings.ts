@@ -42,11 +42,19 @@ function unfinishedWarnings(scenarios: readonly Scenario[], outcomes: readonly R
   )
   const warning = (isMissing: (job: JobRow) => boolean, text: string): string[] => {
     const percent = Math.max(...jobsByCell.map((jobs) => (100 * jobs.filter(isMissing).length) / (jobs.length || 1)))
-    return percent < MAX_MISSING_PERCENT ? [] : [`up to ${Math.round(percent)} % of the jobs ${text}; see jobs.csv`]
+    return percent < MAX_MISSING_PERCENT
+      ? []
+      : [`up to ${Math.round(percent)} % of a cell's jobs ${text}; see jobs.csv`]
   }
   // For generated jobs, `longJobsWarning` knows whether those that still run are the long ones.
   const hasTrace = scenarios.some(({ workload }) => workload.jobs?.trace !== undefined)
+  const withoutGpus = outcomes.filter(({ metrics }) => metrics.counters['gpu_online_ms'] === 0).length
   return [
+    ...(withoutGpus === 0 ? [] : [`${withoutGpus} runs had no GPU online, and are missing from utilization`]),
+    ...warning(
+      ({ outcome }) => outcome === 'no-provider',
+      'found no provider: their wait ran out, or too few were online for Swarm to wait'
+    ),
     ...warning(({ startedMs }) => startedMs === undefined, 'never started, and are missing from job_wait'),
     ...warning(
       ({ endedMs }) => hasTrace && endedMs === undefined,

@@ -22,7 +22,11 @@ export function groupCards(summary: Summary): string[] {
     const [labels, note] = metric.label === 'user' ? [users.slice(0, MAX_USERS), usersNote] : [sizes, '']
     return labels.length < 2
       ? []
-      : card(metricTitle(name), `${metric.what}${note}`, dotPlot(summary, name, metric, labels))
+      : card(
+          metricTitle(name),
+          `${metric.what}${note} Where fewer than six runs have a value, the whisker is their range.`,
+          dotPlot(summary, name, metric, labels)
+        )
   })
 }
 
@@ -58,10 +62,10 @@ function dotPlot(
   }
   const y = linear(0, top / factor || 1, BOTTOM, TOP)
   const drawn = dots.map(({ series, position, value, low, high }) => {
-    const { colour, marker: shape } = seriesStyle(series)
+    const { line, colour, marker: shape } = seriesStyle(series)
     const left = x.at(position + 0.6 * ((series + 0.5) / shownCells.length - 0.5))
     const whisker = element('line', {
-      class: 'whisker',
+      class: line,
       x1: left,
       x2: left,
       y1: y.at(low / factor),

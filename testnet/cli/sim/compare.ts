@@ -137,7 +137,7 @@ function differenceTable(sink: Parameters<typeof table>[0], { rows, seeds }: Cel
       formatNumber(row.a),
       formatNumber(row.b),
       formatNumber(row.difference),
-      `${formatNumber(row.low ?? row.least)} to ${formatNumber(row.high ?? row.most)}`,
+      `${formatNumber(row.low ?? row.least)} to ${formatNumber(row.high ?? row.most)}${row.n < seeds.length ? ` (${row.low === null ? 'range of ' : ''}${row.n} pairs)` : ''}`,
       unitOf(row.unit),
       row.verdict
     ])

@@ -215,7 +215,7 @@ async function isDeterministic({ read, cells, seeds }: Experiment, { err }: Outp
 
 function printClosingSummary(
   { err }: Output,
-  { summary, wallMs, wasInterrupted }: Awaited<ReturnType<typeof executeRuns>>,
+  { summary, outcomes, wallMs, wasInterrupted }: Awaited<ReturnType<typeof executeRuns>>,
   { folder, isChecked }: { folder: string; isChecked: boolean }
 ): void {
   const { runs, violations, events } = summary
@@ -232,5 +232,6 @@ function printClosingSummary(
   for (const { cell, seed, violation } of unexpected.slice(0, 5))
     err.line(red(`broken invariant in cell ${cell}, seed ${seed}: ${violation.invariant} ${violation.message}`))
   if (unexpected.length > 5) err.line(red(`and ${unexpected.length - 5} more in summary.json`))
-  err.line(`${join(folder, 'report.html')}; summary.json, metrics.csv and manifest.json beside it`)
+  const jobsFile = outcomes.some(({ jobs }) => jobs !== undefined) ? ', jobs.csv' : ''
+  err.line(`${join(folder, 'report.html')}; summary.json, metrics.csv${jobsFile} and manifest.json beside it`)
 }

@@ -11,7 +11,7 @@ const HEADINGS = {
   start: 'start starttime started scheduledtime',
   end: 'end endtime ended finishtime deletiontime',
   nodes: 'nodes numnodes nodenum nnodes',
-  gpus: 'gpus gpu numgpu numgpus gpunum ngpus',
+  gpus: 'gpus gpu numgpu numgpus gpunum ngpus alloctres reqtres',
   limit: 'limit timelimit requestedtime',
   user: 'user userid username uid',
   id: 'id job jobid name jobname'
@@ -70,10 +70,7 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
       throw new UsageError(`${file}: a duration needs both a start and an end`, 'name both in trace.columns')
     delete columns.duration
   }
-  if (columns.duration !== undefined || columns.start === undefined || columns.end === undefined) {
-    delete columns.start
-    delete columns.end
-  }
+  if (columns.duration !== undefined || columns.start === undefined) delete columns.end
   const used = new Set(Object.values(columns).map(({ index }) => index))
   return { rows, separator, columns, unused: headings.filter((heading, index) => heading !== '' && !used.has(index)) }
 }
@@ -109,6 +106,8 @@ function plainTable(file: string, text: string): Table {
       'add a header row like arrival,duration,gpus,user'
     )
   }
+  if (first.cells.filter(Boolean).length === 1 && (others[0]?.cells.filter(Boolean).length ?? 0) > 2)
+    throw new UsageError(`${file}, line ${first.line}: this is no header row`, 'remove titles, or begin them with #')
   // R writes row names without a heading.
   const hasRowNames = separator === '' && others[0]?.cells.length === first.cells.length + 1
   const headings = first.cells.slice(0, first.cells.findLastIndex(Boolean) + 1)

@@ -25,7 +25,7 @@ test('dates count from the first job, rows may be unsorted, and GPUs are those o
 10,bo,x,1,1,2024-05-02 10:02:00,,,5`
   )
   t.deepEqual(jobs, ['7 Lee, A 0 30000 - 1 1', '8 bo 60000 60000 - 2 4'])
-  t.regex(warnings, /not used: vc, start_time, end_time/)
+  t.regex(warnings, /not used: vc, end_time/)
   t.regex(warnings, /2 of 4 jobs .* 1 without GPUs, 1 after the run/)
 })
 
@@ -41,6 +41,14 @@ test('named columns win, and the steps of a Slurm job are no jobs', (t) => {
   const text = 'JobID|Submit|Elapsed|a|b\n1|0|00:01:00|5|7\n1.batch|0|00:01:00|5|7\n1.0|1|00:00:50|5|7'
   t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - - -'])
   t.deepEqual(read(t, text, 'columns: {start: a, end: b}').jobs, ['1 - 0 2000 - - -'])
+})
+
+test("Slurm's resources give the GPUs, and a job that never ran is left out", (t) => {
+  const text = `JobID|Submit|Start|Elapsed|AllocTRES
+1|0|5|00:01:00|cpu=8,gres/gpu:a100=8,gres/gpu=8
+2|0|5|00:01:00|cpu=8
+3|0|None|00:00:00|gres/gpu=1`
+  t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - 1 8'])
 })
 
 const SWF = `; Version: 2.2

@@ -41,7 +41,7 @@ export function readJobTrace(file: string, text: string, options: TraceOptions):
   const reasons = [...leftOut].map(([reason, count]) => `${count} ${reason}`).join(', ')
   if (jobs.length === 0)
     throw new UsageError(
-      `${file} has no job for this run${reasons && `: ${reasons}`}`,
+      `${file} has no job for this run${reasons && `: ${reasons}`}${Number.isFinite(firstMs) ? `; its first job arrives at ${(firstMs - originMs + options.fromMs) / 1000} s` : ''}`,
       'choose another part of it with workload.jobs.trace.from, or change the phases or the population'
     )
   const { unused } = table

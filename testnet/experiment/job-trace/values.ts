@@ -44,21 +44,21 @@ export function valuesOf(file: string, { columns, separator }: JobColumns, { lin
     if (value !== undefined && value >= 0) return value
     throw new UsageError(
       `${where} is not accepted`,
-      `${hint}, or leave the column out with trace.columns.${field}: none`
+      field === 'arrival' ? hint : `${hint}, or leave the column out with trace.columns.${field}: none`
     )
   }
   const moment = (field: Field): number | undefined =>
     number(field, parseTimestampMs, 'write seconds or a date like 2026-01-31T10:00:00Z')
   const span = (field: Field): number | undefined => number(field, parseDurationMs, 'write seconds or HH:MM:SS')
-  const count = (field: Field): number | undefined => number(field, numberOf, 'write a number of at least 0')
-  const ranMs = (moment('end') ?? NaN) - (moment('start') ?? NaN)
+  const hasRun = columns.start === undefined || text('start') !== undefined || Boolean(span('duration'))
+  const ranMs = columns.end === undefined ? NaN : (moment('end') ?? NaN) - (moment('start') ?? NaN)
   return {
     id: text('id') ?? String(line),
     atMs: moment('arrival'),
-    durationMs: span('duration') ?? (ranMs >= 0 ? ranMs : undefined),
+    durationMs: hasRun ? (span('duration') ?? (ranMs >= 0 ? ranMs : undefined)) : undefined,
     limitMs: span('limit') || undefined,
-    nodes: count('nodes') || undefined,
-    gpus: count('gpus'),
+    nodes: number('nodes', numberOf, 'write a number of at least 0') || undefined,
+    gpus: number('gpus', parseGpus, 'write a number of at least 0'),
     user: text('user')
   }
 }
@@ -70,4 +70,10 @@ function parseDurationMs(cell: string, unitMs = 1_000): number | undefined {
   if (match === null) return undefined
   const [, days = 0, hours, minutes, seconds] = match
   return (((Number(days) * 24 + Number(hours)) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000
+}
+
+/** A number, or Slurm's list of resources, like `cpu=8,gres/gpu=2`. */
+function parseGpus(cell: string): number | undefined {
+  if (!cell.includes('=')) return numberOf(cell)
+  return Number((/gres\/gpu=(\d+)/.exec(cell) ?? /gres\/gpu:[^=]+=(\d+)/.exec(cell))?.[1] ?? 0)
 }

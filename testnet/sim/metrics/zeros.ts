@@ -21,11 +21,15 @@ export function withSameMetrics<R extends { metrics: MetricValues }>(runs: reado
     // Traffic has a sample for each node, even for one that sent nothing. Other distributions stay empty.
     const zerosFor = (name: string): DistributionValue =>
       zeros(name.startsWith('bytes_') ? (metrics.distributions['bytes_sent']?.n ?? 0) : 0)
+    // Without any GPU online, utilization has no value, and neither have its parts.
+    const ownCounters = [...counters].filter(
+      (name) => metrics.ratios['utilization'] !== null || !name.startsWith('utilization_')
+    )
     return {
       ...run,
       metrics: {
         ...metrics,
-        counters: filled(metrics.counters, counters, () => 0),
+        counters: filled(metrics.counters, ownCounters, () => 0),
         distributions: filled(metrics.distributions, distributions, zerosFor)
       }
     }
