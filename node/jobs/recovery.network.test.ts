@@ -1,7 +1,7 @@
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { confirmRecoveries } from '../core/disk/recoveries.ts'
+import { confirmRecoveries } from '../core/state/recoveries.ts'
 import type { SwarmNode } from './node.ts'
 import { needs, TestNetwork } from './running/_network.ts'
 

@@ -1,24 +1,19 @@
-/** Selects the files to back up. Everything is included unless it is excluded here, so new state is never forgotten. */
+/** Selects the files to back up. */
 import { lstat, readdir, readlink, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { SectionName } from '../../core/store/database.ts'
 import { readJson } from '../../core/text/json.ts'
 import { nameOf, pathIn, shownName } from '../../files/archive/byte-names.ts'
 import { targetProblem } from '../../files/archive/names.ts'
-import { isNodeFileName, MARKER_FILE } from '../../core/store/node-files.ts'
+import { isNodeFileName, isBackedUp } from '../../core/state/node-files.ts'
 import { isGone, type SelectedEntry } from '../../files/archive/select.ts'
 import { PROGRAM_STORAGE, BACKUP_STORAGE } from '../../files/storage/room.ts'
 import type { StoreMetadata } from '../../files/storage/store-registry.ts'
 import { isResultOwner } from '../../files/transfer/output-fetcher.ts'
 
-const CACHES = /^(?:blob-cache|confined|image-layers|volumes|environments|uploads|upload-cache|peers(?:-[^.]+)?)$/
-/** Files specific to the old machine or its processes, which would mislead a node on another machine. */
-const MACHINE_SPECIFIC =
-  /^(?:work|host|page|dev-sync|slurm|offered|store\.pid|node\.log.*|lost\+found|(?:setup|usage|forwarded-ports|failed-start)\.json)$/
 export const EVENT_LOG: RegExp = /^events\.ndjson(?:\.\d+)?$/
-/** The API token, and the file written when the node joined with a join token. */
-const TOKENS = /^(?:.*\.sock\.token|owner\.json)$/
-const TEMP_FILES = /\.(?:new|lock)$/
+/** Temporary files, the token of a renamed socket, and what logrotate and the file system add. */
+const STRAY_FILES = /\.(?:new|lock|sock\.token)$|^node\.log|^lost\+found$/
 
 export interface Selection {
   dataDir: string
@@ -62,12 +57,7 @@ async function isIncluded(path: string, { dataDir, peer, ownBlobs, without }: Se
   const [top = '', name, nestedName] = path.split('/')
   if (EVENT_LOG.test(path)) return true
   if ([path, path.replace(/\.\d+$/, '')].some((one) => without.includes(join(dataDir, one)))) return false
-  if (name === undefined)
-    return (
-      top !== 'store' &&
-      top !== MARKER_FILE &&
-      ![CACHES, MACHINE_SPECIFIC, TOKENS, TEMP_FILES].some((one) => one.test(top))
-    )
+  if (name === undefined) return isBackedUp(top) && !STRAY_FILES.test(top)
   if (nestedName !== undefined) return true
   // Blobs, files that jobs store (`PROGRAM_STORAGE`) and checkpoints (`BACKUP_STORAGE`) may belong to other users.
   // Exclude those: a backup would keep them after they are deleted.

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { tryParseJson } from '../../core/text/json.ts'
-import { isNodeFileName } from '../../core/store/node-files.ts'
+import { isNodeFileName } from '../../core/state/node-files.ts'
 
 /** Paths in these fields refer to the sandbox, so they are not rewritten. */
 const SANDBOX_PATH_FIELDS = ['command', 'env']

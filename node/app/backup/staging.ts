@@ -16,10 +16,11 @@ import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import { ignoreMissingFile } from './contents.ts'
 import { BackupError } from './format.ts'
 import { checkOwnership } from '../../core/store/ownership.ts'
+import { RESTORED_FILES } from '../../core/state/node-files.ts'
 
 const STAGED_FILES_DIR = 'files'
 const MOVE_LIST_FILE = 'moving.json'
-const NODE_FILES = [KEY_FILE, 'store', 'config.json', 'people.json', 'networks.json']
+const NODE_FILES = ['store', ...RESTORED_FILES]
 
 /**
  * @throws BackupError if the directory contains a node or one of `names`. Leftovers of an interrupted restore are

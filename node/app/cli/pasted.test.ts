@@ -3,7 +3,7 @@ import { parse } from 'yaml'
 import { parseSetting } from '../../core/config/setting.ts'
 import { parseEnvFile } from '../../core/disk/env-file.ts'
 import { decodeNetworkInvitation, encodeNetworkInvitation } from '../../core/networks/invitation.ts'
-import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
+import { SECRET_BYTES } from '../../core/state/secrets-file.ts'
 import { pastedJson, pastedLines } from '../../core/text/pasted.ts'
 
 test('an invitation is read as chats and mails pass it on', (t) => {

@@ -1,7 +1,7 @@
 /** Selects the events to log for a provider's owner: leases starting and ending, and refused requesters. */
 import { causeName } from '../../core/text/end-cause.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { CONFIRM_COMMAND } from '../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../core/state/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { plain } from '../format/text.ts'
 import type { LogLevel, NodeLog } from './log.ts'

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { failedStart } from '../../core/disk/failed-start.ts'
-import { CONFIRM_COMMAND } from '../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../core/state/recoveries.ts'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { ME, servesFriends } from '../../core/offering/allowed.ts'
 import type { NodeStatus } from '../../jobs/node.ts'

@@ -2,11 +2,12 @@
 import { existsSync } from 'node:fs'
 import type { Config } from '../../core/config/index.ts'
 import { readProjectKey } from '../../core/config/project-key.ts'
-import { type Damage, damageIn, isFatal, missingFileWarnings } from '../../core/disk/last-good.ts'
-import { CONFIRM_COMMAND, recoveryWarnings } from '../../core/disk/recoveries.ts'
+import { type Damage, damageIn, isFatal, missingFileWarnings } from '../../core/state/last-good.ts'
+import { CONFIRM_COMMAND, recoveryWarnings } from '../../core/state/recoveries.ts'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { checkNetworkNotLost, knownNetwork, NetworkError } from '../../core/networks/networks.ts'
 import { defineCheck, fail, type Finding, warn } from './check.ts'
+import { damagedFiles } from '../../core/state/state-files.ts'
 
 export const savedState = defineCheck(
   'saved-state',
@@ -15,6 +16,10 @@ export const savedState = defineCheck(
   async ({ config, config: { dataDir }, status }) => [
     ...networkFindings(config),
     ...damageIn(dataDir).flatMap(damageFindings),
+    ...damagedFiles(dataDir, 'refuse').flatMap(({ file }) =>
+      fail(`${file} is damaged`, 'restore it from a backup, or move it away')
+    ),
+    ...damagedFiles(dataDir, 'reset').flatMap(({ file }) => warn(`${file} is damaged; the next start resets it`, '')),
     ...missingFileWarnings(dataDir).flatMap((text) => warn(text, '')),
     // A running node's warnings are already shown by the `last-run` check.
     ...(status === undefined ? recoveryWarnings(dataDir) : []).flatMap((text) => warn(text, CONFIRM_COMMAND))

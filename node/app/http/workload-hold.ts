@@ -1,7 +1,7 @@
 /**
  * After a node is restored from a backup, keeps its workloads from being loaded until the owner confirms the restore.
  */
-import { CONFIRM_RESTORE_HINT } from '../../core/disk/recoveries.ts'
+import { CONFIRM_RESTORE_HINT } from '../../core/state/recoveries.ts'
 import { isUnconfirmedRestore, restoredMarkerFile } from '../../core/disk/restored.ts'
 import { watchFile } from '../../core/disk/watch-file.ts'
 import { ApiError } from '../schema/errors.ts'

@@ -4,12 +4,12 @@
  */
 import { randomUUID } from 'node:crypto'
 import { withFileLock } from '../../core/disk/file-lock.ts'
-import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
 import { CliError } from '../command/errors.ts'
 import { ExitCode } from '../command/exit-codes.ts'
 import { DAY_MS, HOUR_MS, priceText } from '../format/units.ts'
 import { formatAmount } from '../../core/text/money.ts'
 import type { Currency } from '../../../protocol/messages/payment.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 /** The limit applies to a sliding window of this length. */
 export const WINDOW_MS = DAY_MS
@@ -137,10 +137,10 @@ export class Spending {
     return await withFileLock(
       `${this.#file}.lock`,
       async () => {
-        const stored = readLists<{ expenses: Expense[] }>(this.#file, { expenses: [] })
+        const stored = readState<{ expenses: Expense[] }>(this.#file, 'agents.json') ?? { expenses: [] }
         const refreshed = await Promise.all(stored.expenses.map(async (one) => await this.#withCurrentCost(one)))
         const { expenses, result } = update(refreshed.filter(isRecent))
-        saveLists(this.#file, { expenses })
+        writeState(this.#file, { expenses })
         return result
       },
       () => {}

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { execa } from 'execa'
 import { folderWith, put } from '../../core/store/_files.ts'
-import { MARKER_FILE } from '../../core/store/node-files.ts'
+import { MARKER_FILE } from '../../core/state/node-files.ts'
 
 async function remove(t: ExecutionContext, dir: string): Promise<void> {
   // It also prunes folders in the home directory.

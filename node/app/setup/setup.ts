@@ -4,7 +4,6 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { removeCopies } from '../../core/code/copies.ts'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
-import { readLists, saveLists } from '../../jobs/people/lists-file.ts'
 import {
   ensureEnvironment,
   findEnvironment,
@@ -25,6 +24,7 @@ import { canWriteOrCreate } from '../../core/disk/unwritable.ts'
 import { takeOwnership } from '../../core/store/ownership.ts'
 import { cliFilePath } from '../../core/config/root-settings.ts'
 import { excludeConfinedNode } from './confinement.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 /** The result of a set-up. */
 export interface SetUp {
@@ -45,8 +45,8 @@ export interface SetupRemoval {
 /** The file that lists the Debian packages Swarm installed. Only these are ever removed. */
 const setupRecordFile = (): string => cliFilePath(defaultDataDir(), 'setup.json')
 
-/** @throws PeopleError if the file is corrupt, since it is the only record of what to remove */
-const installedPackages = (): string[] => readLists(setupRecordFile(), { packages: [] as string[] }).packages
+/** Throws if the file is corrupt, since it is the only record of what to remove */
+const installedPackages = (): string[] => readState<{ packages: string[] }>(setupRecordFile())?.packages ?? []
 
 /**
  * Installs what is missing. Progress goes to stderr.
@@ -81,7 +81,7 @@ export async function setUp(
   if (installed.length > 0) {
     await makeFolder(defaultDataDir(), 0o700)
     const packages = [...new Set([...installedPackages(), ...installed])]
-    saveLists(setupRecordFile(), { packages })
+    writeState(setupRecordFile(), { packages })
   }
   const onProgress = (line: string): void => say(`  ${line}`)
   const existing = await findEnvironment({ dataDir, python })

@@ -2,37 +2,11 @@
  * Persists the latest signed transaction of the wallet. It is saved before it is sent, so that a restart resends the
  * same bytes. For a refund or withdrawal, its `takesFrom` is the ID of the channel that the funds leave.
  */
-import { existsSync, readFileSync } from 'node:fs'
-import * as z from 'zod'
-import { replaceFileSync } from '../disk/replace-file.ts'
-import { tryParseJson } from '../text/json.ts'
+import { readState, writeState } from '../state/state-files.ts'
+import type { Stored } from '../state/schemas.ts'
 
-const Quantity = z.string().regex(/^0x[\da-f]+$/)
-
-const Signed = z.object({
-  chainId: z.number(),
-  from: z.string(),
-  nonce: Quantity,
-  maxFeePerGas: Quantity,
-  hash: z.string(),
-  bytes: z.string(),
-  signedAt: z.number(),
-  /** The block in which it was mined, or else the block at which it was prepared. */
-  block: Quantity.optional(),
-  takesFrom: z.string().optional()
-})
-
-const SavedTransactionState = z.object({
-  signed: Signed.optional(),
-  /**
-   * The hash of a transfer whose command exited without reporting the outcome, so that the user might repeat it by
-   * mistake.
-   */
-  unreportedTransfer: z.string().optional()
-})
-
-export type SignedTransaction = z.infer<typeof Signed>
-export type SavedTransactionState = z.infer<typeof SavedTransactionState>
+export type SignedTransaction = NonNullable<SavedTransactionState['signed']>
+export type SavedTransactionState = Stored<'transaction'>
 
 export class LastTransaction {
   readonly #file: string | undefined
@@ -46,12 +20,12 @@ export class LastTransaction {
   /** Reads the file each time, because a client created before a settings change may have written it. */
   read(): SavedTransactionState {
     if (this.#unwritten !== undefined) return this.#unwritten
-    if (this.#file === undefined || !existsSync(this.#file)) return {}
-    return SavedTransactionState.safeParse(tryParseJson(readFileSync(this.#file, 'utf8'))).data ?? {}
+    if (this.#file === undefined) return {}
+    return readState<SavedTransactionState>(this.#file, 'wallet-transaction.json') ?? {}
   }
 
   write(saved: SavedTransactionState): void {
-    if (this.#file !== undefined) replaceFileSync(this.#file, `${JSON.stringify(saved, null, 2)}\n`)
+    if (this.#file !== undefined) writeState(this.#file, saved)
     this.#unwritten = this.#file === undefined ? saved : undefined
   }
 

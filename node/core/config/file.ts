@@ -9,7 +9,7 @@ import { parseSetting, settingOf } from './setting.ts'
 import type { Config, ConfigKey } from './table.ts'
 import { pastedJson } from '../text/pasted.ts'
 import { tryParseJson } from '../text/json.ts'
-import { goodCopyPath, readStateText, saveState } from '../disk/last-good.ts'
+import { goodCopyPath, readStateText, saveState } from '../state/last-good.ts'
 import { checkDisk } from '../disk/unwritable.ts'
 import { hasRootSettings, readRootSettings, saveRootSettings, withRootSettings } from './root-settings.ts'
 

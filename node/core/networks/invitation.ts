@@ -7,7 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import { checkPrivateNetworkName, type ClosedNetwork, NetworkError, NetworkErrorCode } from './networks.ts'
-import { SECRET_BYTES } from '../disk/secrets-file.ts'
+import { SECRET_BYTES } from '../state/secrets-file.ts'
 import { pastedToken } from '../text/pasted.ts'
 import { usesWebSocket } from '../text/websocket-address.ts'
 

@@ -11,9 +11,9 @@ import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, DEFAULT_NETWORK } fr
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
-import { damageOf, keptCopyPath, readStateText, saveState } from '../disk/last-good.ts'
-import { unconfirmedRecoveries } from '../disk/recoveries.ts'
-import { SECRET_BYTES, StoredNetworkSecrets } from '../disk/secrets-file.ts'
+import { damageOf, keptCopyPath, readStateText, saveState } from '../state/last-good.ts'
+import { unconfirmedRecoveries } from '../state/recoveries.ts'
+import { SECRET_BYTES, StoredNetworkSecrets } from '../state/secrets-file.ts'
 
 export interface ClosedNetwork {
   secret: Uint8Array

@@ -2,13 +2,14 @@
  * Decides when this machine accepts new jobs: within its scheduled hours, and not during a pause. A pause persists
  * across restarts. Running jobs are not handled here.
  */
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { NodeError, NodeErrorCode } from '../errors.ts'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { type HourRange, hoursAt, parseHours } from './hours.ts'
 import { momentText } from './moment.ts'
 import { syncToDiskSync } from '../disk/sync.ts'
+import { readState } from '../state/state-files.ts'
 
 /** Why the machine currently accepts no jobs. Without `untilAt`, that lasts until the owner resumes it. */
 export interface Closed {
@@ -35,7 +36,7 @@ export class OfferTimes {
   constructor(options: OfferTimesOptions) {
     this.#options = options
     this.#ranges = parseHours(options.hours) ?? []
-    this.#pause = readPause(options.file)
+    this.#pause = readState(options.file, 'pause.json')
   }
 
   /** The value of the `hours` setting. Empty means always. */
@@ -101,15 +102,5 @@ export class OfferTimes {
     return until === ''
       ? 'paused; resume with: swarm provider resume'
       : `paused until ${until}; resume now with: swarm provider resume`
-  }
-}
-
-/** An unreadable file counts as an indefinite pause, because the owner did request a pause. */
-function readPause(file: string): { untilAt?: number } | undefined {
-  try {
-    const { untilAt } = JSON.parse(readFileSync(file, 'utf8')) as { untilAt?: unknown }
-    return typeof untilAt === 'number' ? { untilAt } : {}
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : {}
   }
 }

@@ -1,6 +1,9 @@
 /** The LevelDB database of a node, and its sections. Keys are text, values are bytes. */
 import { type BatchOperation, Level } from 'level'
 import { within } from '../waiting.ts'
+import { addChecksum } from './checksums.ts'
+import { tryParseJson } from '../text/json.ts'
+import { damagedStore } from './errors.ts'
 
 type Resource = Parameters<Level['attachResource']>[0]
 
@@ -31,6 +34,7 @@ export class Database extends Level<string, Uint8Array> {
 
 /**
  * The database's sections (sublevels). Each key belongs to one. A section name must never be reused for something else.
+ * `checksums.ts` has one more.
  */
 export const SectionName = {
   /** sequence number → journal entry */
@@ -81,7 +85,16 @@ export function timeKey(at: number): string {
 
 /** Creates the database object, which still has to be opened. */
 export function createDatabase(location: string): Database {
-  return new Database(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
+  const db = new Database(location, { keyEncoding: 'utf8', valueEncoding: 'view' })
+  db.hooks.prewrite.add(addChecksum)
+  return db
+}
+
+/** Parses a value of the database. @throws StoreError damaged */
+export function storedJson<T>(bytes: Uint8Array): T {
+  const value = tryParseJson(Buffer.from(bytes).toString())
+  if (value === undefined) throw damagedStore(undefined, 'a record is not valid JSON')
+  return value as T
 }
 
 /** Options for a durable (fsynced) write to one section. */

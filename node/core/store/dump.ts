@@ -1,6 +1,7 @@
 /** Dumps the whole database as text, for backups: one `["KEY","BASE64"]` line per entry, across all sections. */
 import type { Database } from './database.ts'
 import type { Entry } from './slices.ts'
+import { CHECKSUM_PREFIX } from './checksums.ts'
 
 /** The last line. A dump without it is truncated. */
 export const DUMP_END = '"end"'
@@ -19,7 +20,9 @@ export async function* dumpDatabase(db: Database): AsyncGenerator<Buffer> {
     const entries = await iterator.nextv(SLICE_ENTRIES)
     if (entries.length === 0) break
     stall.refresh()
-    yield Buffer.from(`${entries.map(lineOf).join('\n')}\n`)
+    // A restore may rewrite paths, and computes the checksums again.
+    const lines = entries.filter(([key]) => !key.startsWith(CHECKSUM_PREFIX)).map(lineOf)
+    if (lines.length > 0) yield Buffer.from(`${lines.join('\n')}\n`)
   }
   yield Buffer.from(`${DUMP_END}\n`)
 }

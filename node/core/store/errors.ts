@@ -30,10 +30,10 @@ export function storeFolder(dataDir: string): string {
  * The message names only the database's directory, because the rest of the data directory holds the node's identity,
  * friends and bans.
  */
-export function damagedStore(dataDir: string, reason: string, cause?: unknown): StoreError {
+export function damagedStore(dataDir: string | undefined, reason: string, cause?: unknown): StoreError {
   return new StoreError(
     StoreErrorCode.damaged,
-    `the database in ${storeFolder(dataDir)} is damaged (${reason}). Restore that folder from a backup, or move it away: ` +
+    `the database in ${dataDir === undefined ? "the data directory's folder `store`" : storeFolder(dataDir)} is damaged (${reason}). Restore that folder from a backup, or move it away: ` +
       'the node then loses its running jobs, job history, receipts and list of data sets, and keeps its identity, settings, friends and bans. ' +
       'If it uses money, it keeps its wallet, but loses unclaimed earnings and counts its monthly limit from zero',
     { cause }

@@ -9,7 +9,7 @@ import { makeFolderSync } from '../disk/folder.ts'
 import { replaceFileSync } from '../disk/replace-file.ts'
 import { checkNotRestoring } from '../disk/restored.ts'
 import { StoreError, StoreErrorCode, storeFolder } from './errors.ts'
-import { isNodeFileName, MARKER_FILE, mayPrecedeStart } from './node-files.ts'
+import { isNodeFileName, MARKER_FILE, mayPrecedeStart } from '../state/node-files.ts'
 
 const MARKER_TEXT = 'Swarm manages this directory, and deletes files in it. Keep your own files elsewhere.\n'
 

@@ -1,5 +1,5 @@
-/** Everything that a node stores across restarts: one LevelDB database in the data folder, with named sections. */
-import { readdir, rm, writeFile } from 'node:fs/promises'
+/** The node's LevelDB database: the protocol's journal, and the records of jobs, receipts and datasets. */
+import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { compact, flush } from './compact.ts'
@@ -17,12 +17,15 @@ import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from '.
 import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
 import { type Fold, foldAll, latestSnapshot, replaceHistory, writeSnapshot } from './snapshot.ts'
+import { checkContent, checkFiles } from './damage.ts'
 
 /** The number of records between snapshots. 10,000 replay within a second (benchmark `recover_10k_ms`). */
 export const SNAPSHOT_EVERY = 10_000
 
 /** The batch size in which a replay applies records. */
 const RECORDS_PER_FOLD = 2_000
+
+const LAST_WRITE_KEY = `!${SectionName.meta}!closed`
 
 /** All options except `dir` are for tests. */
 export interface StoreOptions {
@@ -152,6 +155,8 @@ export class Store {
   async close(): Promise<void> {
     await this.journal.settled()
     await this.#snapshotting
+    // Damage to the last write looks like a power cut, so let that be one that does not matter.
+    await this.#db.del(LAST_WRITE_KEY).catch(() => {})
     await this.#db.close()
     await rm(this.#pidFile, { force: true })
   }
@@ -180,21 +185,13 @@ function openFailure(cause: unknown, dir: string): StoreError {
 }
 
 /**
- * Whether the file CURRENT is missing. LevelDB would then create an empty database and delete the files of the old one.
- */
-async function isCurrentMissing(location: string): Promise<boolean> {
-  const files = await readdir(location).catch((): string[] => [])
-  return !files.includes('CURRENT') && files.some((name) => /\.(log|ldb)$/.test(name))
-}
-
-/**
  * Opens or creates the store in `dir/store`. Throws `StoreError`: locked (with the process id), newer, damaged, access.
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { dir } = options
   const location = storeFolder(dir)
   const pidFile = join(dir, 'store.pid')
-  if (await isCurrentMissing(location)) throw damagedStore(dir, 'its CURRENT file is missing')
+  await checkFiles(dir)
   let db: Database
   try {
     // The database library would create the directory itself, but it hangs forever if that is impossible.
@@ -207,10 +204,11 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   try {
     await writeFile(pidFile, String(process.pid))
     await ensureVersion(db, dir, options.version, options.migrations)
+    await checkContent(db, dir)
   } catch (error) {
     await db.close()
     await rm(pidFile, { force: true })
-    throw error
+    throw codeOf(error).startsWith('LEVEL_') ? openFailure(error, dir) : error
   }
   return new Store(db, dir, pidFile, options.snapshotEvery ?? SNAPSHOT_EVERY)
 }

@@ -6,7 +6,7 @@ import { roundToOneDecimal, Series } from './series.ts'
 import { CPU_METER, type UsageSample, type UsageMeter, type UsageSeries, MAX_POINTS } from './view.ts'
 import * as z from 'zod'
 import { replaceFileSync } from '../disk/replace-file.ts'
-import { readJsonSync } from '../text/json.ts'
+import { readState } from '../state/state-files.ts'
 
 const SAMPLE_INTERVAL_MS = 10_000
 /**
@@ -121,7 +121,7 @@ const SavedSeriesSchema = z.record(
  * are dropped, because they would not advance.
  */
 export function readSeries(file: string, sinceAt: number, now: number): Map<string, UsageSeries> {
-  const saved = Object.entries(SavedSeriesSchema.safeParse(readJsonSync(file)).data ?? {}) as Array<
+  const saved = Object.entries(SavedSeriesSchema.safeParse(readState(file, 'usage.json')).data ?? {}) as Array<
     [string, UsageSeries]
   >
   return new Map(saved.filter(([, series]) => series.startAt <= now && endOf(series) >= sinceAt))

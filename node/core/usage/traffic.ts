@@ -5,8 +5,8 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { ClientRequest } from 'node:http'
 import type { Socket } from 'node:net'
-import { replaceFileSync } from '../disk/replace-file.ts'
-import { readJsonSync } from '../text/json.ts'
+import { readState, writeState } from '../state/state-files.ts'
+import type { Stored } from '../state/schemas.ts'
 
 /** Bytes from closed sockets, and from `countTraffic`. */
 let countedBytes = 0
@@ -115,7 +115,7 @@ export class MonthlyTraffic {
     if (limitBytes === 0) return
     const usedBytes = this.usedBytes
     try {
-      replaceFileSync(file, `${JSON.stringify({ month: this.#month, usedBytes })}\n`)
+      writeState(file, { month: this.#month, usedBytes })
     } catch {
       // Safe to ignore: a machine with a full disk is not offered anyway.
     }
@@ -128,6 +128,6 @@ function monthOf(at: number): string {
 }
 
 function readUsedBytes(file: string, month: string): number {
-  const saved = readJsonSync<{ month?: string; usedBytes?: number }>(file)
-  return saved?.month === month ? (saved.usedBytes ?? 0) : 0
+  const saved = readState<Stored<'traffic'>>(file, 'traffic.json')
+  return saved?.month === month ? saved.usedBytes : 0
 }

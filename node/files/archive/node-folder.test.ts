@@ -7,7 +7,7 @@ import { extract } from 'tar'
 import { openUpload } from '../../app/cli/copy/upload.ts'
 import { scan } from '../data/scan.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
-import { isNodeFileName } from '../../core/store/node-files.ts'
+import { isNodeFileName } from '../../core/state/node-files.ts'
 import { isNodeFolder, nodeFolderOf } from './node-folder.ts'
 import { selectEntries } from './select.ts'
 

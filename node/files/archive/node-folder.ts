@@ -5,7 +5,7 @@
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative, sep } from 'node:path'
 import { bytesOf, shownName } from './byte-names.ts'
-import { isNodeFileName, isPrivateToNode } from '../../core/store/node-files.ts'
+import { isNodeFileName, isPrivateToNode } from '../../core/state/node-files.ts'
 
 /** The private key of a node, in its data folder. */
 export const KEY_FILE = 'identity.key'

@@ -4,8 +4,8 @@
  */
 import { rmSync } from 'node:fs'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
-import { readJsonSync } from '../../core/text/json.ts'
 import { refused } from './errors.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 const MAX_LOGINS = 1000
 
@@ -43,7 +43,7 @@ export class BucketLogins {
 
   constructor(file: string) {
     this.#file = file
-    const stored = readJsonSync<{ logins?: Array<BucketLogin & Location> }>(file)
+    const stored = readState<{ logins: Array<BucketLogin & Location> }>(file, 'bucket-logins.json')
     this.#logins = stored?.logins ?? []
   }
 

@@ -17,7 +17,7 @@ import {
   decodeBlobManifest,
   encodeBlobManifest
 } from '../blob/manifest.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { DataError, DataErrorCode } from './errors.ts'
 import { hashFile, InPlaceSet, type PlacedFile } from './in-place.ts'
 import { type FileStamp, type FoundFile, sameStamp, scan, stampOf } from './scan.ts'
@@ -57,7 +57,7 @@ export class DataLibrary {
 
   async open(): Promise<void> {
     for await (const [key, bytes] of this.#section.iterator({ gte: 'name ', lt: 'name!' }))
-      this.#names.set(key.slice('name '.length), JSON.parse(Buffer.from(bytes).toString()) as NamedData)
+      this.#names.set(key.slice('name '.length), storedJson<NamedData>(bytes))
   }
 
   /**
@@ -244,7 +244,7 @@ export class DataLibrary {
   async cachedDigests({ file, stamp }: Omit<FoundFile, 'path'>, chunkBytes: number): Promise<Uint8Array | undefined> {
     const bytes = await this.#section.get(`file ${file}`)
     if (bytes === undefined) return undefined
-    const record = JSON.parse(Buffer.from(bytes).toString()) as HashedFile
+    const record = storedJson<HashedFile>(bytes)
     return sameStamp(record, stamp) && record.chunkBytes === chunkBytes
       ? new Uint8Array(Buffer.from(record.digests, 'base64'))
       : undefined

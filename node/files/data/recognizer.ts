@@ -6,7 +6,7 @@ import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { basename, join } from 'node:path'
 import { RecentMap } from '../../core/recent-map.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { bytesOf } from '../archive/byte-names.ts'
 import { CHUNK_BYTES } from '../blob/manifest.ts'
 import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from './disk-files.ts'
@@ -134,7 +134,7 @@ export class Recognizer {
 
   async #loadFingerprints(name: string): Promise<string[]> {
     const bytes = await this.#section.get(`prints ${name}`)
-    return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as string[])
+    return bytes === undefined ? [] : storedJson<string[]>(bytes)
   }
 
   async #addFingerprints(name: string, added: readonly string[]): Promise<void> {

@@ -3,7 +3,7 @@
  * also apply to results that are derived from the dataset.
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 
 export interface ResultPlace {
@@ -37,7 +37,7 @@ export class ResultPlaces {
     const found = new Map<string, ResultPlace>()
     for (const [index, location] of locations.entries()) {
       const bytes = values[index]
-      if (bytes !== undefined) found.set(location, JSON.parse(Buffer.from(bytes).toString()) as ResultPlace)
+      if (bytes !== undefined) found.set(location, storedJson<ResultPlace>(bytes))
     }
     return found
   }
@@ -46,7 +46,7 @@ export class ResultPlaces {
   async byWriter(): Promise<Map<JobId, string[]>> {
     const found = new Map<JobId, string[]>()
     for await (const [key, bytes] of this.#section.iterator({ gt: 'result ', lt: 'result!' })) {
-      const { writer } = JSON.parse(Buffer.from(bytes).toString()) as ResultPlace
+      const { writer } = storedJson<ResultPlace>(bytes)
       if (writer !== undefined) found.set(writer, [...(found.get(writer) ?? []), key.slice('result '.length)])
     }
     return found

@@ -7,7 +7,7 @@ import { copyFile, link, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob, Digest, JobId } from '../../../protocol/messages/messages.ts'
 import { DIGEST_PATTERN } from '../../../protocol/messages/shape.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
@@ -54,7 +54,7 @@ export class BlobStore {
     await makeFolder(this.dir, 0o700)
     for await (const [key, value] of this.#section.iterator()) {
       const [sha256 = '', owner = ''] = key.split(' ')
-      const ownership = JSON.parse(Buffer.from(value).toString()) as Ownership
+      const ownership = storedJson<Ownership>(value)
       const { size } = await stat(this.path(sha256)).catch(() => ({ size: -1 }))
       if (size === ownership.sizeBytes) this.#setOwner(sha256, owner, ownership)
       else await this.#section.del(key)

@@ -11,7 +11,7 @@ import type { DatasetUse, JobOrigin } from '../data/dataset-use.ts'
 import type { KeptResult } from '../data/kept-result.ts'
 import type { JobData } from '../data/own-sets.ts'
 import type { JobImage } from '../images/own-images.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
 import { LiveLog } from './live-log.ts'
 import { unmarkedSize } from './log-marks.ts'
@@ -188,8 +188,7 @@ export class JobFiles {
   }
 
   async open(): Promise<void> {
-    for await (const [job, bytes] of this.#section.iterator())
-      this.#records.set(job, JSON.parse(Buffer.from(bytes).toString()) as JobRecord)
+    for await (const [job, bytes] of this.#section.iterator()) this.#records.set(job, storedJson<JobRecord>(bytes))
   }
 
   /** Stores what the job's state machine does not know, before the job is submitted. */

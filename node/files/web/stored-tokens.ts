@@ -3,7 +3,7 @@
  * owner can read, because services resume after a restart. A token is sent only to its server, never to a provider.
  */
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
-import { readJsonSync } from '../../core/text/json.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 /** Matches tokens that are valid in an HTTP header. Cloud tokens can be several KiB long. */
 export const TOKEN_PATTERN: RegExp = /^[\x21-\x7e]{1,8192}$/
@@ -15,7 +15,7 @@ export class StoredTokens {
   /** @param file if omitted, tokens are kept only in memory */
   constructor(file?: string) {
     this.#file = file
-    const stored = file === undefined ? {} : readJsonSync<Record<string, string>>(file)
+    const stored = file === undefined ? {} : readState<Record<string, string>>(file, 'hub-tokens.json')
     this.#tokens = new Map(Object.entries(stored ?? {}).filter(([, token]) => TOKEN_PATTERN.test(token)))
   }
 

@@ -6,13 +6,13 @@ import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
-import { readLists, saveLists } from '../people/lists-file.ts'
 import { AttestationError } from './evidence/errors.ts'
 import { keyFingerprint, qualifyingData } from './evidence/quote.ts'
 import type { Evidence, Measurements } from './evidence/schema.ts'
 import { checkHardwareReport } from './evidence/snp.ts'
 import { verifyAttestation } from './judge.ts'
 import type { AttestationView, Enrolment, ListedImage, ListedMachine, Verdict } from './schema.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 const FILE = 'attestation.json'
 export const RENEW_MS = HOUR_MS
@@ -41,7 +41,7 @@ export interface AttestationOptions {
 
 /** @throws PeopleError damaged */
 export function readAttestationFile(dataDir: string): AttestationFile {
-  return readLists<AttestationFile>(join(dataDir, FILE), { images: [], machines: [], verdicts: [] })
+  return readState(join(dataDir, FILE)) ?? { images: [], machines: [], verdicts: [] }
 }
 
 export class Attestation {
@@ -166,7 +166,7 @@ export class Attestation {
   #setVerdicts(verdicts: Verdict[]): void {
     this.#stored = { ...this.#stored, verdicts }
     try {
-      saveLists(join(this.#options.dataDir, FILE), this.#stored)
+      writeState(join(this.#options.dataDir, FILE), this.#stored)
     } catch {
       // The disk is full, which the node reports. The change still applies in memory.
     }
@@ -186,7 +186,7 @@ export class Attestation {
 
   #save(changes: Partial<AttestationFile>): void {
     const stored = { ...this.#stored, ...changes }
-    saveLists(join(this.#options.dataDir, FILE), stored)
+    writeState(join(this.#options.dataDir, FILE), stored)
     this.#stored = stored
     this.#options.onChange()
   }

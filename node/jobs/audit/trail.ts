@@ -8,7 +8,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
 import type { Clock } from '../../core/clock.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import type { JobFiles } from '../../files/transfer/job-files.ts'
 import type { JournalPort } from '../../network/interpreter/interpreter.ts'
@@ -94,7 +94,7 @@ export class Trail {
 
   async get(job: JobId): Promise<TrailEntry | undefined> {
     const bytes = await this.#section.get(`job/${job}`)
-    return bytes && (JSON.parse(Buffer.from(bytes).toString()) as TrailEntry)
+    return bytes && storedJson<TrailEntry>(bytes)
   }
 
   async gaps(): Promise<TrailGap[]> {

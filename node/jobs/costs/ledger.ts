@@ -7,7 +7,7 @@
  */
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, storedJson } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import { type Cost, jobCost, sumCosts } from './job-cost.ts'
 import { parentNoteKey, parentOfAccounts } from '../parent.ts'
@@ -53,7 +53,7 @@ export class CostLedger {
 
   async open(): Promise<void> {
     for await (const [key, bytes] of this.#section.iterator({ gt: PREFIX, lt: `${PREFIX}~` }))
-      this.#accounts.set(key.slice(PREFIX.length), JSON.parse(Buffer.from(bytes).toString()) as Account)
+      this.#accounts.set(key.slice(PREFIX.length), storedJson<Account>(bytes))
   }
 
   async close(): Promise<void> {

@@ -2,11 +2,11 @@
  * The double-lease proofs that this node has verified. Each shows that a provider leased one unit to two jobs at once.
  * They are stored in a small file until they expire.
  */
-import { readFileSync } from 'node:fs'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type DoubleLease, readProof } from '../../../protocol/reputation/proof.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 export interface ProofsOptions {
   file: string
@@ -30,7 +30,8 @@ export class Proofs {
 
   constructor(options: ProofsOptions) {
     this.#options = options
-    for (const text of readProofFile(options.file)) this.#verifyAndAdd(Buffer.from(text, 'base64'))
+    for (const text of readState<string[]>(options.file, 'broken-promises.json') ?? [])
+      this.#verifyAndAdd(Buffer.from(text, 'base64'))
   }
 
   /** The unexpired proof against a provider, if any. */
@@ -71,14 +72,4 @@ export class Proofs {
 /** A proof in the form given to users and network maintainers. */
 export function toProofView({ bytes, ...doubleLease }: Proof): DoubleLease & { proof: string } {
   return { ...doubleLease, proof: Buffer.from(bytes).toString('base64') }
-}
-
-/** A missing or corrupt file counts as empty. Other nodes will send the proofs again. */
-function readProofFile(file: string): string[] {
-  try {
-    const texts: unknown = JSON.parse(readFileSync(file, 'utf8'))
-    return Array.isArray(texts) ? texts.filter((text) => typeof text === 'string') : []
-  } catch {
-    return []
-  }
 }

@@ -7,7 +7,7 @@
 import type { SeenRun } from '../../../protocol/market/speeds.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import type { JobView, ListedJob } from '../job.ts'
-import { type Section, timeKey } from '../../core/store/database.ts'
+import { type Section, timeKey, storedJson } from '../../core/store/database.ts'
 import { type Entry, entrySlices } from '../../core/store/slices.ts'
 import { type Parent, parentNoteKey, parentOfOrigin } from '../parent.ts'
 import { ParentIndex } from './parent-index.ts'
@@ -89,7 +89,7 @@ export class History {
   /** The parent workloads of jobs that are still in the protocol's state, in the order of `jobs`. */
   async notedParents(jobs: readonly JobId[]): Promise<Array<Parent | undefined>> {
     const notes = await this.#section.getMany(jobs.map(parentNoteKey))
-    return notes.map((bytes) => bytes && (JSON.parse(textOf(bytes)) as Parent))
+    return notes.map((bytes) => bytes && storedJson<Parent>(bytes))
   }
 
   async has(job: JobId): Promise<boolean> {
@@ -168,5 +168,5 @@ function textOf(bytes: Uint8Array): string {
 }
 
 function decode(bytes: Uint8Array): HistoryEntry {
-  return JSON.parse(textOf(bytes)) as HistoryEntry
+  return storedJson<HistoryEntry>(bytes)
 }

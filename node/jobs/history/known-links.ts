@@ -4,7 +4,7 @@ import { linkKey, type PastLinks } from '../../../protocol/market/links.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { RecentMap } from '../../core/recent-map.ts'
-import { readJsonSync } from '../../core/text/json.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 const MAX_LINKS = 4096
 const TTL_MS = 7 * 24 * 3_600_000
@@ -25,7 +25,7 @@ export class KnownLinks {
 
   constructor(file: string) {
     this.#file = file
-    for (const [key, entry] of SavedLinksSchema.parse(readJsonSync(file))) this.#links.set(key, entry)
+    for (const [key, entry] of SavedLinksSchema.parse(readState(file, 'links.json'))) this.#links.set(key, entry)
   }
 
   all(nowAt: number): PastLinks {

@@ -7,7 +7,7 @@
  */
 import type { Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { RequestedJob } from '../../../protocol/provider/redact.ts'
-import { type Section, SYNCED } from '../../core/store/database.ts'
+import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 
 const LIST_FIELDS = ['leases', 'data', 'kept', 'requirements', 'locks', 'environmentDirs', 'overlaps'] as const
@@ -104,7 +104,7 @@ export class Claims {
 
   async #read<T>(key: string): Promise<T | undefined> {
     const bytes = await this.#section.get(key)
-    return bytes && (JSON.parse(Buffer.from(bytes).toString()) as T)
+    return bytes && storedJson<T>(bytes)
   }
 
   async #entriesUnder(prefix: string): Promise<Array<[rest: string, value: string]>> {

@@ -3,7 +3,7 @@
  * downloads also happen for programs that never start, and uploads happen after a lease ends. Paths and queries are
  * never stored.
  */
-import { type Section, timeKey } from '../../core/store/database.ts'
+import { type Section, timeKey, storedJson } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import { Queue } from '../../core/queues.ts'
 import type { HostUser } from '../../files/web/host-policy.ts'
@@ -78,7 +78,7 @@ function addRow(rows: ContactedHost[], row: ContactedHost): ContactedHost[] {
 }
 
 function rowsIn(bytes: Uint8Array | undefined): ContactedHost[] {
-  return bytes === undefined ? [] : (JSON.parse(Buffer.from(bytes).toString()) as ContactedHost[])
+  return bytes === undefined ? [] : storedJson<ContactedHost[]>(bytes)
 }
 
 /** The prefix avoids collisions with hosted jobs, whose keys in the same section start with digits. */

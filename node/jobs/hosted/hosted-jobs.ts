@@ -6,7 +6,7 @@ import type * as z from 'zod'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { RequestedJob } from '../../../protocol/provider/redact.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { type Section, timeKey } from '../../core/store/database.ts'
+import { type Section, timeKey, storedJson } from '../../core/store/database.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import type { UsedResources } from '../../lease/work/parts/usage.ts'
 import { Queue } from '../../core/queues.ts'
@@ -71,7 +71,7 @@ export class HostedJobs {
     await this.#writeQueue.idle()
     for await (const slice of entrySlices(section, JOBS_PER_SLICE, {}))
       for (const [key, bytes] of slice.filter(([each]) => jobs.some(({ job }) => each.includes(`/${job}/`)))) {
-        const hosted = JSON.parse(Buffer.from(bytes).toString()) as HostedJob
+        const hosted = storedJson<HostedJob>(bytes)
         if (jobs.some(({ job, requester }) => hosted.job === job && hosted.requester === requester))
           await section.put(key, Buffer.from(JSON.stringify({ ...hosted, name: '' })))
       }
@@ -83,7 +83,7 @@ export class HostedJobs {
     const range = { gte: timeKey(fromAt), lt: timeKey(toAt) }
     const found: HostedJob[] = []
     for await (const slice of entrySlices(this.#options.section, JOBS_PER_SLICE, range))
-      found.push(...slice.map(([, bytes]) => JSON.parse(Buffer.from(bytes).toString()) as HostedJob))
+      found.push(...slice.map(([, bytes]) => storedJson<HostedJob>(bytes)))
     return found
   }
 

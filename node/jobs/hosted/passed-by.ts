@@ -4,7 +4,7 @@ import { DAY_MS } from '../../core/text/duration.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { JobId, JobOffer, Message, PeerId, Refusal, Signed } from '../../../protocol/messages/messages.ts'
 import { isWelcome, needsProblem } from '../../../protocol/provider/bidding/offer.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, storedJson } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import type { MissedSchema } from './schema.ts'
 import { priceMismatch } from '../../../protocol/fit/price.ts'
@@ -100,9 +100,7 @@ function dayKey(at: number, currency: string = ''): string {
 }
 
 function readDay(bytes: Uint8Array | undefined): Counts {
-  return bytes === undefined
-    ? ZERO_COUNTS
-    : { ...ZERO_COUNTS, ...(JSON.parse(Buffer.from(bytes).toString()) as Partial<Counts>) }
+  return bytes === undefined ? ZERO_COUNTS : { ...ZERO_COUNTS, ...storedJson<Partial<Counts>>(bytes) }
 }
 
 function sumOf(one: Counts, other: Counts): Counts {

@@ -2,17 +2,15 @@
  * The last contact time and report of each machine. Stored in a file, so that offline machines stay listed after a
  * restart.
  */
-import { readFileSync } from 'node:fs'
-import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/queues.ts'
 import { type KnownMachine, KnownMachineSchema, type Report } from '../machine-schema.ts'
+import { readState } from '../../core/state/state-files.ts'
+import type { Stored } from '../../core/state/schemas.ts'
 
 /** Beyond this, the machine with the oldest contact is forgotten. */
 const MAX_MACHINES = 2000
-
-const FileSchema = z.object({ network: z.string(), machines: z.record(z.string(), z.unknown()) })
 
 export class KnownMachines {
   readonly #file: string
@@ -25,14 +23,10 @@ export class KnownMachines {
   constructor(file: string, network: string) {
     this.#file = file
     this.#network = network
-    try {
-      const saved = FileSchema.parse(JSON.parse(readFileSync(file, 'utf8')))
-      for (const [peer, value] of Object.entries(saved.network === network ? saved.machines : {})) {
-        const { data } = KnownMachineSchema.safeParse(value)
-        if (data !== undefined) this.#machines.set(peer, data)
-      }
-    } catch {
-      // A missing or corrupt file is rebuilt as machines respond.
+    const saved = readState<Stored<'machines'>>(file, 'machines.json')
+    for (const [peer, value] of Object.entries(saved?.network === network ? saved.machines : {})) {
+      const { data } = KnownMachineSchema.safeParse(value)
+      if (data !== undefined) this.#machines.set(peer, data)
     }
   }
 

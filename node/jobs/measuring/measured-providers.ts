@@ -2,7 +2,6 @@
  * Cached benchmark results of providers' units. A provider is benchmarked before this node's first job there. Providers
  * whose GPUs are too slow for their model are tried last.
  */
-import { readFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
 import { DAY_MS } from '../../core/text/duration.ts'
 import { judgeSpeed, type SpeedVerdict } from '../../../protocol/market/measured.ts'
@@ -11,6 +10,7 @@ import type { GpuBenchmark } from '../../../protocol/payment/policy.ts'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { measure, WrongProductError } from './measure.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 /** A provider's benchmark result. */
 export interface MeasuredProvider {
@@ -75,7 +75,7 @@ export class MeasuredProviders {
 
   constructor(options: MeasuredProvidersOptions) {
     this.#options = options
-    this.#results = readResults(options.file)
+    this.#results = new Map(readState<Array<[PeerId, MeasuredProvider]>>(options.file, 'measured-providers.json'))
   }
 
   /** The provider's unexpired result. With `units`, only if it is for those units. */
@@ -209,12 +209,4 @@ function unitIdsKey(units: readonly UnitOffer[]): string {
     .map(({ unit }) => unit)
     .sort()
     .join()
-}
-
-function readResults(file: string): Map<PeerId, MeasuredProvider> {
-  try {
-    return new Map(JSON.parse(readFileSync(file, 'utf8')) as Array<[PeerId, MeasuredProvider]>)
-  } catch {
-    return new Map()
-  }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { confirmRecoveries, noteRecovery } from '../../core/disk/recoveries.ts'
+import { confirmRecoveries, noteRecovery } from '../../core/state/recoveries.ts'
 import { createVerify } from '../../network/p2p/identity.ts'
 import { Gangs } from '../../network/relay/gangs.ts'
 import type { JobSubmission } from '../job.ts'

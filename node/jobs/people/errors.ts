@@ -7,7 +7,6 @@ export const PeopleErrorCode = {
   badRule: 'ERR_ONLY',
   tooMany: 'ERR_PERSON_TOO_MANY',
   unsaved: 'ERR_PEOPLE_UNSAVED',
-  damaged: 'ERR_PEOPLE_DAMAGED',
   taken: 'ERR_PROJECT_TAKEN'
 } as const
 export type PeopleErrorCode = (typeof PeopleErrorCode)[keyof typeof PeopleErrorCode]

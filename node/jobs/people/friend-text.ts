@@ -8,7 +8,7 @@ import { fromString } from 'uint8arrays/from-string'
 import { toString } from 'uint8arrays/to-string'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
-import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
+import { SECRET_BYTES } from '../../core/state/secrets-file.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { pastedToken } from '../../core/text/pasted.ts'
 

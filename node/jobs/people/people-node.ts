@@ -8,7 +8,7 @@ import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contac
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
-import { isOwnerOnly } from '../../core/disk/recoveries.ts'
+import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import { nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'

@@ -10,9 +10,9 @@ import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
-import { readLists, saveLists } from './lists-file.ts'
 import type { Party } from './parties.ts'
 import type { BanViewSchema, FriendSchema, MachineSchema, OpenInvitationSchema, PeopleSchema } from './schema.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 /** A machine of a friend. */
 export type Machine = z.infer<typeof MachineSchema>
@@ -68,7 +68,7 @@ export class People {
   /** @throws PeopleError damaged */
   constructor(options: PeopleOptions) {
     this.#options = options
-    this.#stored = readLists(options.file, { friends: [], bans: [], invitations: [] })
+    this.#stored = readState(options.file, 'people.json') ?? { friends: [], bans: [], invitations: [] }
   }
 
   get view(): PeopleView {
@@ -318,7 +318,7 @@ export class People {
   #save(stored: PeopleFile): void {
     const { file, onChange } = this.#options
     try {
-      saveLists(file, stored)
+      writeState(file, stored)
     } catch (cause) {
       const message = `nothing was changed, because ${file} cannot be written (${(cause as Error).message}); free some space there, then repeat the command`
       throw new PeopleError(PeopleErrorCode.unsaved, message, { cause })

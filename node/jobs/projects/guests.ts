@@ -3,8 +3,8 @@
  * project key, and the GPU time that they have used. It is persisted, so that a restart does not reset the limits.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Grant } from './grant.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 /**
  * How long a guest stays authorized. Nodes present their pass (a signature by the project key) again every few minutes,
@@ -41,7 +41,7 @@ export class Guests {
 
   constructor(options: GuestsOptions) {
     this.#options = options
-    this.#projects = readLists<{ projects: Project[] }>(options.file, { projects: [] }).projects
+    this.#projects = readState<{ projects: Project[] }>(options.file, 'guests.json')?.projects ?? []
   }
 
   /** Nodes whose jobs may run here. */
@@ -138,6 +138,6 @@ export class Guests {
       (each) => each !== existing && each.endsAt + GUEST_TTL_MS > this.#options.now()
     )
     this.#projects = [...others, project].slice(-MAX_PROJECTS)
-    saveLists(this.#options.file, { projects: this.#projects })
+    writeState(this.#options.file, { projects: this.#projects })
   }
 }

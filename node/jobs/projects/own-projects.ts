@@ -5,8 +5,8 @@
 import type * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
-import { readLists, saveLists } from '../people/lists-file.ts'
 import type { ProjectSchema } from './schema.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 export type OwnProject = z.infer<typeof ProjectSchema>
 
@@ -18,7 +18,7 @@ export class OwnProjects {
   constructor(file: string, now: () => number) {
     this.#file = file
     this.#now = now
-    this.#projects = readLists<{ projects: OwnProject[] }>(file, { projects: [] }).projects
+    this.#projects = readState<{ projects: OwnProject[] }>(file, 'projects.json')?.projects ?? []
   }
 
   /** The projects whose keys are valid. */
@@ -69,7 +69,7 @@ export class OwnProjects {
 
   #save(projects: OwnProject[]): void {
     const unexpired = projects.filter(({ endsAt }) => endsAt > this.#now())
-    saveLists(this.#file, { projects: unexpired })
+    writeState(this.#file, { projects: unexpired })
     this.#projects = unexpired
   }
 }

@@ -9,7 +9,7 @@ import type { Message, ReceiptSignature, Signed, UsageReceipt } from '../../../p
 import type { PeerState } from '../../../protocol/peer.ts'
 import { receiptId } from '../../../protocol/reputation/receipts.ts'
 import type { ReceiptQuery, ReceiptVerdict, ReceiptView } from '../job.ts'
-import type { Section } from '../../core/store/database.ts'
+import { type Section, storedJson } from '../../core/store/database.ts'
 import type { Journal } from '../../core/store/journal.ts'
 import { entrySlices } from '../../core/store/slices.ts'
 import { RECEIPTS_PER_SLICE, ReceiptTimeIndex, timeKey } from './times.ts'
@@ -171,7 +171,7 @@ export class Receipts {
 }
 
 function parse(value: Uint8Array | undefined): StoredReceipt | undefined {
-  return value && (JSON.parse(Buffer.from(value).toString()) as StoredReceipt)
+  return value && storedJson<StoredReceipt>(value)
 }
 
 function* receiptsIn({ requester, provider }: PeerState, job: string | undefined): Generator<KnownReceipt> {

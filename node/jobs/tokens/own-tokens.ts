@@ -8,10 +8,10 @@ import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { KEY_BYTES } from '../people/friend-text.ts'
-import { readLists, saveLists } from '../people/lists-file.ts'
 import type { Machine } from '../people/people.ts'
 import { idOf } from './token.ts'
 import type { TokenMachineSchema, TokenSchema } from './schema.ts'
+import { writeState, readState } from '../../core/state/state-files.ts'
 
 /** Limited because the entire file is rewritten on each change. */
 const MAX_TOKENS = 1000
@@ -51,7 +51,7 @@ export class OwnTokens {
   constructor(file: string, onChange: () => void) {
     this.#file = file
     this.#onChange = onChange
-    const { tokens, attestedTokens = [], revoked = [] } = readLists<Stored>(file, { tokens: [] })
+    const { tokens, attestedTokens = [], revoked = [] } = readState<Stored>(file, 'tokens.json') ?? { tokens: [] }
     this.#tokens = [...tokens, ...attestedTokens]
     this.#revoked = revoked
   }
@@ -132,7 +132,7 @@ export class OwnTokens {
 
   #save(tokens: StoredToken[], revoked: PeerId[] = this.#revoked): void {
     const { plain = [], attested } = Object.groupBy(tokens, (token) => (token.attested ? 'attested' : 'plain'))
-    saveLists(this.#file, { tokens: plain, ...(attested && { attestedTokens: attested }), revoked } satisfies Stored)
+    writeState(this.#file, { tokens: plain, ...(attested && { attestedTokens: attested }), revoked } satisfies Stored)
     this.#tokens = tokens
     this.#revoked = revoked
     this.#onChange()

@@ -14,8 +14,7 @@ import {
 import { endKey, gangOf } from '../../../protocol/requester/job.ts'
 import { outgoingChannels, paidMicro } from '../../../protocol/requester/payment/accounts.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
-import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
-import { readLists } from '../people/lists-file.ts'
+import { readState } from '../../core/state/state-files.ts'
 
 /** A provider has one record per currency, so that work paid in test tokens earns no trust for real money. */
 export interface ProviderRecord extends TrustRecord {
@@ -34,30 +33,8 @@ export interface TrustHistory {
 /** A stop counts as a good end, because services, notebooks and map workers normally end that way. */
 const GOOD_ENDS: readonly EndCause[] = [EndCause.succeeded, EndCause.stopped, EndCause.termOver]
 
-/** @throws PeopleError damaged, since an empty history would forgive every violation */
 export function readHistory(file: string): TrustHistory {
-  const history = readLists<TrustHistory>(file, { providers: [], leases: [] })
-  if (history.providers.every(isIntact)) return history
-  throw new PeopleError(
-    PeopleErrorCode.damaged,
-    `${file} is damaged: restore it from a backup, or delete it to treat all providers as new`
-  )
-}
-
-function isIntact(record: Partial<ProviderRecord> | null): boolean {
-  const {
-    peer,
-    currency,
-    name,
-    goodMicro,
-    clearedMicro,
-    cutShortMicro,
-    atRiskSince = 0,
-    overrideMicro = 0,
-    violation
-  } = record ?? {}
-  const numbers = [goodMicro, clearedMicro, cutShortMicro, atRiskSince, overrideMicro, violation ? violation.at : 0]
-  return numbers.every(Number.isSafeInteger) && [peer, currency, name].every((text) => typeof text === 'string')
+  return readState(file, 'trust.json') ?? { providers: [], leases: [] }
 }
 
 /** Returns a provider's record, adding an empty one if there is none. */

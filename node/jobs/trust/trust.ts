@@ -13,9 +13,9 @@ import { paidMicro } from '../../../protocol/requester/payment/accounts.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
-import { saveLists } from '../people/lists-file.ts'
 import { type ProviderRecord, readHistory, ensureProviderRecord, type TrustHistory, updateHistory } from './history.ts'
 import type { TrustChange, TrustView } from './schema.ts'
+import { writeState } from '../../core/state/state-files.ts'
 
 export interface TrustOptions {
   file: string
@@ -197,7 +197,7 @@ export class Trust {
 
   #save(history: TrustHistory): void {
     const text = JSON.stringify(history)
-    if (text !== this.#savedJson) saveLists(this.#options.file, history)
+    if (text !== this.#savedJson) writeState(this.#options.file, history)
     this.#history = history
     this.#savedJson = text
   }

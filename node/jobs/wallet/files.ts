@@ -9,8 +9,8 @@ import { CHAIN_NAMES } from '../../core/chain/chains.ts'
 import { addressOf } from '../../core/chain/index.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { all, Count } from '../../core/schema.ts'
-import { tryParseJson } from '../../core/text/json.ts'
 import { WALLET_SETUP_COMMAND, WalletError } from './errors.ts'
+import { parseState } from '../../core/state/parse.ts'
 
 const Address = z.string().regex(/^0x[0-9a-f]{40}$/)
 
@@ -67,7 +67,7 @@ export type SavedWallet = z.infer<typeof Saved>
 export function readWalletFile(dataDir: string): SavedWallet | undefined {
   const file = join(dataDir, 'wallet.json')
   if (!existsSync(file)) return undefined
-  const { data } = Saved.safeParse(tryParseJson(readFileSync(file, 'utf8')))
+  const data = parseState<SavedWallet>(readFileSync(file), Saved)
   if (data !== undefined) return data
   const nextStep = `copy it from a backup and restart the node, or move it away and run \`${WALLET_SETUP_COMMAND}\`, which keeps the key`
   throw new WalletError('ERR_WALLET_DAMAGED', `${file} is damaged: ${nextStep}`)

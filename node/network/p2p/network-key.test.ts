@@ -1,5 +1,5 @@
 import test from 'ava'
-import { SECRET_BYTES } from '../../core/disk/secrets-file.ts'
+import { SECRET_BYTES } from '../../core/state/secrets-file.ts'
 import { localTagOf, rendezvousKeyOf, prologueOf } from './network-key.ts'
 
 const secret = new Uint8Array(SECRET_BYTES).fill(7)

@@ -1,7 +1,7 @@
 /** `swarm backup` and `swarm restore`. */
 import { resolve } from 'node:path'
 import { loadConfig } from '../../../core/config/index.ts'
-import { CONFIRM_COMMAND } from '../../../core/disk/recoveries.ts'
+import { CONFIRM_COMMAND } from '../../../core/state/recoveries.ts'
 import { checkBackup, writeBackup } from '../../backup/backup.ts'
 import type { OnProgress } from '../../backup/format.ts'
 import { checkRestore, restoreBackup } from '../../backup/restore.ts'

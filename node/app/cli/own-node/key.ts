@@ -8,7 +8,7 @@ import type { Invocation } from '../../command/command.ts'
 import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { internalError } from '../../command/errors.ts'
 import { printJson } from '../../terminal/output.ts'
-import { damageOf, updateLastGoodCopy, recoverAll } from '../../../core/disk/last-good.ts'
+import { damageOf, updateLastGoodCopy, recoverAll } from '../../../core/state/last-good.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { forgetOwnerName, excludeConfinedNode } from '../../setup/confinement.ts'
 

@@ -4,8 +4,13 @@
  */
 import { join } from 'node:path'
 import { DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
-import { recoverAll } from '../../../core/disk/last-good.ts'
-import { CONFIRM_COMMAND, confirmRecoveries, unconfirmedRecoveries } from '../../../core/disk/recoveries.ts'
+import { recoverAll } from '../../../core/state/last-good.ts'
+import {
+  CONFIRM_COMMAND,
+  confirmRecoveries,
+  unconfirmedRecoveries,
+  describeRecoveries
+} from '../../../core/state/recoveries.ts'
 import { checkNotRestoring, isUnconfirmedRestore } from '../../../core/disk/restored.ts'
 import { readAttestationFile } from '../../../jobs/attestation/attestation.ts'
 import { People } from '../../../jobs/people/people.ts'
@@ -41,6 +46,7 @@ export async function confirmPeople(invocation: Invocation<{ yes?: true }>): Pro
   const { friends, bans } = isRunning ? await responseJson(apiClient(socket).people.$get()) : loadPeople().view
   const isPending = restored || recovered !== undefined
   if (isPending && !output.json) {
+    for (const text of describeRecoveries(dataDir, recovered ?? {})) output.err.line(plain(text))
     output.out.line(`friends: ${names(friends)}\nbanned: ${names(bans)}`)
     if (restored) output.out.line(`own machines: ${plain(loadPeople().own.join(', ')) || 'none'}`)
     const { images, machines } = readAttestationFile(dataDir)

@@ -3,12 +3,13 @@
  * only the allowlisted phrases that occur in them.
  */
 import { constants } from 'node:os'
+import { STATE } from '../../../core/state/node-files.ts'
 
 const PHRASES = [
   ...['read-only', 'is full', 'no space', 'MiB free', 'not writable', 'permission denied', 'not permitted'],
   ...['damaged', 'no good copy', 'last good copy', 'serves only you', 'secret of the network', 'newer Swarm'],
-  ...['identity.key', 'config.json', 'networks.json', 'people.json', 'guests.json', 'projects.json'],
-  ...['tokens.json', 'owner.json', 'join token', 'revoked', 'expired'],
+  ...STATE.map(({ name }) => name).filter((name) => /^[\w-]+\.(json|key)$/.test(name)),
+  ...['join token', 'revoked', 'expired'],
   ...['database', 'journal', 'is not accepted', 'no such setting', 'one JSON object', 'not a directory'],
   ...['not running', 'not responding', 'was killed', 'in use', 'paused', 'draining', 'disabled', 'scheduled hours'],
   ...['timed out', 'no response', 'refused', 'unreachable', 'is missing', 'not installed', 'not root', 'out of memory'],

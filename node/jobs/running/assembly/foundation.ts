@@ -6,7 +6,7 @@ import { setOwnerReserveMib } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
 import { checkNetworkNotLost, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
-import { membershipIn } from '../../../core/config/membership.ts'
+import { membershipIn, membershipFile } from '../../../core/config/membership.ts'
 import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
 import type { NodeOverrides } from './overrides.ts'
@@ -17,11 +17,12 @@ import { NO_METRICS } from '../../../core/events/metrics.ts'
 import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
-import { updateLastGoodCopy, recoverAll, takeMissingFileWarnings } from '../../../core/disk/last-good.ts'
+import { updateLastGoodCopy, recoverAll, takeMissingFileWarnings } from '../../../core/state/last-good.ts'
 import { checkNotRestoring } from '../../../core/disk/restored.ts'
 import { checkDisk } from '../../../core/disk/unwritable.ts'
 import { checkUnclaimed, claim, isOnNetworkFileSystem } from '../../../core/disk/shared-folder.ts'
 import { takeOwnership } from '../../../core/store/ownership.ts'
+import { resetDamagedFiles, readState } from '../../../core/state/state-files.ts'
 
 /** @param cleanup collects the teardown of each part */
 export async function openFoundation(
@@ -41,6 +42,7 @@ export async function openFoundation(
   cleanup.defer(async () => await store.close())
   if (await isOnNetworkFileSystem(inputConfig.dataDir)) cleanup.defer(await claim(inputConfig.dataDir))
   recoverAll(inputConfig.dataDir)
+  warnings.push(...resetDamagedFiles(inputConfig.dataDir))
   const keyFile = join(inputConfig.dataDir, 'identity.key')
   const identity = loadOrCreateIdentity(keyFile)
   updateLastGoodCopy(keyFile)
@@ -49,6 +51,8 @@ export async function openFoundation(
   const { peer: self, sign } = identity
   /** The project key that this node uses, if any. */
   const projectKey = inputConfig.projectKey === undefined ? undefined : readProjectKey(inputConfig.projectKey)
+  // Throws if it is damaged. Without it, the node would serve another network, without its owner's bans.
+  readState(membershipFile(inputConfig.dataDir))
   /** Set if this node is a provider that joined with a token. */
   const membership = membershipIn(inputConfig)
   /** The secret and addresses of the configured network, if it is private. */

@@ -14,8 +14,8 @@ import { defaultGateway, type PortMapping, type Protocol, type Router } from './
 import { findUpnp } from './upnp.ts'
 import { Queue } from '../../../core/queues.ts'
 import { within } from '../../../core/waiting.ts'
-import { readJson } from '../../../core/text/json.ts'
 import type { PortMappingSchema } from '../../schema.ts'
+import { readState } from '../../../core/state/state-files.ts'
 
 const LIFETIME_SECONDS = 1200
 const RENEW_MS = 600_000
@@ -184,13 +184,8 @@ export class PortMapper {
 
   /** Deletes the mappings that a crashed run left behind. */
   async #unmapLeftovers(router: Router): Promise<void> {
-    const leftovers = await readJson<PortMapping[]>(this.#options.file)
-    for (const mapping of Array.isArray(leftovers) ? leftovers : [])
-      if (
-        Number.isInteger(mapping.port) &&
-        Number.isInteger(mapping.externalPort) &&
-        !this.#mappings.has(keyOf(mapping))
-      )
+    for (const mapping of readState<PortMapping[]>(this.#options.file, 'forwarded-ports.json') ?? [])
+      if (!this.#mappings.has(keyOf(mapping)))
         await router.remove(mapping, this.#timeoutSignal(REQUEST_MS)).catch(() => {})
   }
 

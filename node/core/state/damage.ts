@@ -1,8 +1,8 @@
 /** Detects corrupt state files, and distinguishes them from settings with a user's typo. */
 import { createPrivateKey, createPublicKey } from 'node:crypto'
 import { StoredNetworkSecrets } from './secrets-file.ts'
-import { tryParseJsonObject, tryParseJson } from '../text/json.ts'
-import { decodeText } from './text-file.ts'
+import { tryParseJson } from '../text/json.ts'
+import { parseState } from './parse.ts'
 
 /** Returns whether a file's content is corrupt. `copy` is its last good copy, if there is one. */
 export type DamageTest = (bytes: Buffer, copy?: Buffer) => boolean
@@ -26,21 +26,10 @@ export function isJson(bytes: Buffer): boolean {
   return tryParseJson(new TextDecoder().decode(bytes)) !== undefined
 }
 
-/** Returns a test that fails a JSON object unless all these fields are arrays. */
-export function lacksLists(...names: string[]): DamageTest {
-  return (bytes) => {
-    const fields = tryParseJsonObject(new TextDecoder().decode(bytes))
-    return names.some((name) => !Array.isArray(fields?.[name]))
-  }
-}
-
 /** Counts the network secrets in networks.json. Returns undefined if it cannot be parsed. */
 function countSecrets(bytes: Buffer): number | undefined {
-  try {
-    return Object.keys(StoredNetworkSecrets.parse(JSON.parse(decodeText(bytes, '')))).length
-  } catch {
-    return undefined
-  }
+  const secrets = parseState<StoredNetworkSecrets>(bytes, StoredNetworkSecrets)
+  return secrets && Object.keys(secrets).length
 }
 
 /**

@@ -150,7 +150,11 @@ test('a file that cannot be read keeps its copy in place, and one that was delet
 for (const [name, old, next] of [
   ['identity.key', newKey(), newKey()],
   ['config.json', '{"region":"eu"}', '{}'],
-  ['people.json', '{"friends":[],"bans":[],"invitations":[]}', '{"friends":[],"bans":[1],"invitations":[]}']
+  [
+    'people.json',
+    '{"friends":[],"bans":[],"invitations":[]}',
+    '{"friends":[],"bans":[{"name":"eve","peers":[]}],"invitations":[]}'
+  ]
 ] as const)
   test(`the copy of a missing ${name} outlives the new file, and one start tells where it is`, (t) => {
     const { dir } = dataFolder(t)
@@ -229,7 +233,7 @@ test('the error for deleted secrets names their copy, before and after a start h
 test('missing bans come back and wait for the owner, who resets them by deleting the file again', (t) => {
   const { dir } = dataFolder(t)
   const file = join(dir, 'people.json')
-  const lists = '{"friends":[],"bans":[{"name":"eve"}],"invitations":[]}'
+  const lists = '{"friends":[],"bans":[{"name":"eve","peers":[]}],"invitations":[]}'
   saveState(file, lists)
   rmSync(file)
   recoverAll(dir)

@@ -1,5 +1,5 @@
 /**
- * Corruption recovery for a node's critical state files: its identity, settings, networks and access lists. Each has a
+ * Corruption recovery for the files that `node-files.ts` marks with `restore`, such as the node's identity. Each has a
  * copy in `last-good/`, which replaces it if it is corrupt. The copy is written together with the file, so it includes
  * every acknowledged change.
  * A missing file may have been deleted on purpose or lost by the disk, so its copy is archived and the owner is warned.
@@ -7,12 +7,14 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { tryParseJsonObject } from '../text/json.ts'
-import { type DamageTest, isDamagedKey, isDamagedSecrets, isDamagedSettings, isJson, lacksLists } from './damage.ts'
-import { makeFolderSync } from './folder.ts'
+import { type DamageTest, isJson } from './damage.ts'
+import { makeFolderSync } from '../disk/folder.ts'
 import { noteRecovery, unconfirmedRecoveries } from './recoveries.ts'
-import { replaceFileSync } from './replace-file.ts'
-import { syncToDiskSync } from './sync.ts'
-import { decodeText, readTextFile } from './text-file.ts'
+import { replaceFileSync } from '../disk/replace-file.ts'
+import { syncToDiskSync } from '../disk/sync.ts'
+import { decodeText, readTextFile } from '../disk/text-file.ts'
+import { RESTORED_FILES, rowOf } from './node-files.ts'
+import { parseState } from './parse.ts'
 
 const KEY_FILE = 'identity.key'
 const SETTINGS_FILE = 'config.json'
@@ -21,15 +23,12 @@ const COPIES_FOLDER = 'last-good'
 /** The suffix of an empty marker file beside an archived copy. It is removed once a start has warned the owner. */
 const UNREPORTED_SUFFIX = '.unreported'
 
-const DAMAGE_TESTS: ReadonlyMap<string, DamageTest> = new Map([
-  [KEY_FILE, isDamagedKey],
-  [SETTINGS_FILE, isDamagedSettings],
-  ['networks.json', isDamagedSecrets],
-  [PEOPLE_FILE, lacksLists('friends', 'bans', 'invitations')],
-  ['tokens.json', lacksLists('tokens')],
-  ['guests.json', lacksLists('projects')],
-  ['projects.json', lacksLists('projects')]
-])
+/** Undefined for a file without a last good copy. */
+function damageTestOf(file: string): DamageTest | undefined {
+  const { onDamage, isDamaged, schema } = rowOf(basename(file)) ?? {}
+  if (onDamage !== 'restore') return undefined
+  return schema === undefined ? isDamaged : (bytes) => parseState(bytes, schema()) === undefined
+}
 
 export interface Damage {
   file: string
@@ -44,7 +43,7 @@ function copyPathOf(file: string): string {
 }
 
 /** Returns undefined on any read error. The code that needs the file reports the error itself. */
-function bytesOf(file: string): Buffer | undefined {
+export function bytesOf(file: string): Buffer | undefined {
   try {
     return readFileSync(file)
   } catch {
@@ -55,7 +54,7 @@ function bytesOf(file: string): Buffer | undefined {
 function isGood(file: string, bytes: Buffer): boolean {
   const name = basename(file)
   // Settings with a typo are neither damaged nor good.
-  return name === SETTINGS_FILE ? isJson(bytes) && bytes.includes('{') : DAMAGE_TESTS.get(name)?.(bytes) === false
+  return name === SETTINGS_FILE ? isJson(bytes) && bytes.includes('{') : damageTestOf(file)?.(bytes) === false
 }
 
 function goodCopyOf(file: string): Buffer | undefined {
@@ -78,7 +77,7 @@ export function keptCopyPath(file: string): string | undefined {
 
 /** Undefined unless the file is damaged, or is missing and has a damaged copy. Changes nothing. */
 export function damageOf(file: string): Damage | undefined {
-  const isDamaged = DAMAGE_TESTS.get(basename(file))
+  const isDamaged = damageTestOf(file)
   const bytes = bytesOf(existsSync(file) ? file : copyPathOf(file))
   if (isDamaged === undefined || bytes === undefined) return undefined
   const copy = goodCopyOf(file)
@@ -97,14 +96,14 @@ export function readStateText(file: string): string {
 }
 
 export function damageIn(dataDir: string): Damage[] {
-  return [...DAMAGE_TESTS.keys()].flatMap((name) => damageOf(join(dataDir, name)) ?? [])
+  return RESTORED_FILES.flatMap((name) => damageOf(join(dataDir, name)) ?? [])
 }
 
 /** Replaces a file durably, and updates its last good copy if it has one. If this throws, the file is unchanged. */
 export function saveState(file: string, content: string): void {
   recover(file)
   replaceFileSync(file, content)
-  if (DAMAGE_TESTS.has(basename(file))) updateLastGoodCopy(file)
+  if (RESTORED_FILES.includes(basename(file))) updateLastGoodCopy(file)
 }
 
 /**
@@ -132,7 +131,7 @@ export function updateLastGoodCopy(file: string): void {
 function shouldAutoRestore(file: string, copy: Buffer): boolean {
   // If it was restored once and is missing again, the owner wants to reset it.
   if (basename(file) !== PEOPLE_FILE || unconfirmedRecoveries(dirname(file))?.[PEOPLE_FILE] === 'missing') return false
-  const { friends, bans, invitations } = tryParseJsonObject(new TextDecoder().decode(copy)) ?? {}
+  const { friends, bans, invitations } = tryParseJsonObject(decodeText(copy, file)) ?? {}
   return [friends, bans, invitations].flat().length > 0
 }
 
@@ -167,7 +166,7 @@ function unreportedCopies(dataDir: string): string[] {
 export function missingFileWarnings(dataDir: string): string[] {
   const advice = (file: string, copy: string): string =>
     `unless you deleted it on purpose, stop the node and copy its last good copy ${copy} to ${file}`
-  const missing = [...DAMAGE_TESTS.keys()].flatMap((name) => {
+  const missing = RESTORED_FILES.flatMap((name) => {
     const file = join(dataDir, name)
     const copy = existsSync(file) ? undefined : goodCopyOf(file)
     if (copy === undefined) return []
@@ -219,7 +218,7 @@ function recover(file: string): void {
 
 /** Call at startup. Also refreshes the copies of files that were edited by hand or written by an older version. */
 export function recoverAll(dataDir: string): void {
-  for (const name of DAMAGE_TESTS.keys()) {
+  for (const name of RESTORED_FILES) {
     recover(join(dataDir, name))
     updateLastGoodCopy(join(dataDir, name))
   }

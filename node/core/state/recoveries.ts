@@ -5,20 +5,22 @@
 import { existsSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { readJsonSync } from '../text/json.ts'
-import { replaceFileSync } from './replace-file.ts'
-import { isUnconfirmedRestore, restoredMarkerFile } from './restored.ts'
-import { syncToDiskSync } from './sync.ts'
+import { replaceFileSync } from '../disk/replace-file.ts'
+import { isUnconfirmedRestore, restoredMarkerFile } from '../disk/restored.ts'
+import { syncToDiskSync } from '../disk/sync.ts'
 
 /**
  * The outcome for each file name: `restored` from its copy, `lost` if it had no good copy, or `missing` if it was
- * absent and then restored.
+ * absent and then restored. The database may have `dropped` records, and each of its `changed` rules has an entry.
  */
-export type Recoveries = Record<string, 'restored' | 'lost' | 'missing'>
+export type Recoveries = Record<string, 'restored' | 'lost' | 'missing' | 'dropped' | 'changed'>
 
 const OUTCOMES: Record<Recoveries[string], string> = {
   restored: 'was damaged and was restored from its last good copy',
   lost: 'was damaged and had no good copy, so its content is lost',
-  missing: 'was missing and was restored from its last good copy (to reset it, stop the node and delete it again)'
+  missing: 'was missing and was restored from its last good copy (to reset it, stop the node and delete it again)',
+  dropped: 'was damaged and may have lost or changed records, such as rules of datasets (see `swarm data list`)',
+  changed: 'is damaged, or was changed by an older Swarm (see `swarm data list`)'
 }
 
 export const CONFIRM_COMMAND = 'swarm friend confirm'
@@ -37,9 +39,9 @@ export function isOwnerOnly(dataDir: string): boolean {
   return existsSync(recordFile(dataDir)) || isUnconfirmedRestore(dataDir)
 }
 
-export function noteRecovery(file: string, outcome: Recoveries[string]): void {
+export function noteRecovery(file: string, outcome: Recoveries[string], part?: string): void {
   const previous = unconfirmedRecoveries(dirname(file))
-  const name = basename(file)
+  const name = part === undefined ? basename(file) : `${basename(file)}: ${part}`
   // `lost` is sticky: a later restore does not bring back the lost content.
   const updated = { ...previous, [name]: previous?.[name] === 'lost' ? 'lost' : outcome }
   replaceFileSync(recordFile(dirname(file)), `${JSON.stringify(updated)}\n`)
@@ -57,11 +59,14 @@ export function recoveryWarnings(dataDir: string): string[] {
   return [...(isUnconfirmedRestore(dataDir) ? [restored] : []), ...damageWarnings(dataDir)]
 }
 
+export function describeRecoveries(dataDir: string, recoveries: Recoveries): string[] {
+  return Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)
+}
+
 function damageWarnings(dataDir: string): string[] {
   const recoveries = unconfirmedRecoveries(dataDir)
   if (recoveries === undefined) return []
-  const parts = Object.entries(recoveries).map(([name, outcome]) => `${join(dataDir, name)} ${OUTCOMES[outcome]}`)
-  const summary = parts.join('; ') || `a file in ${dataDir} was damaged`
+  const summary = describeRecoveries(dataDir, recoveries).join('; ') || `a file in ${dataDir} was damaged`
   return [
     `${summary}; this node serves only you until you have checked \`swarm friends\` and \`swarm config\`, and run: ${CONFIRM_COMMAND}`
   ]
