@@ -51,6 +51,10 @@ test("Slurm's resources give the GPUs, and a job that never ran is left out", (t
   t.deepEqual(read(t, text).jobs, ['1 - 0 60000 - 1 8'])
 })
 
+test("arrival times that may be a spreadsheet's dates get a warning", (t) => {
+  t.regex(read(t, 'arrival,duration\n43934.41,5\n43935.5,5', 'from: 12h').warnings, /read as seconds/)
+})
+
 const SWF = `; Version: 2.2
 ; Note: fields, separated by spaces
   1  0 5 100  8 -1 -1  8 200 -1 1 3 1 -1 1 -1 -1 -1

@@ -93,6 +93,7 @@ const KNOWN: Record<string, [counts: Record<string, number>, ratio: number]> = {
   job_completion: [{ jobs_ended: 5, jobs_completed: 4 }, 0.8],
   goodput: [{ work_useful_ms: 700, work_wasted_ms: 200, work_overhead_ms: 100 }, 0.7],
   wasted_work: [{ work_useful_ms: 700, work_wasted_ms: 200, work_overhead_ms: 100 }, 0.2],
+  utilization: [{ gpu_leased_ms: 30, gpu_online_ms: 40 }, 0.75],
   false_positive_rate: [{ suspicions: 20, suspicions_false: 1 }, 0.05]
 }
 

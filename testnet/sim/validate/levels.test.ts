@@ -17,14 +17,15 @@ test('metrics with a tolerance decide the result, the others do not', (t) => {
   t.is(evaluateLevelMetrics([metric(120, 100, 0.1)], ['S', 'R']).reason, 'x is off by 20 %')
 })
 
-test('both rows are skipped with a reason without real libp2p, and V19 also without root', async (t) => {
+test('all rows are skipped with a reason without real libp2p, and V19 also without root', async (t) => {
   const [v18, v19] = levelChecks
   const rows = await Promise.all(levelChecks.map((check) => runValidationCheck(check, 1)))
   t.deepEqual(
     rows.map(({ id, pass }) => [id, pass]),
     [
       ['V18', 'skipped'],
-      ['V19', 'skipped']
+      ['V19', 'skipped'],
+      ['V23', 'skipped']
     ]
   )
   const run = async (): Promise<LevelMetric[]> => [metric(100, 100, 0.1)]
