@@ -56,7 +56,8 @@ export class Blocks {
       await rpc.pause(500)
     }
     this.#isChainVerified = false
-    const reset = '; if you have reset the chain, delete wallet-transaction.json and restart the node'
+    const reset =
+      '; if you have reset the chain, delete wallet-transaction.json and its copy in last-good, and restart the node'
     throw rpc.unusable(
       `it went back to a block before ${this.#highestSeen}${this.#chain.name === 'local' ? reset : ''}`
     )

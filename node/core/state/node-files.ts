@@ -12,7 +12,7 @@ export const MARKER_FILE = 'managed-by-swarm.txt'
 /**
  * - `restore`: its last good copy replaces it, and the node works only with its owner until she confirms.
  * - `refuse`: it stays as it is, and what needs it fails with advice.
- * - `reset`: a start removes it with a warning. Nothing in it grants or limits anything.
+ * - `reset`: a start removes it with a warning. The node learns its content again.
  * - `list`: the damaged workload is listed as such (`workloads/base`).
  * - `verify`: its reader checks a digest, checksum or signature.
  * - `none`: logs, markers and working files, from whose content no permission follows.

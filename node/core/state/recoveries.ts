@@ -39,6 +39,14 @@ export function isOwnerOnly(dataDir: string): boolean {
   return existsSync(recordFile(dataDir)) || isUnconfirmedRestore(dataDir)
 }
 
+/** Whether the database may have lost rules of datasets, or leases and earnings. */
+export function isStoreUnconfirmed(dataDir: string): boolean {
+  return (
+    isUnconfirmedRestore(dataDir) ||
+    Object.keys(unconfirmedRecoveries(dataDir) ?? {}).some((name) => name.startsWith('store'))
+  )
+}
+
 export function noteRecovery(file: string, outcome: Recoveries[string], part?: string): void {
   const previous = unconfirmedRecoveries(dirname(file))
   const name = part === undefined ? basename(file) : `${basename(file)}: ${part}`

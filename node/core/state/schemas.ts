@@ -7,7 +7,8 @@ import * as z from 'zod'
 const strings = () => z.array(z.string())
 const list = (shape: z.ZodRawShape) => z.array(z.object(shape))
 const machines = () => list({ peer: z.string(), addrs: strings() })
-const tokens = () => list({ id: z.string(), digest: z.string(), expiresAt: z.number(), machines: machines() })
+const tokens = (more = {}) =>
+  list({ ...more, mine: z.boolean(), id: z.string(), digest: z.string(), expiresAt: z.number(), machines: machines() })
 const project = () => ({ id: z.string(), name: z.string(), unitMs: z.number(), endsAt: z.number() })
 const peers = () => z.array(z.string().max(128))
 const quantity = () => z.string().regex(/^0x[\da-f]+$/)
@@ -24,7 +25,12 @@ export const SCHEMAS = {
       invitations: list({ name: z.string(), digest: z.string(), expiresAt: z.number() }),
       own: strings().optional()
     }),
-  tokens: () => z.object({ tokens: tokens(), attestedTokens: tokens().optional(), revoked: strings().optional() }),
+  tokens: () =>
+    z.object({
+      tokens: tokens(),
+      attestedTokens: tokens({ attested: z.literal(true) }).optional(),
+      revoked: strings().optional()
+    }),
   guests: () =>
     z.object({
       projects: list({

@@ -16,7 +16,7 @@ const SAMPLES: Record<string, object> = {
   'config.json': { allow: 'friends' },
   'networks.json': { lab: { secret: 'a'.repeat(43), addresses: [] } },
   'people.json': { friends: [{ name: 'anna', machines }], bans: [{ name: 'x', peers: ['x'] }], invitations: [] },
-  'tokens.json': { tokens: [{ id: 'i', digest: 'd', expiresAt: 1, machines }] },
+  'tokens.json': { tokens: [{ id: 'i', mine: false, digest: 'd', expiresAt: 1, machines }] },
   'guests.json': { projects: [{ ...project, owner: 'o', isWithdrawn: true, usedMs: 0, peers: {} }] },
   'projects.json': { projects: [{ ...project, machines }] },
   'trust.json': {

@@ -20,9 +20,14 @@ interface Db {
 /** The whole key of a rule follows this. */
 export const CHECKSUM_PREFIX = '!checksums!'
 
-/** The keys with checksums, each with the shape without which its reader would fail. */
+/** The keys with checksums, each with the shape without which its reader would fail. `fallback` fills what damage removed. */
 const RULES = [
-  { prefix: '!data!name ', what: 'the rule of dataset', shape: () => z.object({ name: z.string(), path: z.string() }) },
+  {
+    prefix: '!data!name ',
+    what: 'the rule of dataset',
+    fallback: { only: 'mine' },
+    shape: () => z.object({ name: z.string(), path: z.string() })
+  },
   { prefix: '!data!prints ', what: 'the list of files of dataset', shape: () => z.array(z.string()) },
   { prefix: '!data!result ', what: 'the rule of the result', shape: () => z.object({}) },
   {
@@ -32,12 +37,10 @@ const RULES = [
   }
 ]
 
-const ruleOf = (key: string): (typeof RULES)[number] | undefined => RULES.find(({ prefix }) => key.startsWith(prefix))
-
 /** The hook with which every write of a rule writes its checksum, atomically. */
 export const addChecksum: Prewrite = (change, batch) => {
   const key = `${change.sublevel?.prefix ?? ''}${change.key}`
-  if (ruleOf(key) === undefined) return
+  if (!RULES.some(({ prefix }) => key.startsWith(prefix))) return
   const checksumKey = CHECKSUM_PREFIX + key
   batch.add(
     change.type === 'del'
@@ -46,30 +49,36 @@ export const addChecksum: Prewrite = (change, batch) => {
   )
 }
 
+export interface Mismatch {
+  rule: string
+  /** Whether it is gone or unreadable. */
+  isLost: boolean
+}
+
 /**
- * Reports the rules that have changed or are gone, and then takes them as they are, since an older release may have
- * changed them. Rules without a checksum get one, and unreadable ones are removed.
+ * Reports the rules that have changed or are gone. Since an older release may have changed them, the readable ones stay,
+ * with new checksums.
  */
-export async function checkRules(db: Db, onMismatch: (rules: string[]) => void): Promise<void> {
-  const checksums = new Map(
-    (await entriesBelow(db, CHECKSUM_PREFIX)).map(([key, sum]) => [key.slice(CHECKSUM_PREFIX.length), sum])
-  )
-  const listed = new Map((await Promise.all(RULES.map(({ prefix }) => entriesBelow(db, prefix)))).flat())
-  const mismatches: string[] = []
+export async function checkRules(db: Db, onMismatch: (mismatches: Mismatch[]) => void): Promise<void> {
+  const mismatches: Mismatch[] = []
   const repairs: Change[] = []
-  for (const key of new Set([...checksums.keys(), ...listed.keys()])) {
-    const rule = ruleOf(key)
-    const checksum = checksums.get(key)
-    const stored = listed.get(key)
-    if (checksum && stored && checksumOf(key, stored).equals(checksum)) continue
-    const value = stored && rule && parseState(Buffer.from(stored), rule.shape()) !== undefined ? stored : undefined
-    if (checksum !== undefined || value === undefined)
-      mismatches.push(rule ? `${rule.what} ${key.slice(rule.prefix.length)}` : 'a rule')
-    repairs.push(
-      value === undefined ? { type: 'del', key: rule ? key : CHECKSUM_PREFIX + key } : { type: 'put', key, value }
-    )
+  for (const { prefix, what, shape, fallback } of RULES) {
+    const checksums = await entriesBelow(db, CHECKSUM_PREFIX + prefix)
+    const values = await entriesBelow(db, prefix)
+    const schema = shape()
+    for (const name of new Set([...checksums.keys(), ...values.keys()])) {
+      const key = prefix + name
+      const checksum = checksums.get(name)
+      const bytes = Buffer.from(values.get(name) ?? [])
+      if (checksum !== undefined && checksumOf(key, bytes).equals(checksum)) continue
+      const parsed = parseState<object>(bytes, schema)
+      const isLost = parsed === undefined
+      if (checksum !== undefined || isLost) mismatches.push({ rule: `${what} ${name}`, isLost })
+      const value = checksum && fallback ? Buffer.from(JSON.stringify({ ...fallback, ...parsed })) : bytes
+      repairs.push(isLost ? { type: 'del', key } : { type: 'put', key, value })
+    }
   }
-  if (mismatches.length > 0) onMismatch(mismatches)
+  onMismatch(mismatches)
   await db.batch(repairs, { sync: true })
 }
 
@@ -77,6 +86,8 @@ function checksumOf(key: string, value: Uint8Array): Buffer {
   return Buffer.from(crc32(value, crc32(key)).toString(16))
 }
 
-async function entriesBelow(db: Db, prefix: string): Promise<Array<[string, Uint8Array]>> {
-  return await db.iterator({ gte: prefix, lt: `${prefix}\u{10ffff}` }).all()
+/** By the rest of their keys. */
+async function entriesBelow(db: Db, prefix: string): Promise<Map<string, Uint8Array>> {
+  const entries = await db.iterator({ gte: prefix, lt: `${prefix}\u{10ffff}` }).all()
+  return new Map(entries.map(([key, value]) => [key.slice(prefix.length), value]))
 }

@@ -7,6 +7,7 @@ import { Level } from 'level'
 import { createRng } from '../../../protocol/rng.ts'
 import { confirmRecoveries, isOwnerOnly, recoveryWarnings } from '../state/recoveries.ts'
 import { openStore, type Store } from './store.ts'
+import { storedJson } from './database.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
@@ -72,7 +73,7 @@ test('after a flipped bit in the word `only`, one start fails, and the next name
   const table = join(dir, 'store', readdirSync(join(dir, 'store')).find((name) => name.endsWith('.ldb'))!)
   writeFileSync(table, readFileSync(table, 'latin1').replace('only', 'nnly'), 'latin1')
   await t.throwsAsync(withStore(dir, readRules), { code: 'ERR_STORE_DAMAGED' })
-  await withStore(dir, readRules)
+  t.like(storedJson((await withStore(dir, ({ data }) => data.get('name scans')))!), { only: 'mine' })
   t.regex(recoveryWarnings(dir).join(), /the rule of dataset scans is damaged/)
   confirmRecoveries(dir)
   await withStore(dir, readRules)

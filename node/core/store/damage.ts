@@ -16,26 +16,33 @@ const MAX_NAMED_RULES = 20
 export async function checkFiles(dataDir: string): Promise<void> {
   const folder = storeFolder(dataDir)
   const names = await readdir(folder).catch((): string[] => [])
-  if (!names.includes('CURRENT') && names.some((name) => /\.(log|ldb)$/.test(name)))
-    throw damagedStore(dataDir, 'its CURRENT file is missing')
+  const has = (ending: string): boolean => names.some((name) => name.endsWith(ending))
+  if (!has('CURRENT') && (has('.log') || has('.ldb'))) throw damagedStore(dataDir, 'its CURRENT file is missing')
+  const damaged: string[] = []
   for (const name of names.filter((each) => /^(\d+\.(log|ldb)|MANIFEST-\d+)$/.test(each))) {
-    const isTable = name.endsWith('.ldb')
     if (names.includes(`${name}.reported`)) continue
-    if (!(await readFile(join(folder, name)).then(isTable ? isDamagedTable : isDamagedLog, () => false))) continue
-    if (name.startsWith('MANIFEST')) throw damagedStore(dataDir, `${name} has an invalid record`)
-    noteRecovery(folder, 'dropped')
-    if (!isTable) continue
-    // LevelDB may abort the process on such a table, so the owner gets the reason first.
-    await writeFile(join(folder, `${name}.reported`), '')
-    throw damagedStore(dataDir, `${name} has a wrong checksum; the next start tries to continue with what is left`)
+    const isDamaged = name.endsWith('.ldb') ? isDamagedTable : isDamagedLog
+    if (await readFile(join(folder, name)).then(isDamaged, () => false)) damaged.push(name)
   }
+  if (damaged.some((name) => name.startsWith('MANIFEST')))
+    throw damagedStore(dataDir, 'its MANIFEST has an invalid record')
+  if (damaged.length > 0 || (has('.ldb') && !has('.log'))) noteRecovery(folder, 'dropped')
+  // LevelDB may abort the process on a damaged table, so the owner gets the reason first.
+  const tables = damaged.filter((name) => name.endsWith('.ldb'))
+  for (const name of tables) await writeFile(join(folder, `${name}.reported`), '')
+  if (tables.length > 0)
+    throw damagedStore(
+      dataDir,
+      `a wrong checksum in ${tables.join(', ')}; the next start tries to continue with what is left`
+    )
 }
 
 /** Call once it is open. */
 export async function checkContent(db: Database, dataDir: string): Promise<void> {
   const folder = storeFolder(dataDir)
-  await checkRules(db, (rules) => {
-    const more = rules.length > MAX_NAMED_RULES ? [`each of ${rules.length - MAX_NAMED_RULES} more records`] : []
-    for (const rule of [...rules.slice(0, MAX_NAMED_RULES), ...more]) noteRecovery(folder, 'changed', rule)
+  await checkRules(db, (mismatches) => {
+    for (const { rule, isLost } of mismatches.slice(0, MAX_NAMED_RULES))
+      noteRecovery(folder, isLost ? 'lost' : 'changed', rule)
+    if (mismatches.length > MAX_NAMED_RULES) noteRecovery(folder, 'dropped')
   })
 }

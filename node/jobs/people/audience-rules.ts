@@ -98,8 +98,8 @@ export function rulesOfJob(
   if (audienceOf(contacts, rules)?.some((peer) => peer !== self || isProvider) !== false) return rules
   const isAttested = needsAttested(contacts, rules)
   // A workload waits instead of failing: its machines may be rebooting, or renewing their attestation after this node
-  // slept.
-  if (isAttested && workloadSetting !== undefined) return rules
+  // slept, or the owner has yet to confirm a recovery.
+  if ((isAttested || contacts.confinedTo !== undefined) && workloadSetting !== undefined) return rules
   const help = isAttested
     ? '`swarm attest` lists the attested machines, and why others were refused'
     : '`swarm friends` lists friends and bans, and `swarm own add NAME` marks a machine as yours'

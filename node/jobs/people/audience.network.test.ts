@@ -55,6 +55,8 @@ test('a rule that means nobody is refused before a job exists', async (t) => {
   await refused('anna', /no provider is allowed by --only anna, so nothing was sent/)
   noteRecovery(join(network.dir, 'me', 'people.json'), 'restored')
   await refused('anyone', /swarm friend confirm/)
+  noteRecovery(join(network.dir, 'me', 'store'), 'dropped')
+  await t.throwsAsync(me.datasetRules.admit(undefined, [network.dir]), { message: /swarm data list/ })
   confirmRecoveries(join(network.dir, 'me'))
   me.people.removeFriend('desk')
   await refused('mine', /swarm own add/)

@@ -8,7 +8,6 @@ import { TEST_CURRENCY } from '../../../protocol/payment/money.ts'
 import type { WalletInfo } from '../../../protocol/payment/policy.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
 import { addressOf, ChainClient, checksummed, newKey, voucherSigner } from '../../core/chain/index.ts'
-import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { DAY_MS, HOUR_MS } from '../../core/text/duration.ts'
 import { formatAmount, parseAmount } from '../../core/text/money.ts'
@@ -20,6 +19,7 @@ import { refused, WALLET_SETUP_COMMAND, WalletError } from './errors.ts'
 import { readKey, readWalletFile, type SavedWallet, writeKey } from './files.ts'
 import type { Claimed, Sent, WalletSend, WalletSetup, WalletView, Withdrawn } from './schema.ts'
 import { parseExternalAddress, settingsOf } from './settings.ts'
+import { isStoreUnconfirmed } from '../../core/state/recoveries.ts'
 
 /** The owner is warned when the ETH balance covers the fees of no more than this many claims. */
 const LOW_GAS_CLAIMS = 3n
@@ -170,7 +170,7 @@ export class Account {
     })
     failures.push(...(await tryEach(deposits, async (channel) => await finishWithdrawal(channels, channel))))
     // After startup, requesters get time to deliver their last vouchers.
-    if (now() - this.#openedAt >= HOUR_MS && !isUnconfirmedRestore(dataDir))
+    if (now() - this.#openedAt >= HOUR_MS && !isStoreUnconfirmed(dataDir))
       failures.push(...(await refundIdle(channels)))
     await this.#balances().catch((error: Error) => failures.push(error.message))
     const [reason] = failures

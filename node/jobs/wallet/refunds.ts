@@ -4,10 +4,10 @@
  */
 import type { Channel } from '../../../protocol/payment/channel.ts'
 import { CHAINS } from '../../core/chain/chains.ts'
-import { isUnconfirmedRestore } from '../../core/disk/restored.ts'
 import { type Channels, recordOf } from './channels.ts'
 import { claimChannel, earnedMicro, refundChannel } from './claims.ts'
 import type { RefundResponse } from './refund-request.ts'
+import { isStoreUnconfirmed } from '../../core/state/recoveries.ts'
 
 /** The node does not know the price of ETH. It assumes 10,000 USD, so that it errs toward overestimating fees. */
 const WEI_PER_MICRO = 10n ** 8n
@@ -17,8 +17,8 @@ class CapReached extends Error {}
 /** Claims what this node has earned in the channel, and returns the rest to its payer. @throws ChainError */
 export async function refund(channels: Channels, channel: Channel): Promise<RefundResponse> {
   const { client, options } = channels
-  // A restored node may not know its leases and earnings.
-  if (!paysThisNode(channels, channel) || isUnconfirmedRestore(options.dataDir)) return 'refused'
+  // A restored or damaged node may not know its leases and earnings.
+  if (!paysThisNode(channels, channel) || isStoreUnconfirmed(options.dataDir)) return 'refused'
   if (options.isInUse(channel)) return 'inUse'
   await channels.read(channel)
   const { unusedMicro, unclaimedMicro } = channels.view(channel)

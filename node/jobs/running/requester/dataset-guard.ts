@@ -17,9 +17,10 @@ import { PeopleError, PeopleErrorCode } from '../../people/errors.ts'
 import type { NodeParts } from '../parts.ts'
 import type { Lineage } from './lineage.ts'
 import { withoutDigest } from '../../../files/data/errors.ts'
+import { CONFIRM_COMMAND, isStoreUnconfirmed } from '../../../core/state/recoveries.ts'
 
 export interface DatasetGuardOptions {
-  parts: Pick<NodeParts, 'library' | 'files' | 'people' | 'interpreter'>
+  parts: Pick<NodeParts, 'config' | 'library' | 'files' | 'people' | 'interpreter'>
   node: Pick<SwarmNode, 'jobs' | 'job' | 'stop' | 'findNamed'>
   lineage: Lineage
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
@@ -85,6 +86,11 @@ export class DatasetGuard implements DatasetRules {
    * exclude. Otherwise adds those datasets to the job.
    */
   async admit(job: JobId | undefined, paths: readonly string[]): Promise<void> {
+    if (paths.length > 0 && isStoreUnconfirmed(this.#options.parts.config.dataDir))
+      throw new PeopleError(
+        PeopleErrorCode.badRule,
+        `the rules of datasets may be incomplete, so nothing was sent: check \`swarm data list\`, then run: ${CONFIRM_COMMAND}`
+      )
     const datasets = await this.#options.lineage.datasetsOf({ origin: { paths: [...paths] } })
     if (job === undefined) {
       const restricted = datasets.find(({ only }) => only !== undefined)
