@@ -47,6 +47,7 @@ import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
 import { limitUnitOf, obstacleAt, obstacleIn } from '../payment/obstacles.ts'
+import { noGangSteps, type NoGangStep } from './no-gang.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -216,8 +217,8 @@ export function onWindow(transition: Transition, job: Job): void {
 }
 
 /**
- * Closes bidding and ranks the bids. With too few, a sampled offer is repeated to all providers. Failing that, the job
- * waits for busy providers if it may, or ends with a report of the search.
+ * Closes bidding and ranks the bids. With too few, a sampled offer is repeated to all providers. Failing that,
+ * `no-gang.ts` decides.
  * @param isEarly whether the bidding window still has time left
  */
 export function closeBids(transition: Transition, id: JobId, isEarly = false): void {
@@ -246,59 +247,64 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
     ...poolFunnel(transition, job),
     ...firstPrices(transition, job)
   }
-  const leftMs = waitLeftMs(transition, job)
-  if (choice.ranked !== undefined)
-    return choosePlan(transition, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
-  if (
-    !isSplit(job) &&
-    waitForPools(transition, job, { bids, funnel, isPatient: leftMs > 0 || isInRestartSearch(transition, job) })
-  )
-    return
+  if (choice.ranked === undefined) return onNoGang(transition, job, bids, funnel)
+  choosePlan(transition, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
+}
+
+function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel: Funnel): void {
+  const { job: id } = job
+  const live = transition.live(id)
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
   const busy = busyRefusals(transition, id).filter(
     ([peer]) => !isRuledOut(job, peer) && transition.allows(job, peer) && !isUnfitPool(transition, job, peer)
   )
-  if (transition.live(id).calledBy !== undefined)
-    // Only one provider was asked, after it announced free units (`calledBy`), so try all providers before giving up.
-    return retryAttempt(transition, id, {
-      failure: undefined,
-      counted: false,
-      waitMs: 1 + transition.at.rng.below(250),
-      funnel: job.funnel
-    })
-  if (arePoolsUnresponsive(transition, job))
-    return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
-  const isSoonFree = busy.some((answer) => isCleaningUp(transition, job, answer))
-  if (busy.length > 0 && !isSoonFree && splitsBeforeQueueing(transition, job))
-    return offerSplit(transition, job, funnel, true)
-  if (isSplit(job) && transition.live(id).isWholeBusy === true) return queueUnsplit(transition, job)
-  const isTooFew = isSplit(job) && bids.length + busy.length < 2
-  if (busy.length > 0 && !isTooFew && mayWait(transition, job)) {
-    waitForBusy(transition, job, { busy, counted: leftMs <= 0 && !isInRestartSearch(transition, job), funnel })
-    // The providers whose refusal says that they have queued the job.
-    const queueingProviders = busy
-      .filter(([, { line = 0 }]) => line > 0)
-      .toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs)
-    return seekIntroductions(
-      transition,
-      transition.job(id),
-      queueingProviders.map(([peer]) => peer)
-    )
+  const steps = noGangSteps({
+    bids: bids.length,
+    busy: busy.length,
+    silent: silentPeers(transition, job).length,
+    fewestNodes: fewestNodes(job),
+    attempt: job.attempt,
+    wasCalled: live.calledBy !== undefined,
+    arePoolsUnresponsive: arePoolsUnresponsive(transition, job),
+    isSoonFree: busy.some((answer) => isCleaningUp(transition, job, answer)),
+    isSplit: isSplit(job),
+    isWholeBusy: live.isWholeBusy === true,
+    splitsBeforeQueueing: splitsBeforeQueueing(transition, job),
+    maySplit: maySplit(transition, job),
+    mayWait: mayWait(transition, job),
+    mayRelax: !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
+  })
+  const isPatient = waitLeftMs(transition, job) > 0 || isInRestartSearch(transition, job)
+  const retry = (waitMs: number, kept = funnel): void =>
+    retryAttempt(transition, id, { failure: undefined, counted: false, waitMs, funnel: kept })
+  // An action returns false to pass on to the next step.
+  const actions: Record<NoGangStep, () => unknown> = {
+    waitForPools: () => waitForPools(transition, job, { bids, funnel, isPatient }),
+    askEveryone: () => retry(1 + transition.at.rng.below(250), job.funnel),
+    retryPools: () => retry(SILENT_RETRY_MS),
+    splitWhileBusy: () => offerSplit(transition, job, funnel, true),
+    queueUnsplit: () => queueUnsplit(transition, job),
+    queue: () => {
+      waitForBusy(transition, job, { busy, counted: !isPatient, funnel })
+      const queues = busy.filter(([, { line = 0 }]) => line > 0)
+      const soonestFirst = queues.toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs).map(([peer]) => peer)
+      seekIntroductions(transition, transition.job(id), soonestFirst)
+    },
+    clearWaiting: () => {
+      if (live.waits !== undefined) transition.updateLive(id, { waits: undefined })
+      return false
+    },
+    retryAfterCleanup: () => retry(CLEANUP_RETRY_MS),
+    retrySilent: () => retry(SILENT_RETRY_MS),
+    relax: () =>
+      relax(transition, id, (job.lastFailure ?? noProvider(transition, job, funnel)).detail, funnel) && retry(1),
+    split: () => offerSplit(transition, job, funnel),
+    retryOrEnd: () => {
+      const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
+      retryOrEnd(transition, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
+    }
   }
-  // Clear the previous reason for waiting, which no longer applies.
-  if (transition.live(id).waits !== undefined) transition.updateLive(id, { waits: undefined })
-  if (isSoonFree)
-    return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: CLEANUP_RETRY_MS, funnel })
-  const silent = silentPeers(transition, job).length
-  if (job.attempt === 1 && silent > 0 && bids.length + silent >= fewestNodes(job))
-    return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: SILENT_RETRY_MS, funnel })
-  // Do not relax the requirements if a busy or more expensive provider meets them.
-  const mayRelax = busy.length === 0 && !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
-  if (mayRelax && relax(transition, id, job.lastFailure?.detail ?? noProvider(transition, job, funnel).detail, funnel))
-    return retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: 1, funnel })
-  if (busy.length === 0 && maySplit(transition, job)) return offerSplit(transition, job, funnel)
-  const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
-  retryOrEnd(transition, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
+  for (const step of steps) if (actions[step]() !== false) return
 }
 
 function hasBidAboveCeiling(transition: Transition, job: Job): boolean {
