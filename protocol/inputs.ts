@@ -152,6 +152,7 @@ export type Report =
       epoch: number
       cause: EndCause
       detail: string
+      reasonCode?: string
       lastLines: string[]
       unbilled?: true
     }

@@ -226,8 +226,5 @@ export const TERMS_BOUNDS: Readonly<Record<keyof typeof DEFAULT_TERMS, readonly 
   phaseTimeoutMs: [1_000, MAX_PHASE_TIMEOUT_MS],
   retentionMs: [0, MAX_RETENTION_MS]
 })
-/**
- * This text in an end detail means that the program was killed for exceeding the log size limit. Providers send no
- * other marker.
- */
+/** Older leads recognize a program that exceeded the log size limit by this text. */
 export const LOG_LIMIT_TEXT = 'grew beyond'

@@ -192,3 +192,26 @@ const g = await IMPORT('./g.ts')
   const spelled = source.replaceAll(/IMPORT|FROM/g, (word) => word.toLowerCase())
   t.deepEqual(importsOf(spelled), ['./a.ts', './b.ts', './c.ts', './d.ts', './e.ts', './f.ts', './g.ts'])
 })
+
+test('only older-texts.ts parses a `detail` or an `example`', (t) => {
+  const text = String.raw`\b(?:detail|example)(?:Text)?\b`
+  const methods = 'includes|startsWith|endsWith|match|matchAll|search|indexOf|split|replace'
+  const parsing = new RegExp(
+    String.raw`${text}\??\s*\.(?:${methods})\(|\.(?:test|exec|includes)\(\s*[\w.?]*${text}|(?<!typeof )${text} [!=]== (?:'[^']|\x60|[A-Z])`,
+    'g'
+  )
+  const found = [...repository]
+    .filter(([file]) => /^(node|protocol|testnet\/sim)\//.test(file) && !isTestFile(file))
+    .flatMap(([file, source]) =>
+      file === 'protocol/older-texts.ts' ? [] : (source.match(parsing) ?? []).map(() => file)
+    )
+  const known = [
+    // The status of `swarm dev`, which is no outcome.
+    'node/app/cli/dev-sync/sync-client.ts',
+    // These only avoid printing the same words twice.
+    'node/app/job-text/outcome.ts',
+    'node/core/notify/notifier.ts',
+    'node/jobs/job-end.ts'
+  ]
+  t.deepEqual(found.toSorted(), known, 'decide by `reasonCodeOf` or `mismatchIn`, and add a `ReasonCode` if none fits')
+})

@@ -9,7 +9,14 @@ import { JobDataSchema } from '../files/data/schema.ts'
 import { LogPartSchema, ResultUploadSchema, UnsharedField } from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
-import { AwaitedPoolSchema, EndCauseSchema, OutcomeSchema, PaymentSchema, Unit } from './protocol-schema.ts'
+import {
+  AwaitedPoolSchema,
+  EndCauseSchema,
+  OutcomeSchema,
+  PaymentSchema,
+  Unit,
+  MismatchSchema
+} from './protocol-schema.ts'
 import { CostField } from './costs/schema.ts'
 import { PRICE_FIELDS } from './prices/schema.ts'
 
@@ -29,7 +36,7 @@ export const MemberSchema = z.object({
   units: z.array(Unit),
   layers: Count.optional().describe('its number of layers, if a model is split'),
   lost: z
-    .object({ at: Count, cause: EndCauseSchema, detail: z.string() })
+    .object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
     .optional()
     .describe('set if the program continued without this provider; `at` is when this node learned of it'),
   leavesAt: Count.optional().describe("when the provider's owner wants the job to have moved elsewhere"),
@@ -58,6 +65,7 @@ export const FunnelSchema = z.object({
       code: z.string(),
       count: Count,
       example: z.string(),
+      mismatch: MismatchSchema.optional(),
       limitUnit: z.string().optional().describe("for `price`: the unit of the job's own limit, if it has one")
     })
   )

@@ -21,7 +21,8 @@ import {
   PoolSchema,
   ProviderSettingsSchema,
   Unit,
-  PaymentSchema
+  PaymentSchema,
+  MismatchSchema
 } from './protocol-schema.ts'
 import { ReputationSchema } from './receipts/schema.ts'
 import { OwnerSchema } from './tokens/schema.ts'
@@ -191,7 +192,7 @@ export const ProvidersSchema = z.object({
   seen: Count,
   matched: Count,
   unfit: z
-    .array(z.object({ code: z.string(), count: Count, example: z.string() }))
+    .array(z.object({ code: z.string(), count: Count, example: z.string(), mismatch: MismatchSchema.optional() }))
     .describe('if no provider matches: the reasons, and how many providers each excluded'),
   failed: z.array(z.string()).describe('a sentence for each node that stores adverts and could not be queried')
 })

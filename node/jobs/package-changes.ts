@@ -1,10 +1,11 @@
 /** How a job's packages differ from its project's. The lead checks this, and writes the differences to the log. */
 import type { JobId } from '../../protocol/messages/messages.ts'
 import { CHECK_DONE, CHECK_PENDING, NOTE } from '../files/transfer/log-notes.ts'
-import { differencesIn, NO_PROJECT } from '../lease/environment/check/findings.ts'
+import { NO_PROJECT } from '../lease/environment/check/findings.ts'
 import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
+import { differencesIn } from '../../protocol/older-texts.ts'
 
 type JobLogReader = Pick<SwarmNode, 'logs' | 'findJob'>
 

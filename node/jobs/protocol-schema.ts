@@ -40,8 +40,11 @@ export const OutcomeSchema: z.ZodType<Outcome> = z.object({
   exitCode: z.number().int(),
   ...all(z.string(), 'signal', 'peer', 'detail'),
   lastLines: z.array(z.string()),
-  apart: z.string().optional()
+  reasonCode: z.string().optional().describe('refines `cause`; newer versions may add codes'),
+  ...all(z.string().optional(), 'apart', 'restriction')
 })
+
+export const MismatchSchema = z.object(all(z.string(), 'field', 'asked', 'have')).describe('the fields of `example`')
 
 export const ProviderSettingsSchema: z.ZodType<ProviderSettings> = z.object({
   offering: z.boolean(),

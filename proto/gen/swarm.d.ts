@@ -5180,6 +5180,9 @@ export namespace swarm {
         /** Outcome apart. */
         apart: string;
 
+        /** Outcome reasonCode. */
+        reasonCode?: (string|null);
+
         /**
          * Encodes the specified Outcome message. Does not implicitly {@link swarm.Outcome.verify|verify} messages.
          * @param message Outcome message or plain object to encode
@@ -5238,6 +5241,9 @@ export namespace swarm {
 
             /** Outcome apart */
             apart?: (string|null);
+
+            /** Outcome reasonCode */
+            reasonCode?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6005,6 +6011,9 @@ export namespace swarm {
         /** Loss detail. */
         detail: string;
 
+        /** Loss reasonCode. */
+        reasonCode?: (string|null);
+
         /**
          * Encodes the specified Loss message. Does not implicitly {@link swarm.Loss.verify|verify} messages.
          * @param message Loss message or plain object to encode
@@ -6051,6 +6060,9 @@ export namespace swarm {
 
             /** Loss detail */
             detail?: (string|null);
+
+            /** Loss reasonCode */
+            reasonCode?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6682,6 +6694,9 @@ export namespace swarm {
         /** LeaseEnd lost. */
         lost: string;
 
+        /** LeaseEnd reasonCode. */
+        reasonCode?: (string|null);
+
         /**
          * Encodes the specified LeaseEnd message. Does not implicitly {@link swarm.LeaseEnd.verify|verify} messages.
          * @param message LeaseEnd message or plain object to encode
@@ -6746,6 +6761,9 @@ export namespace swarm {
 
             /** LeaseEnd lost */
             lost?: (string|null);
+
+            /** LeaseEnd reasonCode */
+            reasonCode?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -10264,6 +10264,15 @@ Outcome.prototype.peer = "";
 Outcome.prototype.detail = "";
 Outcome.prototype.lastLines = $util.emptyArray;
 Outcome.prototype.apart = "";
+Outcome.prototype.reasonCode = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Outcome.prototype, "_reasonCode", {
+get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Outcome.encode = function (message, writer, _depth) {
 if (!writer)
@@ -10287,6 +10296,8 @@ for (let i = 0; i < message.lastLines.length; ++i)
 writer.uint32(50).string(message.lastLines[i]);
 if (message.apart != null && $Object.hasOwnProperty.call(message, "apart") && message.apart !== "")
 writer.uint32(58).string(message.apart);
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+writer.uint32(66).string(message.reasonCode);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -10382,6 +10393,13 @@ else
 delete message.apart;
 continue;
 }
+case 8: {
+if (wireType !== 2)
+break;
+message.reasonCode = reader.stringVerify();
+message._reasonCode = "reasonCode";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -10434,6 +10452,8 @@ object.lastLines[j] = message.lastLines[j];
 }
 if (message.apart != null && $Object.hasOwnProperty.call(message, "apart"))
 object.apart = message.apart;
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+object.reasonCode = message.reasonCode;
 return object;
 };
 
@@ -11884,6 +11904,15 @@ this[keys[i]] = properties[keys[i]];
 Loss.prototype.peer = "";
 Loss.prototype.cause = "";
 Loss.prototype.detail = "";
+Loss.prototype.reasonCode = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Loss.prototype, "_reasonCode", {
+get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Loss.encode = function (message, writer, _depth) {
 if (!writer)
@@ -11898,6 +11927,8 @@ if (message.cause != null && $Object.hasOwnProperty.call(message, "cause") && me
 writer.uint32(18).string(message.cause);
 if (message.detail != null && $Object.hasOwnProperty.call(message, "detail") && message.detail !== "")
 writer.uint32(26).string(message.detail);
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+writer.uint32(34).string(message.reasonCode);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -11958,6 +11989,13 @@ else
 delete message.detail;
 continue;
 }
+case 4: {
+if (wireType !== 2)
+break;
+message.reasonCode = reader.stringVerify();
+message._reasonCode = "reasonCode";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -11994,6 +12032,8 @@ if (message.cause != null && $Object.hasOwnProperty.call(message, "cause"))
 object.cause = message.cause;
 if (message.detail != null && $Object.hasOwnProperty.call(message, "detail"))
 object.detail = message.detail;
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+object.reasonCode = message.reasonCode;
 return object;
 };
 
@@ -13125,6 +13165,15 @@ LeaseEnd.prototype.output = null;
 LeaseEnd.prototype.receipt = $util.newBuffer([]);
 LeaseEnd.prototype.apart = "";
 LeaseEnd.prototype.lost = "";
+LeaseEnd.prototype.reasonCode = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseEnd.prototype, "_reasonCode", {
+get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 LeaseEnd.encode = function (message, writer, _depth) {
 if (!writer)
@@ -13151,6 +13200,8 @@ if (message.apart != null && $Object.hasOwnProperty.call(message, "apart") && me
 writer.uint32(66).string(message.apart);
 if (message.lost != null && $Object.hasOwnProperty.call(message, "lost") && message.lost !== "")
 writer.uint32(74).string(message.lost);
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+writer.uint32(82).string(message.reasonCode);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -13262,6 +13313,13 @@ else
 delete message.lost;
 continue;
 }
+case 10: {
+if (wireType !== 2)
+break;
+message.reasonCode = reader.stringVerify();
+message._reasonCode = "reasonCode";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -13331,6 +13389,8 @@ if (message.apart != null && $Object.hasOwnProperty.call(message, "apart"))
 object.apart = message.apart;
 if (message.lost != null && $Object.hasOwnProperty.call(message, "lost"))
 object.lost = message.lost;
+if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
+object.reasonCode = message.reasonCode;
 return object;
 };
 

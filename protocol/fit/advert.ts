@@ -5,7 +5,7 @@ import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
 import { indexSupportMismatch } from './indexes.ts'
 import { driverMismatch, mismatchText, needsAtPool } from './nvidia.ts'
 import { unitMismatch } from './units.ts'
-import { type Mismatch, mismatch } from './mismatch.ts'
+import { type Mismatch, mismatch, type RefusalExample } from './mismatch.ts'
 import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../messages/messages.ts'
 import { pythonMismatch, satisfiesMinor } from './versions.ts'
 import { isolationMismatch } from './isolation.ts'
@@ -18,10 +18,9 @@ export const ANY_REGION = 'any'
 export const EGRESS_NOTE = 'egress'
 
 /** How many providers mismatch for one reason, with an example such as `gpus: asked 40GB, have 24GB`. */
-export interface MismatchCount {
+export interface MismatchCount extends RefusalExample {
   code: RefusalCode
   count: number
-  example: string
 }
 
 /**
@@ -72,8 +71,13 @@ export function countMismatches(needs: Requirements, adverts: readonly ResourceA
   for (const advert of adverts) {
     const mismatch = advertMismatch(needs, advert)
     if (mismatch === undefined) continue
-    const { code } = mismatch
-    const entry = counts.get(code) ?? { code, count: 0, example: mismatchText(mismatch) }
+    const { code, field, asked, have } = mismatch
+    const entry = counts.get(code) ?? {
+      code,
+      count: 0,
+      example: mismatchText(mismatch),
+      mismatch: { field, asked, have }
+    }
     counts.set(code, { ...entry, count: entry.count + 1 })
   }
   return [...counts.values()].sort((a, b) => b.count - a.count)

@@ -9,6 +9,14 @@ export interface Mismatch {
   have: string
 }
 
+export type MismatchFields = Omit<Mismatch, 'code'>
+
+/** One refusal as a sentence and as fields. Older nodes and journals have no fields, so read them with `mismatchIn`. */
+export interface RefusalExample {
+  example: string
+  mismatch?: MismatchFields
+}
+
 export function mismatch(code: RefusalCode, field: string, asked: unknown, have: unknown): Mismatch {
   return { code, field, asked: String(asked), have: String(have) }
 }

@@ -85,7 +85,7 @@ export function computeRange({ minCompute = '', codeFrom = '', codeBelow = '' }:
 }
 
 /** Display names of the fields that are phrased as `needs driver 580, has 572`. */
-const FIELD_LABELS: Readonly<Record<string, string>> = Object.freeze({
+export const FIELD_LABELS: Readonly<Record<string, string>> = Object.freeze({
   driver: 'driver',
   cuda: 'a driver for CUDA',
   compute: 'compute capability'

@@ -4,6 +4,7 @@ import { UDP_ADVICE } from '../fit/udp.ts'
 import type { PeerId, RefusalCode } from '../messages/messages.ts'
 import type { PriceRange } from '../payment/prices.ts'
 import { refusalLabel } from './refusal-words.ts'
+import type { RefusalExample, MismatchFields } from '../fit/mismatch.ts'
 
 /** The `field` in a refusal from a node that is not a provider. Such nodes are left out of the counts. */
 export const NO_PROVIDER_FIELD = 'offer'
@@ -17,6 +18,7 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   excludedByUdp?: number
   /** An example refusal for each code. Absent in older journals. */
   examples?: Partial<Record<RefusalCode, string>>
+  mismatches?: Partial<Record<RefusalCode, MismatchFields>>
   /** Matching pools. `room` is how many more providers each could start. They count as `busy` refusals. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
   shortfall?: Shortfall
@@ -57,6 +59,10 @@ export function emptyFunnel() {
     excludedByFailure: 0,
     refused: {} as Partial<Record<RefusalCode, number>>
   }
+}
+
+export function refusalExample({ examples, mismatches }: Funnel, code: RefusalCode): RefusalExample {
+  return { example: examples?.[code] ?? '', ...(mismatches?.[code] && { mismatch: mismatches[code] }) }
 }
 
 /** A summary for the user: `4 seen, 3 matched, 3 asked, 2 refused (busy 1, price 1), 1 bid`. */

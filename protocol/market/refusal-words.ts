@@ -1,6 +1,9 @@
 /** User-facing text for refusals. Messages and the API keep the protocol's codes and fields. */
 import { RefusalCode } from '../messages/messages.ts'
 import { ownValue } from '../own-value.ts'
+import type { RefusalExample } from '../fit/mismatch.ts'
+import { FIELD_LABELS } from '../fit/nvidia.ts'
+import { mismatchIn } from '../older-texts.ts'
 
 /** Labels for the codes that are not already readable. */
 const LABELS: Readonly<Record<string, string>> = Object.freeze({
@@ -51,11 +54,12 @@ const HIDDEN_FIELDS: ReadonlySet<string> = new Set([
 ])
 
 /** Rewords `python: asked 3.13, have 3.12` as `needs Python 3.13, has 3.12`. Empty if it adds nothing to the code. */
-export function rewordMismatch(example: string): string {
-  const [, field, asked, have = ''] = /^([\w.]+): (?:asked (.*?), )?have (.*)$/s.exec(example) ?? []
-  if (field === undefined) return example
+export function rewordMismatch(refusal: RefusalExample): string {
+  const { field, asked, have } = mismatchIn(refusal)
+  // The example of a labeled field is already in the user's words.
+  if (field === '' || (refusal.mismatch !== undefined && Object.hasOwn(FIELD_LABELS, field))) return refusal.example
   if (HIDDEN_FIELDS.has(field)) return ''
-  if (asked === undefined || field === 'runtime') return have
+  if (asked === '' || field === 'runtime') return have
   return `needs ${ownValue(VALUE_PREFIXES, field) ?? ''}${withUnit(field, asked)}, has ${withUnit(field, have)}`
 }
 

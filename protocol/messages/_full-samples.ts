@@ -100,6 +100,12 @@ function full(body: Message): Message {
       return { ...body, streams: 2 }
     case 'heartbeat':
       return { ...body, stopping: true }
+    case 'finish':
+      return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
+    case 'leaseEnd':
+      return { ...body, reasonCode: 'of-newer-version' }
+    case 'members':
+      return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent' })) }
     case 'exited':
       return { ...body, sync }
     case 'result':

@@ -30,16 +30,53 @@ export const EndCause = {
 
 export type EndCause = (typeof EndCause)[keyof typeof EndCause]
 
+/** Refines an `EndCause` (README, section 10.6). */
+export const ReasonCode = {
+  packages: 'packages',
+  condaUnsolved: 'conda-unsolved',
+  image: 'image',
+  apt: 'apt',
+  mount: 'mount',
+  strict: 'strict',
+  environment: 'environment',
+  setupScript: 'setup-script',
+  logLimit: 'log-limit',
+  noTunnel: 'no-tunnel',
+  silent: 'silent',
+  leadSilent: 'lead-silent',
+  leadLost: 'lead-lost',
+  replaced: 'replaced',
+  advanceUsedUp: 'advance-used-up',
+  maxCost: 'max-cost',
+  monthlyLimit: 'monthly-limit',
+  allowance: 'allowance',
+  tooFewBids: 'too-few-bids',
+  planOnly: 'plan-only'
+} as const
+
+export type ReasonCode = (typeof ReasonCode)[keyof typeof ReasonCode]
+
+/** The requester declared the lead lost, as opposed to the lead reporting its own end. */
+export const LEAD_GIVEN_UP: readonly unknown[] = [ReasonCode.leadSilent, ReasonCode.leadLost]
+
+export interface Reason {
+  /** Only for display. */
+  detail: string
+  /** A `ReasonCode`, or a newer version's. Older nodes send none, so read it with `reasonCodeOf`. */
+  reasonCode?: string
+}
+
 /** How the program or the attempt ended. `peer` is the provider where it happened, or empty. */
-export interface Outcome {
+export interface Outcome extends Reason {
   cause: EndCause
   exitCode: number
   signal: string
   peer: PeerId
-  detail: string
   lastLines: string[]
   /** The provider that `peer` could not connect to, if that was the cause. */
   apart?: PeerId
+  /** Why the requester did not ask some providers. Never sent. */
+  restriction?: string
 }
 
 /** From the lead to members and requester: the attempt is over. Members stop their work and pack their output. */
@@ -97,10 +134,9 @@ export interface UnitTime {
  * From a member to the requester and the lead, repeated until acknowledged: the lease has ended and its processes are
  * gone. Without a receipt nothing is billed.
  */
-export interface LeaseEnd extends LeaseRef {
+export interface LeaseEnd extends LeaseRef, Reason {
   type: 'leaseEnd'
   cause: EndCause
-  detail: string
   output: Blob | undefined
   receipt: Signed<UsageReceipt> | undefined
   /** The member that this one could not connect to, if that was the cause. */

@@ -1,5 +1,5 @@
 /** Constructors that fill in the defaults of refusals and outcomes. */
-import type { EndCause, AttemptRef, Outcome, PeerId, Refusal } from './messages.ts'
+import type { EndCause, AttemptRef, Outcome, PeerId, Refusal, Reason } from './messages.ts'
 
 /** Why a request is refused. `final` defaults to true, which means that retrying is pointless. */
 export type RefusalReason = Pick<Refusal, 'code'> &
@@ -10,6 +10,12 @@ export function refusal(of: Refusal['of'], { job, attempt }: AttemptRef, reason:
 }
 
 /** An outcome that does not come from the program's exit. */
-export function outcomeOf(cause: EndCause, detail: string, peer: PeerId = '', lastLines: string[] = []): Outcome {
-  return { cause, exitCode: 0, signal: '', peer, detail, lastLines }
+export function outcomeOf(cause: EndCause, why: string | Reason, peer: PeerId = '', lastLines: string[] = []): Outcome {
+  return { cause, exitCode: 0, signal: '', peer, ...reasonFrom(why), lastLines }
+}
+
+/** Copies only the reason from an outcome, a loss or a report. A plain sentence has no code. */
+export function reasonFrom(why: string | Reason): Reason {
+  if (typeof why === 'string') return { detail: why }
+  return { detail: why.detail, ...(why.reasonCode !== undefined && { reasonCode: why.reasonCode }) }
 }

@@ -1,6 +1,6 @@
 /** Messages while a program runs: heartbeats, signed usage, progress, and lost members. */
 import type { AttemptRef, LeaseRef, PeerId } from './common.ts'
-import type { EndCause, Outcome, ProgramReport } from './end.ts'
+import type { EndCause, Outcome, ProgramReport, Reason } from './end.ts'
 import type { SyncState } from './sync.ts'
 import type { Voucher } from './payment.ts'
 
@@ -81,10 +81,9 @@ export interface Progress extends LeaseRef, ProgramReport {
 }
 
 /** A member that the lead considers lost, with the known cause. */
-export interface Loss {
+export interface Loss extends Reason {
   peer: PeerId
   cause: EndCause
-  detail: string
 }
 
 /**

@@ -3,7 +3,7 @@
  * arrival, so no other code has to handle a job called `../x` or `constructor`.
  */
 import type { Malformed } from '../errors.ts'
-import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss } from './messages.ts'
+import type { Blob, Commit, Message, Outcome, ProgramReport, Requirements, Loss, Reason } from './messages.ts'
 import { MAX_POOL_PROVIDERS, type PoolStatus } from './pool.ts'
 import { isCurve, MAX_BATCH_CURVES, type ScalarBatch } from './scalars.ts'
 import type { Address, Payee, Payment, Voucher } from './payment.ts'
@@ -49,6 +49,7 @@ export function shapeProblem(body: Message): Malformed | undefined {
   )
     return malformed(body, 'units', 'is not plain ASCII')
   if ('cause' in body && !isSafeKey(WORD_PATTERN, body.cause)) return malformed(body, 'cause', 'is not a cause')
+  if (body.type === 'leaseEnd' && !hasValidCode(body)) return malformed(body, 'reasonCode', 'is not a code')
   const wrongOutcome = 'outcome' in body ? outcomeProblem(body, 'outcome', body.outcome) : undefined
   return wrongOutcome ?? partiesProblem(body) ?? paymentProblem(body) ?? typeSpecificProblem(body)
 }
@@ -162,13 +163,19 @@ function poolProblem(body: PoolStatus): Malformed | undefined {
 
 function lossesProblem(body: Message, lost: Loss[]): Malformed | undefined {
   if (!lost.every(({ cause }) => isSafeKey(WORD_PATTERN, cause))) return malformed(body, 'lost.cause', 'is not a cause')
+  if (!lost.every(hasValidCode)) return malformed(body, 'lost.reasonCode', 'is not a code')
   const peers = lost.map(({ peer }) => peer)
   return peersProblem(body, 'lost.peer', peers)
+}
+
+function hasValidCode({ reasonCode }: Reason): boolean {
+  return reasonCode === undefined || isSafeKey(WORD_PATTERN, reasonCode)
 }
 
 function outcomeProblem(body: Message, field: string, outcome: Outcome | undefined): Malformed | undefined {
   if (outcome === undefined) return malformed(body, field, 'is required')
   if (!isSafeKey(WORD_PATTERN, outcome.cause)) return malformed(body, `${field}.cause`, 'is not a cause')
+  if (!hasValidCode(outcome)) return malformed(body, `${field}.reasonCode`, 'is not a code')
   if (!SIGNAL_PATTERN.test(outcome.signal)) return malformed(body, `${field}.signal`, 'is not a signal')
   return optionalPeerProblem(body, `${field}.peer`, outcome.peer)
 }

@@ -7,6 +7,7 @@ import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
 import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
 import { withAccount, withEarnings } from './channels.ts'
+import { reasonFrom } from '../messages/make.ts'
 
 /**
  * Applies a record. Durable records change `table`, and `live` holds the volatile state. When a lease is forgotten, its
@@ -87,8 +88,8 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
     case 'provider/leaseLapsed':
       return advanceLease(row, 'lapse', record.mono, {})
     case 'provider/leaseEnding': {
-      const { cause, detail, apart, usage } = record
-      const ending = { cause, detail, ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
+      const { cause, apart, usage } = record
+      const ending = { cause, ...reasonFrom(record), ...(apart ? { apart } : {}), ...(usage ? { usage } : {}) }
       return advanceLease(row, 'end', record.mono, { ending })
     }
     case 'provider/leaseEnded':
@@ -204,9 +205,9 @@ function applyGangRecord(gang: Gang, record: DurableRecord): Gang | undefined {
     case 'provider/gangHeld':
       return gang.held === undefined ? { ...gang, held: { outcome: record.outcome, mono: record.mono } } : gang
     case 'provider/gangMemberLost': {
-      const { peer, cause, detail } = record
+      const loss = { peer: record.peer, cause: record.cause, ...reasonFrom(record) }
       const lost = gang.lost ?? []
-      return lost.some((loss) => loss.peer === peer) ? gang : { ...gang, lost: [...lost, { peer, cause, detail }] }
+      return lost.some(({ peer }) => peer === loss.peer) ? gang : { ...gang, lost: [...lost, loss] }
     }
     case 'provider/leaseAmended':
       return { ...gang, commit: record.commit }

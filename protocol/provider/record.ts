@@ -87,6 +87,7 @@ export type DurableRecord = LeaseRecordBase &
         type: 'provider/leaseEnding'
         cause: EndCause
         detail: string
+        reasonCode?: string
         /** The member that this one could not connect to, if that was the cause. */
         apart?: PeerId
         usage?: Usage
@@ -121,7 +122,7 @@ export type DurableRecord = LeaseRecordBase &
     /** The program has failed, and its sandbox is kept for debugging. `mono` is when that began. */
     | { type: 'provider/gangHeld'; outcome: Outcome; mono: number }
     /** With `minNodes` or during the inspection of a failed program: a member is lost and the attempt continues without it. */
-    | { type: 'provider/gangMemberLost'; peer: PeerId; cause: EndCause; detail: string }
+    | { type: 'provider/gangMemberLost'; peer: PeerId; cause: EndCause; detail: string; reasonCode?: string }
     | { type: 'provider/gangEnded'; peer: PeerId; cause: EndCause; detail?: string; output?: Blob }
     | { type: 'provider/gangKeeping' }
     | { type: 'provider/gangResult'; result: Result }

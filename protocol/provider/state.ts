@@ -28,7 +28,8 @@ import type {
   Signed,
   SpeedNote,
   TunnelOffer,
-  UnitId
+  UnitId,
+  Reason
 } from '../messages/messages.ts'
 import type { CopyPhase, GangPhase, TunnelPhase } from './gang-phases.ts'
 import { type Bids, NO_BIDS } from './bids.ts'
@@ -89,7 +90,7 @@ export interface LeaseRow {
   /** Each signer's latest sequence number, and the largest signed usage. */
   renewals: { numbers: Record<PeerId, number>; unitMs: number }
   /** Set once the lease starts to end. `apart` is the member that this one could not connect to. */
-  ending?: { cause: EndCause; detail: string; apart?: PeerId; usage?: Usage }
+  ending?: Reason & { cause: EndCause; apart?: PeerId; usage?: Usage }
   end?: LeaseEnd
   endedAt?: number
   /** The peers that have acknowledged `end`. */

@@ -142,7 +142,12 @@ function applyJob(job: Job, record: RequesterDurable): Job {
     case 'requester/relaxed':
       return applyFallback(asUnsplit(job), record)
     case 'requester/stopAsked':
-      return { ...job, stopAsked: true, ...(record.unpaid !== undefined && { unpaid: record.unpaid }) }
+      return {
+        ...job,
+        stopAsked: true,
+        ...(record.unpaid !== undefined && { unpaid: record.unpaid }),
+        ...(record.unpaidCode !== undefined && { unpaidCode: record.unpaidCode })
+      }
     case 'requester/finished':
       return { ...job, commit: undefined, finish: record.outcome, ...progressFields(record) }
     case 'requester/lost':
@@ -301,12 +306,8 @@ function applyAmended(
  */
 function applyLost(job: Job, record: Extract<RequesterRecord, { type: 'requester/lost' }>): Job {
   const { outcome, attempt, again, at = 0, replaced } = record
-  const { peer, cause, detail } = outcome
   const replacedField = replaced === true ? { replaced } : {}
-  const marked =
-    again === true
-      ? withGang(job, attempt, (gang) => withLosses(gang, [{ peer, cause, detail }], at, replacedField))
-      : job
+  const marked = again === true ? withGang(job, attempt, (gang) => withLosses(gang, [outcome], at, replacedField)) : job
   return { ...marked, finish: outcome, ...progressFields(record), ...(again === true ? { again, lostAt: at } : {}) }
 }
 

@@ -11,7 +11,7 @@ import { withGiveUpReason } from './headway.ts'
 import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
-import { outcomeOf } from '../messages/make.ts'
+import { outcomeOf, reasonFrom } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved } from './relax.ts'
 import type { Transition } from './transition.ts'
 import { payingNeeds } from './payment/allowance.ts'
@@ -114,19 +114,14 @@ export function retryAttempt(transition: Transition, id: JobId, retry: Retry): v
     ...(retry.busy === undefined ? {} : { busy: retry.busy })
   })
   if (failure?.cause === EndCause.environmentFailed && dropPackages(transition, id, failure.detail)) return
-  if (relaxUnsolved(transition, id, failure?.detail ?? '') || failures < MAX_FAILED_ATTEMPTS) return
+  if (relaxUnsolved(transition, id, failure) || failures < MAX_FAILED_ATTEMPTS) return
   const last = transition.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
   if (relax(transition, id, last.detail, funnel)) return
-  endJob(transition, id, {
-    ...last,
-    ...lossOf(job),
-    detail: `${failuresText(job, failures)}, the last: ${last.detail}`
-  })
-}
-
-/** A job that ran but could not restart ends with the cause of its original loss. */
-function lossOf({ loss }: Job): Partial<Outcome> {
-  return loss === undefined ? {} : { cause: loss.cause, peer: loss.peer }
+  // A job that ran but could not restart ends with the cause of its original loss.
+  const { cause, peer, reasonCode } = job.loss ?? last
+  const { reasonCode: _, ...rest } = last
+  const detail = `${failuresText(job, failures)}, the last: ${last.detail}`
+  endJob(transition, id, { ...rest, cause, peer, ...reasonFrom({ detail, reasonCode }) })
 }
 
 function failuresText(job: Job, failures: number): string {
@@ -191,7 +186,7 @@ export function outcomeFields(outcome: Outcome): Record<string, unknown> {
     exitCode: outcome.exitCode,
     signal: outcome.signal,
     failedPeer: outcome.peer,
-    detail: outcome.detail
+    ...reasonFrom(outcome)
   }
 }
 

@@ -20,7 +20,8 @@ import type {
   Signed,
   Terms,
   UnitId,
-  Versions
+  Versions,
+  Reason
 } from '../messages/messages.ts'
 import type { JobState } from './job-states.ts'
 import type { Payment } from '../messages/payment.ts'
@@ -167,7 +168,7 @@ export interface Gang {
    * Members lost after the start, with the cause and the local wall-clock time. `replaced` marks a live member that was
    * deliberately replaced.
    */
-  lost?: Record<PeerId, { cause: EndCause; detail: string; at: number; replaced?: true }>
+  lost?: Record<PeerId, Reason & { cause: EndCause; at: number; replaced?: true }>
   /** The member to replace at the next checkpoint. */
   replacing?: Replacing | undefined
   /** With `needs.sync`: whether training has started, and the lines for the job's summary. */
@@ -259,6 +260,7 @@ export interface Job {
   stopAsked: boolean
   /** Why the job could no longer be paid for, if this node stopped it for that reason. */
   unpaid?: string
+  unpaidCode?: string
   /** How long the state `waiting` lasts, in ms. */
   waitMs: number
   excluded: Record<PeerId, Exclusion>

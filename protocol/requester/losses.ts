@@ -1,14 +1,12 @@
 /**
  * Tracks lost members and attempts, and which peers may hold the run's storage, where the program saves checkpoints.
  */
-import type { Loss, Outcome, PeerId } from '../messages/messages.ts'
+import { type Loss, type Outcome, type PeerId, ReasonCode, type Reason } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf } from './job.ts'
+import { reasonFrom } from '../messages/make.ts'
+import { reasonCodeOf } from '../older-texts.ts'
 
-/** The loss detail of a replaced member. In jobs from older versions, this text is the only marker. */
-export const REPLACED_DETAIL = 'another provider is to take its place'
-
-/** Prefixes the loss detail when the requester declared the lead lost, as opposed to the lead reporting its own end. */
-export const LEAD_LOST_PREFIX = 'the lead: '
+export const REPLACED: Reason = { detail: 'another provider is to take its place', reasonCode: ReasonCode.replaced }
 
 /** Caps the storage holders listed in a Commit. */
 const MAX_HOLDERS = 16
@@ -46,7 +44,7 @@ export function lostPeers(gang: Gang): PeerId[] {
 /** Whether this member was deliberately removed, to be replaced by another provider. */
 export function isReplaced(gang: Gang, peer: PeerId): boolean {
   const loss = gang.lost?.[peer]
-  return loss?.replaced === true || loss?.detail === REPLACED_DETAIL
+  return loss?.replaced === true || reasonCodeOf(loss) === ReasonCode.replaced
 }
 
 /** The loss that caused the last restart. Undefined if the provider was deliberately replaced. */
@@ -66,7 +64,7 @@ export function withLosses(
 ): Pick<Gang, 'lost'> {
   const added = losses
     .filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
-    .map(({ peer, cause, detail }) => [peer, { cause, detail, at, ...replaced }] as const)
+    .map(({ peer, cause, ...why }) => [peer, { cause, ...reasonFrom(why), at, ...replaced }] as const)
   return { lost: { ...gang.lost, ...Object.fromEntries(added) } }
 }
 

@@ -1,10 +1,10 @@
 /** Outcomes, and what their causes mean for a job. */
 import type { JobSpec } from '../job-spec.ts'
-import { EndCause, type Outcome } from '../messages/messages.ts'
+import { EndCause, type Outcome, ReasonCode } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
 import type { Job } from './job.ts'
-import { ADVANCE_USED_UP } from '../fit/advance.ts'
-import { OBSTACLES } from './payment/obstacles.ts'
+import { unpaidReason } from './payment/obstacles.ts'
+import { reasonCodeOf } from '../older-texts.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.notStarted,
@@ -42,11 +42,12 @@ export function isFinalFault(cause: EndCause, spec: JobSpec): boolean {
  * If the job was stopped because it could no longer be paid for, puts that reason into the outcome. Providers see only
  * an ordinary stop. A program that exited by itself keeps its outcome.
  */
-export function withUnpaidReason({ unpaid, spec }: Job, outcome: Outcome): Outcome {
-  const isAdvanceOver = outcome.cause === EndCause.unpaid && outcome.detail.includes(ADVANCE_USED_UP)
-  if (isAdvanceOver && spec.needs.minNodes === 0) return outcomeOf(EndCause.unpaid, OBSTACLES.maxCost)
+export function withUnpaidReason({ unpaid, unpaidCode, spec }: Job, outcome: Outcome): Outcome {
+  const isAdvanceOver = outcome.cause === EndCause.unpaid && reasonCodeOf(outcome) === ReasonCode.advanceUsedUp
+  if (isAdvanceOver && spec.needs.minNodes === 0) return outcomeOf(EndCause.unpaid, unpaidReason('maxCost'))
   const isStopped = outcome.cause === EndCause.stopped || outcome.cause === EndCause.unpaid
-  return unpaid !== undefined && isStopped ? outcomeOf(EndCause.unpaid, unpaid) : outcome
+  if (unpaid === undefined || !isStopped) return outcome
+  return outcomeOf(EndCause.unpaid, { detail: unpaid, reasonCode: unpaidCode })
 }
 
 /** Whether the job may run without its packages if they cannot be installed. */

@@ -74,7 +74,7 @@ export type RequesterDurable =
     }
   /** The job could not start, and falls back to the next entry of `JobSpec.otherwise`. */
   | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string }
-  | { type: 'requester/stopAsked'; job: JobId; unpaid?: string }
+  | { type: 'requester/stopAsked'; job: JobId; unpaid?: string; unpaidCode?: string }
   | ({ type: 'requester/finished'; job: JobId; attempt: number; outcome: Outcome } & Judged)
   /** With `again`, another attempt follows. With `replaced`, the outcome's peer did not fail but is being replaced. */
   | ({

@@ -2,14 +2,15 @@
  * Fallback requirements for a job that cannot start: any Python version instead of the project's, or wheels instead of
  * a conda environment, or the provider's Ray. Packages are dropped only if the job was submitted with that fallback.
  */
-import { CONDA_UNSOLVED, needsConda, needsOtherRay } from '../fit/features.ts'
+import { needsConda, needsOtherRay } from '../fit/features.ts'
 import type { Demands } from '../job-spec.ts'
-import { EndCause, type JobId, RefusalCode } from '../messages/messages.ts'
+import { EndCause, type JobId, type Outcome, RefusalCode, ReasonCode } from '../messages/messages.ts'
 import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
 import type { Transition } from './transition.ts'
 import { asUnsplit } from './split.ts'
+import { reasonCodeOf } from '../older-texts.ts'
 
 /**
  * Switches to the next fallback, if there is one and the job has never started.
@@ -35,11 +36,12 @@ export function relax(transition: Transition, id: JobId, why: string, funnel?: J
   return true
 }
 
-/** Skips to the job's fallback with wheels if `why` says that its conda environment cannot be solved. */
-export function relaxUnsolved(transition: Transition, id: JobId, why: string): boolean {
+/** Skips to the job's fallback with wheels if its conda environment cannot be solved. */
+export function relaxUnsolved(transition: Transition, id: JobId, failure: Outcome | undefined): boolean {
+  if (failure === undefined || reasonCodeOf(failure) !== ReasonCode.condaUnsolved) return false
   const wheelsIndex = transition.job(id).spec.otherwise?.findIndex(({ needs }) => !needsConda(needs)) ?? -1
-  if (!why.includes(CONDA_UNSOLVED) || !needsConda(transition.job(id).spec.needs) || wheelsIndex < 0) return false
-  for (let step = 0; step <= wheelsIndex; step++) if (!relax(transition, id, why)) return false
+  if (!needsConda(transition.job(id).spec.needs) || wheelsIndex < 0) return false
+  for (let step = 0; step <= wheelsIndex; step++) if (!relax(transition, id, failure.detail)) return false
   return true
 }
 

@@ -287,7 +287,7 @@ export function funnelOf(
   unpayable?: (row: ReceivedBid) => Mismatch | undefined
 ): Funnel {
   const refused: Funnel['refused'] = {}
-  const examples: Funnel['examples'] = {}
+  const firsts: Funnel['mismatches'] = {}
   const answers = Object.values(live.refused).filter((refusal) => refusal.of === 'jobOffer')
   const refusals = answers.filter(({ field }) => field !== NO_PROVIDER_FIELD)
   const mismatches = Object.values(live.bids).flatMap(({ bid }) => bidMismatch(needs, bid) ?? [])
@@ -295,9 +295,9 @@ export function funnelOf(
   // Payment problems come first, because the user can fix them.
   const unpaid = fitting.flatMap((row) => unpayable?.(row) ?? [])
   for (const refusal of [...unpaid, ...refusals, ...mismatches]) {
-    const { code, field } = refusal
+    const { code, field, asked, have } = refusal
     refused[code] = (refused[code] ?? 0) + 1
-    if (field !== '') examples[code] ??= mismatchText(refusal)
+    if (field !== '') firsts[code] ??= { field, asked, have }
   }
   // Gossip can bring bids before the lookup has counted any provider.
   const answered = new Set([...Object.keys(live.bids), ...Object.keys(live.refused)]).size
@@ -315,7 +315,8 @@ export function funnelOf(
     answered: Object.keys(live.bids).length + answers.length - omitted,
     bids: feasible,
     refused,
-    examples
+    mismatches: firsts,
+    examples: Object.fromEntries(Object.entries(firsts).map(([code, fields]) => [code, mismatchText(fields)]))
   }
 }
 

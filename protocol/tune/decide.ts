@@ -5,6 +5,7 @@ import type { Params } from './space.ts'
 import type { Study, StudyPlan, StudyRecord, Trial } from './study.ts'
 import { dueRung, hasEndedWithoutResult, lastValue, valuesAtRung } from './study.ts'
 import { hasJob, isOver, TrialPhase } from './trial-phases.ts'
+import { endedWithStudy } from '../older-texts.ts'
 
 /**
  * How a trial's job ended. `lost`: its provider or runtime was lost. `unplaced`: no provider could run it, so nothing
@@ -120,8 +121,8 @@ function onOpen(
  * Whether a trial was still waiting for a provider when the study was stopped. Such trials are retried, so that a stop
  * does not use them up.
  */
-function neverRan({ phase, providers, reports, reason }: Trial): boolean {
-  return phase === TrialPhase.stopped && reason.startsWith(STUDY_ENDED) && providers.length + reports.length === 0
+function neverRan({ phase, providers, reports, ...why }: Trial): boolean {
+  return phase === TrialPhase.stopped && endedWithStudy(why) && providers.length + reports.length === 0
 }
 
 function onProposed(study: Study, plan: StudyPlan, params: Params | undefined): StudyRecord[] {
@@ -243,10 +244,12 @@ function endTrial(
 function endStudy(study: Study, end: 'stopped' | 'failed', reason: string): StudyRecord[] {
   if (study.end !== undefined) return []
   const records: StudyRecord[] = [{ type: 'study/ended', end, reason }]
+  const why = { reason: `${STUDY_ENDED}: ${end}`, reasonCode: 'study-ended' } as const
   for (const trial of study.trials) {
     if (trial.phase === TrialPhase.asked)
-      records.push({ type: 'trial/ended', trial: trial.number, as: 'stopped', reason: `${STUDY_ENDED}: ${end}` })
-    if (trial.phase === TrialPhase.running) records.push(halt(trial, 'stopped', `${STUDY_ENDED}: ${end}`))
+      records.push({ type: 'trial/ended', trial: trial.number, as: 'stopped', ...why })
+    if (trial.phase === TrialPhase.running)
+      records.push({ type: 'trial/halted', trial: trial.number, ends: 'stopped', ...why })
   }
   return records
 }

@@ -58,6 +58,8 @@ export interface Study {
  * An event in a study's history. The first record is `study/opened`. A later `study/opened` changes the number of
  * trials.
  */
+type TrialCode = 'study-ended'
+
 export type StudyRecord =
   | { type: 'study/opened'; plan: StudyPlan }
   | { type: 'study/exhausted' }
@@ -68,9 +70,21 @@ export type StudyRecord =
   | { type: 'trial/placed'; trial: number; providers: string[] }
   | { type: 'trial/reported'; trial: number; attempt: number; number: number; step: number; value: number }
   | { type: 'trial/judged'; trial: number; rung: number; step: number; value: number; verdict: Verdict }
-  | { type: 'trial/halted'; trial: number; ends: 'stopped' | 'completed' | 'failed'; reason: string }
+  | {
+      type: 'trial/halted'
+      trial: number
+      ends: 'stopped' | 'completed' | 'failed'
+      reason: string
+      reasonCode?: TrialCode
+    }
   | { type: 'trial/lost'; trial: number; job: JobId; reason: string; placed: boolean }
-  | { type: 'trial/ended'; trial: number; as: 'stopped' | 'completed' | 'failed'; reason: string }
+  | {
+      type: 'trial/ended'
+      trial: number
+      as: 'stopped' | 'completed' | 'failed'
+      reason: string
+      reasonCode?: TrialCode
+    }
   | { type: 'trial/retried'; trial: number }
 
 /** A study without records. */
@@ -146,6 +160,7 @@ function newTrial(number: number, params: Params) {
     at: undefined as number | undefined,
     /** Why it ended or is ending, for display. Empty for a completed trial. */
     reason: '',
+    reasonCode: undefined as TrialCode | undefined,
     /** The phase in which a `stopping` trial will end, once its job has ended. */
     ends: undefined as 'stopped' | 'completed' | 'failed' | undefined
   }
@@ -170,7 +185,7 @@ function applyTrialRecord(trial: Trial, record: TrialRecord): Trial {
       return { ...trial, rungs: [...trial.rungs, { rung, step, value, verdict }] }
     }
     case 'trial/halted':
-      return transition('halt', { ends: record.ends, reason: record.reason })
+      return transition('halt', { ends: record.ends, reason: record.reason, reasonCode: record.reasonCode })
     case 'trial/lost':
       return transition('lose', {
         losses: trial.losses + (record.placed ? 1 : 0),
@@ -179,7 +194,10 @@ function applyTrialRecord(trial: Trial, record: TrialRecord): Trial {
         reason: record.reason
       })
     case 'trial/ended':
-      return transition(END_EVENTS[record.as], { reason: record.reason })
+      return transition(END_EVENTS[record.as], {
+        reason: record.reason,
+        reasonCode: record.reasonCode ?? trial.reasonCode
+      })
     case 'trial/retried':
       return transition('retry', newTrial(trial.number, trial.params))
     default:

@@ -365,7 +365,10 @@ export interface Outcome {
   peer: string
   detail: string
   lastLines: Array<string>
+  /** refines `cause`; newer versions may add codes */
+  reasonCode?: string | undefined
   apart?: string | undefined
+  restriction?: string | undefined
 }
 
 /** A GPU, or the share of a CPU-only machine that a job gets. */
@@ -701,6 +704,7 @@ export interface JobState {
           at: number
           cause: EndCause
           detail: string
+          reasonCode?: string | undefined
         }
       | undefined
     /** when the provider's owner wants the job to have moved elsewhere */
@@ -804,6 +808,14 @@ export interface JobState {
       code: string
       count: number
       example: string
+      /** the fields of `example` */
+      mismatch?:
+        | {
+            field: string
+            asked: string
+            have: string
+          }
+        | undefined
       /** for `price`: the unit of the job's own limit, if it has one */
       limitUnit?: string | undefined
     }>
@@ -2281,6 +2293,14 @@ export interface Operations {
         code: string
         count: number
         example: string
+        /** the fields of `example` */
+        mismatch?:
+          | {
+              field: string
+              asked: string
+              have: string
+            }
+          | undefined
       }>
       /** a sentence for each node that stores adverts and could not be queried */
       failed: Array<string>

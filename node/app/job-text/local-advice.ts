@@ -1,7 +1,7 @@
 /** Advice for a program that failed because the job lacked local files, environment variables or packages. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { EndCause } from '../../../protocol/messages/messages.ts'
+import { EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { peekText, readTextFile } from '../../core/disk/text-file.ts'
 import { failureReasonIn } from '../../core/text/last-words.ts'
 import { isLocal } from '../../jobs/fields/kinds.ts'
@@ -20,12 +20,13 @@ import { lineEndingsAdvice } from './line-endings.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 import { NUMPY_1_BUILD } from './program-advice.ts'
 import { verifiedRecipe } from '../connection/own-recipes.ts'
+import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
 const UNSET_VARIABLE_ERROR = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const FAILED_IMPORT = /(?:No module named|Missing optional dependency|cannot import name '\w+' from) '?(\w+)/
 const OUTDATED_API = /cannot import name|module '[\w.]+' has no attribute|unexpected keyword argument/
 const LOCK_FILES = ['uv.lock', 'poetry.lock', 'pdm.lock', 'Pipfile.lock', 'pylock.toml', 'pixi.lock']
-const FAILED_PACKAGES = /cannot be installed|conflict|unsatisfiable|requirements/
+const FAILED_PACKAGES = new Set<unknown>([ReasonCode.packages, ReasonCode.condaUnsolved])
 const PACKAGE_FILES = ['pyproject.toml', 'setup.py']
 const REQUIREMENT_FILES = ['requirements.txt', 'environment.yml', 'environment.yaml']
 const PROJECT_FILES = [...PACKAGE_FILES, ...REQUIREMENT_FILES]
@@ -52,7 +53,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
   if (outcome?.cause === EndCause.environmentFailed) {
     // A missing compiler gets separate advice, and installing the local package versions would need it too.
     const lacksTool = outcome.lastLines.some((line) => line.includes('failed: No such file'))
-    return FAILED_PACKAGES.test(outcome.detail) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
+    return FAILED_PACKAGES.has(reasonCodeOf(outcome)) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
   }
   const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
   return await localAdvice(failureReasonIn(outcome?.lastLines ?? []) ?? '', {

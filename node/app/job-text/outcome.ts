@@ -1,10 +1,11 @@
 /** Maps a job's outcome to an exit code and a message. */
-import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
-import { SETUP_FAILURE, STRICT_FAILURE } from '../../files/transfer/log-notes.ts'
+import { EndCause, type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { withProviderName, plain } from '../format/text.ts'
 import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
 import { causeText, reachedLimit } from '../../core/text/end-cause.ts'
+import { ownValue } from '../../../protocol/own-value.ts'
+import { reasonCodeOf, setupSummary } from '../../../protocol/older-texts.ts'
 
 /** Causes for which Swarm passes on the program's own exit code. */
 const PROGRAM_EXIT_CAUSES: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
@@ -29,10 +30,10 @@ const SIGNALS: Record<string, number> = {
  * The exit code for an outcome.
  * @param started whether the program had started; a provider failure is `not-started` before that, and `lost` after it
  */
-export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started: boolean): number {
-  // `STRICT_FAILURE` means that strict mode refused packages that differ from the project's. That can happen after a
-  // setup script, when the job has started but its program has not.
-  if (detail.startsWith(STRICT_FAILURE)) return ExitCode.notStarted
+export function exitCodeOf(outcome: Outcome, started: boolean): number {
+  const { cause, exitCode, signal } = outcome
+  // Strict mode can refuse the packages after a setup script, when the job has started but its program has not.
+  if (reasonCodeOf(outcome) === ReasonCode.strict) return ExitCode.notStarted
   if (cause === EndCause.stopped || cause === EndCause.termOver) return ExitCode.stopped
   if (cause === EndCause.unpaid && started) return ExitCode.stopped
   if (cause === EndCause.noProvider) return ExitCode.noProvider
@@ -47,7 +48,7 @@ export function exitCodeOf({ cause, exitCode, signal, detail }: Outcome, started
 /** The name of the exit code in `--json`: `program` if it is the program's own, even if Swarm uses the same number. */
 export function exitNameOf(outcome: Outcome, started: boolean): string {
   const code = exitCodeOf(outcome, started)
-  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && !outcome.detail.startsWith(STRICT_FAILURE)
+  const isProgramExit = PROGRAM_EXIT_CAUSES.has(outcome.cause) && reasonCodeOf(outcome) !== ReasonCode.strict
   return isProgramExit && code !== ExitCode.ok ? 'program' : exitCodeName(code)
 }
 
@@ -69,13 +70,10 @@ export function providerOf({ members }: Pick<JobView, 'members'>, { peer }: Outc
   return plain(member?.name ?? '')
 }
 
-/** Names the setup stage that failed, based on the provider's error message. */
-function setupFailureText(detail: string): string {
-  if (detail.startsWith('volume')) return 'the job could not start'
-  if (detail.startsWith('packages ')) return 'the --apt packages could not be installed'
-  return detail.includes('image')
-    ? 'the program cannot start in its image'
-    : 'the Python environment could not be built'
+const FAILED_STAGES: Readonly<Record<string, string>> = {
+  [ReasonCode.mount]: 'the job could not start',
+  [ReasonCode.apt]: 'the --apt packages could not be installed',
+  [ReasonCode.image]: 'the program cannot start in its image'
 }
 
 /** If this node stopped the job itself, the outcome names no peer, and its detail already includes the advice. */
@@ -88,6 +86,7 @@ function unpaidText(outcome: Outcome, onProvider: string, detailSuffix: string):
 /** One sentence: `the program exited with 3 on alice`. */
 export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refusal'>, outcome: Outcome): string {
   const { cause, exitCode, signal } = outcome
+  const code = reasonCodeOf(outcome) ?? ''
   // Drop a detail that only repeats the exit code or signal.
   const detail = [`exit code ${exitCode}`, `ended by ${signal}`].includes(outcome.detail) ? '' : outcome.detail
   const providerName = providerOf(view, outcome)
@@ -97,11 +96,11 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   // The detail names both providers.
   if (isConnectivityFailure(outcome))
     return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`
-  if (detail.startsWith(STRICT_FAILURE))
+  if (code === ReasonCode.strict)
     return `the program was not started${onProvider}: ${plain(detail)}. Correct the project, or choose a version with --with or --python`
-  if (detail.startsWith(SETUP_FAILURE)) {
+  if (code === ReasonCode.setupScript) {
     const advice = cause === EndCause.outOfMemory ? '; request more with --memory' : ''
-    return `the setup script failed${onProvider}: ${plain(detail.slice(SETUP_FAILURE.length))}${advice}`
+    return `the setup script failed${onProvider}: ${plain(setupSummary(outcome))}${advice}`
   }
   const texts: Record<EndCause, string> = {
     [EndCause.succeeded]:
@@ -120,11 +119,11 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
     [EndCause.restarted]: `the node of a provider restarted${providerName === '' ? '' : `: ${providerName}`}${detailSuffix}`,
     [EndCause.released]: `the lease was released${onProvider}${detailSuffix}`,
     // If providers received the offer, the next line shows how many, so the detail is omitted.
-    [EndCause.noProvider]: `no provider accepted the job${/\d asked/.test(detail) ? '' : detailSuffix}`,
+    [EndCause.noProvider]: `no provider accepted the job${code === ReasonCode.tooFewBids ? '' : detailSuffix}`,
     [EndCause.notStarted]: `the program never started${onProvider}${detailSuffix}`,
     [EndCause.withdrawn]: `a provider withdrew before the start${onProvider}${detailSuffix}`,
     [EndCause.preparing]: `setup failed${onProvider}${detailSuffix}`,
-    [EndCause.environmentFailed]: `${setupFailureText(detail)}${onProvider}${detailSuffix}`,
+    [EndCause.environmentFailed]: `${ownValue(FAILED_STAGES, code) ?? 'the Python environment could not be built'}${onProvider}${detailSuffix}`,
     [EndCause.dataFailed]: `a dataset transfer failed${onProvider}${detailSuffix}`
   }
   return texts[cause]

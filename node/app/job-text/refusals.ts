@@ -8,43 +8,38 @@ import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
-import { priceDetail } from '../../core/text/price-detail.ts'
+import { priceDetail, type PriceRefusal } from '../../core/text/price-detail.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
+import type { MismatchFields } from '../../../protocol/fit/mismatch.ts'
+import { ownValue } from '../../../protocol/own-value.ts'
+import { mismatchIn, restrictionOf } from '../../../protocol/older-texts.ts'
 
-/** Explanations of a missing feature, by a part of the refusal's detail. The first match counts. */
-const MISSING_FEATURES: ReadonlyArray<[sign: string, explanation: string]> = [
-  ['asked sync', 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`'],
-  [
-    'asked strict',
-    'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`'
-  ],
-  [
-    'asked volumes',
-    'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume'
-  ],
-  [
-    SHARED_FOR_TRUSTED,
-    'allows --shared only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`'
-  ],
-  [
-    'asked shared',
+/** Explanations of a missing feature, by what the provider has instead, or else by the feature. */
+const MISSING_FEATURES: Readonly<Record<string, string>> = {
+  sync: 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`',
+  strict:
+    'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`',
+  volumes:
+    'keeps no volumes: its owner has disabled them, it runs without root, or its Swarm or Linux is too old; remove --volume',
+  [SHARED_FOR_TRUSTED]:
+    'allows --shared only for its owner, friends and private networks; become friends, or its owner can run `swarm config set shared-dirs anyone`',
+  shared:
     'cannot mount a --shared directory: it has the process sandbox, no sshfs or /dev/fuse, an older version of Swarm, or has disabled it; its owner sees why with `swarm doctor`'
-  ]
-]
+}
 
-/**
- * What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID, and `example` is the detail
- * text of one such refusal.
- */
-const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string, limitUnit?: string) => string> = {
+/** What each refusal means, and what to do about it. `requesterPeer` is this node's peer ID. */
+const EXPLANATIONS: Record<
+  RefusalCode,
+  (requesterPeer: string, fields: MismatchFields, refusal: PriceRefusal) => string
+> = {
   [RefusalCode.notAllowed]: (requesterPeer) =>
     `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${requesterPeer}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',
   [RefusalCode.gpuMemory]: () => 'has GPUs with a different memory size; widen the range in --gpus, for example 24GB..',
-  [RefusalCode.gpuCount]: (_, example) =>
-    example.includes('NCCL')
+  [RefusalCode.gpuCount]: (_, { have }) =>
+    have.includes('NCCL')
       ? 'cannot run NCCL in such a lease; match --gpus and --nodes to what it has, or ask its owner to run `swarm doctor --gpu`'
       : 'has too few GPUs; lower the count in --gpus and raise --nodes',
   [RefusalCode.gpuCompute]: () =>
@@ -55,8 +50,8 @@ const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string,
   [RefusalCode.cpus]: () => 'has too few CPU cores; lower --cpus',
   [RefusalCode.memory]: () => 'has too little memory; lower --memory',
   [RefusalCode.region]: () => 'is in another region; change or remove --region',
-  [RefusalCode.price]: (_, example, limitUnit) =>
-    obstacleIn(example, limitUnit) ?? 'is too expensive; raise or remove --max-price',
+  [RefusalCode.price]: (_, _fields, refusal) =>
+    obstacleIn(refusal, refusal.limitUnit) ?? 'is too expensive; raise or remove --max-price',
   [RefusalCode.term]: () => 'does not allow leases that long; lower --max-time',
   [RefusalCode.archive]: () => 'does not accept an upload this large; exclude files with .swarmignore',
   [RefusalCode.disk]: () =>
@@ -67,21 +62,19 @@ const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string,
     'does not download from model hubs, or runs an older version of Swarm; download the model and pass its directory with --data',
   [RefusalCode.forget]: () =>
     'runs an older version of Swarm, which cannot delete a job on request; its owner can run `swarm update`, or remove --forget',
-  [RefusalCode.feature]: (_, example) =>
-    MISSING_FEATURES.find(([sign]) => example.includes(sign))?.[1] ??
+  [RefusalCode.feature]: (_, { asked, have }) =>
+    (have === SHARED_FOR_TRUSTED ? MISSING_FEATURES[have] : ownValue(MISSING_FEATURES, asked)) ??
     'lacks a feature that the job needs: it runs without root, or its owner has disabled it, or has to run `swarm update`',
-  [RefusalCode.image]: (_, example) => {
-    const [, arch] = /^image\.arch: .*have (\w+)$/.exec(example) ?? []
-    return arch === undefined
+  [RefusalCode.image]: (_, { field, have: arch }) =>
+    field !== 'image.arch' || !/^\w+$/.test(arch)
       ? 'cannot run this container image: it runs without root, its owner does not allow the registry, its CPU architecture differs, or it runs an older version of Swarm'
-      : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``
-  },
+      : `has another CPU architecture than the image; use an image from \`docker build --platform linux/${arch === 'x64' ? 'amd64' : arch}\``,
   [RefusalCode.packages]: () =>
     'does not install Debian 12 packages: it runs without root, its OS is older or different, its CPU is not x86-64, its owner disabled them, or it runs an older version of Swarm; remove --apt, or use --image with a container image that has the programs',
   [RefusalCode.only]: () =>
     'runs an older version of Swarm, which would show the command of a multi-node job to relays; its owner can run: swarm update',
-  [RefusalCode.isolation]: (_, example) =>
-    example.includes('asked paths,')
+  [RefusalCode.isolation]: (_, { asked }) =>
+    asked === 'paths'
       ? 'has no fixed paths like /work or /data, which the job names or requires; use relative paths, $SWARM_DATA and $SWARM_OUTPUT, or pass --isolation any'
       : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',
@@ -89,8 +82,8 @@ const EXPLANATIONS: Record<RefusalCode, (requesterPeer: string, example: string,
     `has a different Ray or Python version or, with --requirements, a different architecture; ask for Ray ${OLDEST_RAY} or later, remove --python, or lower --nodes`,
   [RefusalCode.udp]: () =>
     `cannot connect to the other providers because UDP or WireGuard is missing, and not all of them have streams; update them, ${UDP_ADVICE}`,
-  [RefusalCode.noRuntime]: (_, example) =>
-    example.startsWith(`${UNREADABLE_CHAIN_FIELD}:`)
+  [RefusalCode.noRuntime]: (_, { field }) =>
+    field === UNREADABLE_CHAIN_FIELD
       ? 'cannot check deposits now, because its RPC endpoint fails; nothing was deposited; queue the job with --wait 10m'
       : 'cannot run jobs now; its owner can find out why with: swarm doctor',
   [RefusalCode.draining]: () =>
@@ -122,11 +115,11 @@ export function searchLine({ seen, matched }: Pick<JobFunnel, 'seen' | 'matched'
 export function refusalLines({ refusals }: Pick<JobFunnel, 'refusals'>, requesterPeer: string): string[] {
   return refusals
     .toSorted((a, b) => b.count - a.count)
-    .map(({ code, count: times, example, limitUnit }) => {
+    .map(({ code, count: times, ...refusal }) => {
       const text = Object.hasOwn(EXPLANATIONS, code)
-        ? EXPLANATIONS[code as RefusalCode](requesterPeer, example, limitUnit)
+        ? EXPLANATIONS[code as RefusalCode](requesterPeer, mismatchIn(refusal), refusal)
         : 'refused'
-      const detail = code === RefusalCode.price ? priceDetail(example, limitUnit) : rewordMismatch(example)
+      const detail = code === RefusalCode.price ? priceDetail(refusal) : rewordMismatch(refusal)
       return `${times} × ${plain(refusalLabel(code))}: ${text}${detail === '' ? '' : `  (${plain(detail)})`}`
     })
 }
@@ -143,11 +136,9 @@ export function poolCapacity({ pools = [] }: Pick<JobFunnel, 'pools'>): number {
   return pools.reduce((sum, { room, problem }) => sum + (problem === undefined ? room : 0), 0)
 }
 
-/** Why some providers did not receive the offer. The node appends this to the outcome's detail. */
+/** Why some providers did not receive the offer. */
 export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[] {
-  const restriction = /; ((?:the job is restricted|providers that you have banned) .*)$/.exec(
-    outcome?.detail ?? ''
-  )?.[1]
+  const restriction = outcome && restrictionOf(outcome)
   return restriction === undefined ? [] : [`  ${plain(restriction)}`]
 }
 

@@ -6,6 +6,8 @@ import type { JobMember, JobView } from '../../jobs/job.ts'
 import { units } from '../format/gpus.ts'
 import { withProviderName, plain } from '../format/text.ts'
 import { duration, listed, priceText, shortPeer } from '../format/units.ts'
+import { ReasonCode, type Reason } from '../../../protocol/messages/messages.ts'
+import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
 /** The relay that a pair of providers uses. Empty if it needs none. */
 export function relayOf(event: LogEvent, view: JobView): string {
@@ -71,11 +73,17 @@ export function memberRolesText({ members }: JobView): string {
 
 /** Says why an attempt failed, and on which provider. */
 export function reason(event: LogEvent): string {
-  const { cause, detail, failedName } = event as { cause?: string; detail?: string; failedName?: string }
-  const detailText = plain(detail || causeName(cause ?? '') || 'no reason given')
+  const {
+    cause = '',
+    detail = '',
+    reasonCode,
+    failedName
+  } = event as Partial<Reason> & { cause?: string; failedName?: string }
+  const detailText = plain(detail || causeName(cause) || 'no reason given')
   // If two providers could not connect, the reason already names them.
   if (!failedName) return detailText
-  if (detailText.startsWith('udp between ')) return withProviderName(detailText, plain(failedName))
+  if (reasonCodeOf({ cause, detail, reasonCode }) === ReasonCode.noTunnel)
+    return withProviderName(detailText, plain(failedName))
   return event['restart'] === true ? `lost ${plain(failedName)}: ${detailText}` : `${plain(failedName)}: ${detailText}`
 }
 

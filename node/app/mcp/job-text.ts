@@ -167,7 +167,7 @@ async function noProviderText(client: ApiClient, view: JobView): Promise<string>
 function retryAdvice({ funnel }: JobView): string {
   const price = funnel.refusals.find(({ code }) => code === RefusalCode.price)
   if (price === undefined) return 'request hardware that the providers tool lists'
-  return obstacleIn(price.example) === undefined
+  return obstacleIn(price) === undefined
     ? 'request fewer minutes or a higher max_cost, so that the job can pay a higher hourly price'
     : 'tell the user, who alone decides about money; agents need a budget with a currency, like `swarm mcp --max-cost 5USD`'
 }

@@ -2,25 +2,21 @@
  * Describes why a job ended. A job that this node stops at a spending limit has the cause `unpaid`, although it is
  * billed.
  */
-import { EndCause, type Outcome } from '../../../protocol/messages/messages.ts'
+import { EndCause, type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
-import { OBSTACLES } from '../../../protocol/requester/payment/obstacles.ts'
+import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
-type JobEnding = Pick<Outcome, 'cause' | 'detail' | 'peer'>
+type JobEnding = Pick<Outcome, 'cause' | 'detail' | 'reasonCode' | 'peer'>
 
-/** Maps the message of each reason why a job cannot be paid (`OBSTACLES`) to the name of the limit that was reached. */
-const LIMITS = [
-  [OBSTACLES.maxCost, '--max-cost'],
-  [OBSTACLES.limit, 'the monthly limit'],
-  [OBSTACLES.deposits, 'the monthly limit'],
-  [OBSTACLES.trust, "the provider's allowance"]
-] as const
+const LIMIT_NAMES: Readonly<Record<string, string>> = {
+  [ReasonCode.maxCost]: '--max-cost',
+  [ReasonCode.monthlyLimit]: 'the monthly limit',
+  [ReasonCode.allowance]: "the provider's allowance"
+}
 
 /** The name of the spending limit at which this node stopped the job, if it did. */
-export function reachedLimit({ cause, detail, peer }: JobEnding): string | undefined {
-  if (cause !== EndCause.unpaid || peer !== '') return undefined
-  // Compare only up to the semicolon, because the advice after it may include a provider's name.
-  return LIMITS.find(([text]) => detail.startsWith(text.replace(/;.*/, '')))?.[1]
+export function reachedLimit(end: JobEnding): string | undefined {
+  return end.cause === EndCause.unpaid && end.peer === '' ? ownValue(LIMIT_NAMES, reasonCodeOf(end) ?? '') : undefined
 }
 
 const CAUSE_NAMES: Readonly<Record<EndCause, string>> = {

@@ -1,40 +1,42 @@
 /**
- * When a provider and a job do not match for reasons of price or payment, the protocol reports a `price` refusal with a
- * raw detail, which the API returns unchanged. This file turns that detail into a user-facing message.
+ * When a provider and a job do not match for reasons of price or payment, the protocol reports a `price` refusal with
+ * raw fields, which the API returns unchanged. This file turns them into a user-facing message.
  */
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { decimalOf, formatAmount, parseAmount } from './money.ts'
+import type { RefusalExample } from '../../../protocol/fit/mismatch.ts'
+import { mismatchIn } from '../../../protocol/older-texts.ts'
 
-export interface PriceRefusal {
-  /** The raw detail of one refusal, such as `FIELD: asked X, have Y`. */
-  example: string
+export interface PriceRefusal extends RefusalExample {
   /** The currency of the job's limit. Absent if the job has none, and in responses from nodes up to 0.5.0. */
   limitUnit?: string | undefined
 }
 
-/** Parses the allowed and actual prices per GPU hour from a refusal. Undefined unless the price was simply too high. */
-export function parsePriceExcess(example: string): { allowedMicro: number; priceMicro: number } | undefined {
-  const match = /^(?:p|maxP)riceMicroPerGpuHour: asked (\d{1,15}), have (\d{1,15})$/.exec(example)
-  return match === null ? undefined : { allowedMicro: Number(match[1]), priceMicro: Number(match[2]) }
+/** The allowed and actual prices per GPU hour in a refusal. Undefined unless the price was simply too high. */
+export function priceExcess(refusal: RefusalExample): { allowedMicro: number; priceMicro: number } | undefined {
+  const { field, asked, have } = mismatchIn(refusal)
+  const isPrice = field === 'priceMicroPerGpuHour' || field === 'maxPriceMicroPerGpuHour'
+  if (!isPrice || ![asked, have].every((micro) => /^\d{1,15}$/.test(micro))) return undefined
+  return { allowedMicro: Number(asked), priceMicro: Number(have) }
 }
 
 /** Explains why a provider cannot be paid. Undefined if its price is simply too high. */
-export function obstacleText({ example, limitUnit }: PriceRefusal): string | undefined {
-  const obstacle = obstacleIn(example, limitUnit)
+export function obstacleText(refusal: PriceRefusal): string | undefined {
+  const obstacle = obstacleIn(refusal, refusal.limitUnit)
   // Include the detail only for a price ceiling, where the user must decide on the new price. Other details change
   // while a job waits, so the message would be repeated.
-  const detail = example.startsWith('ceiling:') ? priceDetail(example) : ''
+  const detail = mismatchIn(refusal).field === 'ceiling' ? priceDetail(refusal) : ''
   return detail === '' ? obstacle : `${obstacle} (${detail})`
 }
 
 /** @returns '' if the general explanation needs no detail */
-export function priceDetail(example: string, limitUnit?: string): string {
-  const [, field = '', asked = '', have = ''] = /^(\w+): (?:asked (.*), )?have (.*)$/.exec(example) ?? []
-  const excess = parsePriceExcess(example)
+export function priceDetail(refusal: PriceRefusal): string {
+  const { field, asked, have } = mismatchIn(refusal)
+  const excess = priceExcess(refusal)
   if (excess !== undefined) {
     // Adverts are compared only in credits.
-    const unit = field === 'maxPriceMicroPerGpuHour' ? CREDITS : limitUnit
+    const unit = field === 'maxPriceMicroPerGpuHour' ? CREDITS : refusal.limitUnit
     return `it asks ${formatInCurrency(excess.priceMicro, unit)} per GPU hour, and the job allows ${formatInCurrency(excess.allowedMicro, unit)}`
   }
   switch (field) {

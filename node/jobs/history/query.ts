@@ -1,7 +1,8 @@
 /** Job filters, for jobs in memory or in the history. The node and the CLI both use this module, so it does no IO. */
-import { EndCause } from '../../../protocol/messages/messages.ts'
+import { EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { JobPhase, type JobQuery, type JobView, type ListedJob } from '../job.ts'
 import { matchesParent, type Parent } from '../parent.ts'
+import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
 /** Aliases for several phases or causes. `failed` covers every unsuccessful end except a stop by the user. */
 const STATE_ALIASES = ['active', 'failed'] as const
@@ -48,13 +49,10 @@ export function matchesFacts(facts: JobFacts, query: JobQuery): boolean {
   )
 }
 
-/**
- * Whether the job was only planned, and never ran. Older versions stored no flag for this, so the outcome's text is
- * checked too.
- */
+/** Whether the job was only planned, and never ran. */
 function isOnlyPlan({ dryRun, phase, outcome, startedAt, logParts = [] }: JobView): boolean {
   if (startedAt !== undefined || logParts.length > 0) return false
-  return dryRun === true || phase === JobPhase.planned || /^(dry run:|the plan was )/.test(outcome?.detail ?? '')
+  return dryRun === true || phase === JobPhase.planned || reasonCodeOf(outcome) === ReasonCode.planOnly
 }
 
 /** Older versions did not set `dryRun`, but only a dry run succeeds without starting a program. */

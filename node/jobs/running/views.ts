@@ -14,7 +14,7 @@ import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester
 import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { lastStarted } from '../../../protocol/requester/losses.ts'
-import type { Funnel } from '../../../protocol/market/funnel.ts'
+import { type Funnel, refusalExample } from '../../../protocol/market/funnel.ts'
 import { isRunning, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import {
   type JobId,
@@ -40,6 +40,7 @@ import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 import { obstacleText } from '../../core/text/price-detail.ts'
 import { unitsField } from '../prices/units.ts'
 import { unsharedText } from '../../core/text/unshared.ts'
+import { withReasonCode } from '../../../protocol/older-texts.ts'
 
 /** Maps a job's state to its user-facing phase. States that look the same to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -90,7 +91,9 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     members: gang === undefined ? plannedMembers(job) : gangMembers(job, gang, live),
     ...omitUndefined({ logParts: job.attempt > 1 ? logPartsOf(job, record) : undefined }),
     funnel: withSharingHint(job, funnelView(job, live)),
-    outcome: job.outcome ?? (isRestarting ? undefined : job.finish && withUnpaidReason(job, job.finish)),
+    outcome: withReasonCode(
+      job.outcome ?? (isRestarting ? undefined : job.finish && withUnpaidReason(job, job.finish))
+    ),
     ...progressOf(state.requester.progress[job.job]),
     ...omitUndefined({ scalars: job.job in state.requester.progress ? undefined : live.scalars?.latest }),
     ...(live.preparing === undefined || job.state !== JobState.forming ? {} : { preparing: live.preparing.line }),
@@ -202,8 +205,8 @@ function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting
 function unpayableView({ state, funnel, spec }: Job): Pick<JobView, 'unpayable'> {
   const isSearching = state === JobState.waiting || state === JobState.offered
   if (!isSearching || (funnel.refused[RefusalCode.busy] ?? 0) > 0) return {}
-  const example = funnel.examples?.[RefusalCode.price] ?? ''
-  return omitUndefined({ unpayable: obstacleText({ example, limitUnit: limitUnitOf(spec.needs) }) })
+  const refusal = refusalExample(funnel, RefusalCode.price)
+  return omitUndefined({ unpayable: obstacleText({ ...refusal, limitUnit: limitUnitOf(spec.needs) }) })
 }
 
 /** Adds the currency to a price refusal, whose text gives amounts only. */
@@ -258,7 +261,7 @@ function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
       ...omitUndefined({
         relation: row?.relation,
         layers: row?.layers,
-        lost: gang.lost?.[peer],
+        lost: withReasonCode(gang.lost?.[peer]),
         payment,
         replaces,
         replaceableInPlace:
@@ -296,7 +299,7 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
   const refused = Object.entries(funnel.refused).map(([code, count]) => ({
     code,
     count: code === RefusalCode.busy ? withoutPools(count, funnel) : count,
-    example: funnel.examples?.[code as RefusalCode] ?? ''
+    ...refusalExample(funnel, code as RefusalCode)
   }))
   const { seen, matched, asked, answered, bids } = funnel
   return {

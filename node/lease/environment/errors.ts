@@ -1,5 +1,6 @@
 /** Errors of the managed Python environment, and of the environments of jobs. */
 import { SwarmError } from '../../../protocol/errors.ts'
+import { ReasonCode } from '../../../protocol/messages/messages.ts'
 
 /** Why there is no managed Python environment. */
 export const EnvironmentErrorCode = {
@@ -60,15 +61,18 @@ export const PACKAGE_PROBLEMS: readonly LayerErrorCode[] = [
 export class LayerError extends SwarmError<LayerErrorCode> {
   /** Whether the job's own files are the cause, so that the build would fail on other providers too. */
   readonly isFinal: boolean
+  readonly reasonCode: ReasonCode
 
   constructor(
     code: LayerErrorCode,
     message: string,
-    { isFinal, ...options }: ErrorOptions & { isFinal?: boolean } = {}
+    { isFinal, reasonCode, ...options }: ErrorOptions & { isFinal?: boolean; reasonCode?: ReasonCode } = {}
   ) {
     super('LayerError', code, message, options)
+    const blamesPackages = code === LayerErrorCode.requirements || PACKAGE_PROBLEMS.includes(code)
     // Any other problem may be specific to this provider.
-    this.isFinal = isFinal ?? (code === LayerErrorCode.requirements || PACKAGE_PROBLEMS.includes(code))
+    this.isFinal = isFinal ?? blamesPackages
+    this.reasonCode = reasonCode ?? (blamesPackages ? ReasonCode.packages : ReasonCode.environment)
   }
 }
 

@@ -1,5 +1,6 @@
 /** Errors of container images on a provider. */
 import { SwarmError } from '../../../protocol/errors.ts'
+import { ReasonCode } from '../../../protocol/messages/messages.ts'
 
 /** Why this provider cannot run a job's image. */
 export const ImageUseErrorCode = {
@@ -18,6 +19,7 @@ export type ImageUseErrorCode = (typeof ImageUseErrorCode)[keyof typeof ImageUse
 export class ImageUseError extends SwarmError<ImageUseErrorCode> {
   /** Whether the image itself is at fault, so that no other provider can run it either. */
   readonly isFinal: boolean
+  readonly reasonCode: ReasonCode = ReasonCode.image
 
   constructor(code: ImageUseErrorCode, message: string, options?: ErrorOptions) {
     super('ImageUseError', code, message, options)

@@ -5,7 +5,7 @@
 import { createHmac } from 'node:crypto'
 import { posix } from 'node:path'
 import { Feature } from '../../../protocol/fit/features.ts'
-import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import { EndCause, type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { pause, settleWithin } from '../../core/waiting.ts'
@@ -178,7 +178,7 @@ export class LeaseShared {
   #fail(reason: string, delayMs = 0, cause: EndCause = EndCause.runtimeFailed): void {
     const { reports, signal } = this.#options
     if (this.#failed.signal.aborted) return
-    const error = new Error(`a shared directory failed: ${reason}`)
+    const error = Object.assign(new Error(`a shared directory failed: ${reason}`), { reasonCode: ReasonCode.mount })
     const report = (): void => reports.fail(cause, error)
     if (delayMs === 0) report()
     else pause(delayMs, signal).then(report, () => {})

@@ -43,7 +43,7 @@ function trialOf(number: number, params: Trial['params'], phase: Trial['phase'],
     redone: 0,
     at: undefined
   }
-  return { number, params, phase, reports, reason: '', ends: undefined, ...about }
+  return { number, params, phase, reports, reason: '', reasonCode: undefined, ends: undefined, ...about }
 }
 
 it(`[needs Python${missing}] TPE improves with the results of trials, some of which failed or diverged, and continues after a restart`, async (t) => {

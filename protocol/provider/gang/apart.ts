@@ -4,7 +4,7 @@
  */
 import { LOST_ALL_MS, RESPONDER_TUNNEL_MS, TUNNEL_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
-import { type Commit, EndCause, type PeerId } from '../../messages/messages.ts'
+import { type Commit, EndCause, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import { failBeforeStart } from './gang.ts'
 import { isSlow } from './slow.ts'
@@ -60,9 +60,10 @@ function endUnreachable(transition: Transition, row: LeaseRow, peer: PeerId, rea
   const { self } = transition.options
   const cause = EndCause.notStarted
   const detail = describePair(row.commit, self, peer, reason.slice(0, MAX_REASON_CHARS))
+  const why = { detail, reasonCode: ReasonCode.noTunnel }
   const gang = transition.gang(row.lease)
-  if (gang !== undefined) failBeforeStart(transition, gang, { cause, detail, apart: peer }, self)
-  endLease(transition, row, cause, detail, { apart: peer })
+  if (gang !== undefined) failBeforeStart(transition, gang, { cause, ...why, apart: peer }, self)
+  endLease(transition, row, cause, why, { apart: peer })
 }
 
 /**

@@ -4,9 +4,9 @@
  * the lead's state for the attempt.
  */
 import { outcomeOf } from '../../messages/make.ts'
-import { BACKOFF_END_CAP_MS, LOG_LIMIT_TEXT, RANK_START_MS } from '../../limits.ts'
+import { BACKOFF_END_CAP_MS, RANK_START_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
-import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type MessageOf, type Outcome, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isRunning } from '../lease-phases.ts'
 import { timerKey, type Transition } from '../transition.ts'
@@ -18,6 +18,7 @@ import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { noteSync, syncOf } from '../lease/sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
+import { reasonCodeOf } from '../../older-texts.ts'
 
 /**
  * Called at a member other than the lead when its process exits. The exit is journalled, and then resent to the lead
@@ -90,10 +91,10 @@ function lossFromKilledProcess(gang: Gang): Outcome | undefined {
   // While a failed sandbox is kept for debugging, killing a process must not end that session.
   if (gang.commit.split === undefined || gang.held !== undefined) return undefined
   const killed = exitsOf(gang).find(
-    ({ outcome: { cause, signal, detail } }) =>
-      cause === EndCause.failed && signal === 'SIGKILL' && !detail.includes(LOG_LIMIT_TEXT)
+    ({ outcome }) =>
+      outcome.cause === EndCause.failed && outcome.signal === 'SIGKILL' && reasonCodeOf(outcome) !== ReasonCode.logLimit
   )
-  return killed && outcomeOf(EndCause.runtimeFailed, killed.outcome.detail, killed.peer, killed.outcome.lastLines)
+  return killed && outcomeOf(EndCause.runtimeFailed, killed.outcome, killed.peer, killed.outcome.lastLines)
 }
 
 /** The first process that did not succeed. */

@@ -328,3 +328,24 @@ test('a gang of one member ends at its phase timeout as well', (t) => {
   bench.stopped()
   t.is(bench.row()?.phase, 'ended')
 })
+
+test('the reason code of a failure reaches the outcome from any member, even if it is unknown', (t) => {
+  const reasonCode = 'of-newer-version'
+  for (const started of [false, true])
+    for (const cause of ['environment-failed', 'preparing-failed'] as const)
+      for (const peer of [b, c]) {
+        const net = new Net(3)
+        if (!started) net.withhold = (effect) => effect.type === 'startWork'
+        net.form()
+        net.report(peer, {
+          type: 'workFailed',
+          ...net.node(peer).about(),
+          cause,
+          detail: '',
+          reasonCode,
+          lastLines: []
+        })
+        t.like(net.last('finish', b).outcome, { reasonCode, peer })
+        for (const member of [a, b, c]) t.like(net.last('leaseEnd', member), { reasonCode })
+      }
+})

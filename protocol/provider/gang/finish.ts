@@ -3,7 +3,7 @@
  * Result. A `Gang` is the lead's state for the attempt. In names such as `keepOutputs` and `kept`, to keep means to
  * download to this disk.
  */
-import { outcomeOf } from '../../messages/make.ts'
+import { outcomeOf, reasonFrom } from '../../messages/make.ts'
 import { ANSWER_TTL_MS, BACKOFF_END_CAP_MS, LOST_MS, REFETCH_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import {
@@ -13,7 +13,8 @@ import {
   type Output,
   type PeerId,
   EndCause,
-  RefusalCode
+  RefusalCode,
+  type Reason
 } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import { dropHold } from '../lease/hold.ts'
@@ -34,7 +35,7 @@ import { othersContinueWithoutSelf } from '../lease/drop-out.ts'
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
   if (row.commit === undefined || from !== row.commit.driver || from === transition.options.self) return
-  if (isLive(row.phase)) return endLease(transition, row, body.outcome.cause, body.outcome.detail, { afterLead: true })
+  if (isLive(row.phase)) return endLease(transition, row, body.outcome.cause, body.outcome, { afterLead: true })
   if (row.phase === LeasePhase.ended && row.end !== undefined) transition.send(from, row.end)
 }
 
@@ -57,7 +58,7 @@ export function onLeaseEnd(transition: Transition, gang: Gang, { from, body }: M
       ...oomDetail,
       ...(output ? { output } : {})
     })
-    if (!isLost(gang, from)) onMemberLost(transition, gang, from, cause, detail, apart)
+    if (!isLost(gang, from)) onMemberLost(transition, gang, from, cause, body, apart)
   }
   if (transition.options.self === gang.requester) return
   transition.send(from, { type: 'leaseEndAck', job, attempt, epoch: body.epoch, signature: undefined, dispute: '' })
@@ -72,11 +73,12 @@ export function onMemberLost(
   gang: Gang,
   peer: PeerId,
   cause: EndCause,
-  detail: string,
+  why: string | Reason,
   apart?: PeerId
 ): void {
-  if (gang.started === undefined) return failBeforeStart(transition, gang, { cause, detail, apart }, peer)
-  if (canContinueWithout(transition, gang, peer, cause)) return recordLoss(transition, gang, peer, cause, detail)
+  const reason = reasonFrom(why)
+  if (gang.started === undefined) return failBeforeStart(transition, gang, { cause, ...reason, apart }, peer)
+  if (canContinueWithout(transition, gang, peer, cause)) return recordLoss(transition, gang, peer, cause, reason)
   const specificCauses: EndCause[] = [
     EndCause.runtimeFailed,
     EndCause.outOfMemory,
@@ -86,7 +88,11 @@ export function onMemberLost(
   ]
   const reportedCause = specificCauses.includes(cause) ? cause : EndCause.providerLost
   const lastLines = lastLinesOf(transition, gang, peer)
-  decideOutcome(transition, gang, outcomeOf(reportedCause, detail || cause, peer, lastLines))
+  decideOutcome(
+    transition,
+    gang,
+    outcomeOf(reportedCause, { ...reason, detail: reason.detail || cause }, peer, lastLines)
+  )
 }
 
 /** At the lead: the program has ended. */
@@ -113,11 +119,12 @@ export function onWorkFailed(transition: Transition, row: LeaseRow, report: Repo
   if (!isLive(row.phase)) return
   const gang = transition.gang(row.lease)
   const { self } = transition.options
-  if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(transition, gang, { cause, detail, lastLines }, self)
+  const why = reasonFrom({ ...report, detail })
+  if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(transition, gang, { cause, ...why, lastLines }, self)
   else if (gang !== undefined && !othersContinueWithoutSelf(transition, row, cause))
-    decideOutcome(transition, gang, outcomeOf(cause, detail, self, lastLines))
+    decideOutcome(transition, gang, outcomeOf(cause, why, self, lastLines))
   const used = report.unbilled === true ? unbilledUsage(transition, row) : undefined
-  endLease(transition, row, cause, detail, used === undefined ? {} : { used })
+  endLease(transition, row, cause, why, used === undefined ? {} : { used })
 }
 
 /** After the outcome: ends the lead's own lease, and fetches the outputs once all members have ended or timed out. */
@@ -125,7 +132,7 @@ export function settleFinish(transition: Transition, lease: string): void {
   const gang = transition.gang(lease)
   if (gang?.phase !== GangPhase.finishing || gang.outcome === undefined) return
   const row = transition.row(lease)
-  if (row !== undefined && isLive(row.phase)) return endLease(transition, row, gang.outcome.cause, gang.outcome.detail)
+  if (row !== undefined && isLive(row.phase)) return endLease(transition, row, gang.outcome.cause, gang.outcome)
   const { stragglersOver, answered } = transition.member(lease)
   const isWaiting = !stragglersOver && gang.commit.members.some(({ peer }) => isAwaited(transition, gang, peer))
   if (gang.ends[transition.options.self] === undefined || isWaiting) return
@@ -206,7 +213,8 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   const canBeCausedByOom = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
   if (oomMember === undefined || !canBeCausedByOom) return outcome
   const { peer } = oomMember
-  return { ...outcome, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
+  const { reasonCode: _, ...exit } = outcome
+  return { ...exit, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
 }
 
 /**

@@ -2,9 +2,9 @@
  * The lead's decisions for a gang (a job's members): it collects their Ready messages, starts or ends the attempt, and
  * notifies them.
  */
-import { outcomeOf } from '../../messages/make.ts'
+import { outcomeOf, reasonFrom } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, STRAGGLERS_MS } from '../../limits.ts'
-import { EndCause, type MessageOf, type Outcome, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type MessageOf, type Outcome, type PeerId, type Reason } from '../../messages/messages.ts'
 import type { Gang } from '../state.ts'
 import { isLive } from '../lease-phases.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
@@ -103,13 +103,12 @@ export function onWithdraw(transition: Transition, gang: Gang, { from, body }: M
 }
 
 /** Ends the attempt without starting it. `peer` is the provider that the requester should exclude. */
-export function endUnstarted(transition: Transition, gang: Gang, detail: string, peer: PeerId): void {
-  decideOutcome(transition, gang, outcomeOf(EndCause.notStarted, detail, peer))
+export function endUnstarted(transition: Transition, gang: Gang, why: string | Reason, peer: PeerId): void {
+  decideOutcome(transition, gang, outcomeOf(EndCause.notStarted, why, peer))
 }
 
-export interface FailedStart {
+export interface FailedStart extends Reason {
   cause: EndCause
-  detail: string
   lastLines?: string[]
   /** The member that it could not connect to. The requester then avoids this pairing, but excludes neither peer. */
   apart?: PeerId | undefined
@@ -123,8 +122,8 @@ export function failBeforeStart(transition: Transition, gang: Gang, failed: Fail
   const { cause, detail, lastLines = [], apart } = failed
   const jobFaults: EndCause[] = [EndCause.environmentFailed, EndCause.dataFailed]
   const outcome = jobFaults.includes(cause)
-    ? outcomeOf(cause, detail, peer, lastLines)
-    : outcomeOf(EndCause.notStarted, detail || cause, peer, lastLines)
+    ? outcomeOf(cause, failed, peer, lastLines)
+    : outcomeOf(EndCause.notStarted, { ...failed, detail: detail || cause }, peer, lastLines)
   const isPair = apart !== undefined && apart !== peer && epochOf(gang.commit, apart) !== undefined
   decideOutcome(transition, gang, { ...outcome, ...(isPair ? { apart } : {}) })
 }
@@ -156,7 +155,7 @@ export function decideOutcome(transition: Transition, gang: Gang, proposed: Outc
   transition.clearTimers(lease, 'started', 'members', 'inspection')
   transition.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
   transition.updateMember(lease, { answered: false })
-  transition.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, detail: outcome.detail })
+  transition.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, ...reasonFrom(outcome) })
   if (gang.startedMono !== undefined && transition.member(lease).joinedMono !== undefined)
     transition.span(gang, 'driver', gang.startedMono)
   sendFinish(transition, lease)
@@ -182,9 +181,9 @@ export function settleOutcome(transition: Transition, lease: string): void {
   const row = transition.row(lease)
   if (gang === undefined || gang.outcome !== undefined || (row !== undefined && isLive(row.phase))) return
   const { self } = transition.options
-  const detail = row?.ending?.detail ?? 'the driver’s member lost its lease'
-  if (gang.started === undefined) return endUnstarted(transition, gang, detail, self)
-  decideOutcome(transition, gang, outcomeOf(leadCause(row?.ending?.cause), detail, self))
+  const why = row?.ending ?? 'the driver’s member lost its lease'
+  if (gang.started === undefined) return endUnstarted(transition, gang, why, self)
+  decideOutcome(transition, gang, outcomeOf(leadCause(row?.ending?.cause), why, self))
 }
 
 /**

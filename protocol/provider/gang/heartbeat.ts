@@ -3,7 +3,7 @@
  * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
-import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type MessageOf, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Transition } from '../transition.ts'
@@ -157,13 +157,10 @@ function checkHeartbeatTimeouts(transition: Transition, gang: Gang): void {
   for (const peer of silent) {
     const currentGang = transition.gang(lease)
     if (currentGang === undefined || currentGang.outcome !== undefined) return
-    onMemberLost(
-      transition,
-      currentGang,
-      peer,
-      EndCause.providerLost,
-      `silent for ${Math.round(sinceLastMessageMs(peer) / 1000)} s`
-    )
+    onMemberLost(transition, currentGang, peer, EndCause.providerLost, {
+      detail: `silent for ${Math.round(sinceLastMessageMs(peer) / 1000)} s`,
+      reasonCode: ReasonCode.silent
+    })
   }
 }
 

@@ -5,7 +5,7 @@
  * lead's state for the attempt.
  */
 import { BACKOFF_END_CAP_MS, MAX_LOSS_CHARS } from '../../limits.ts'
-import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type Loss, type MessageOf, type PeerId, type Reason } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive } from '../lease-phases.ts'
@@ -72,9 +72,9 @@ export function canContinueWithout(transition: Transition, gang: Gang, peer: Pee
 }
 
 /** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
-export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause, detail: string): void {
+export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause, why: Reason): void {
   const { lease, epoch, commit } = gang
-  const loss = { peer, cause, detail: detail.slice(0, MAX_LOSS_CHARS) }
+  const loss = { peer, cause, ...why, detail: why.detail.slice(0, MAX_LOSS_CHARS) }
   transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...loss })
   closeTunnelTo(transition, lease, peer)
   const updatedGang = transition.gang(lease) ?? gang

@@ -20,7 +20,8 @@ import {
   type Signed,
   type UsageReceipt,
   EndCause,
-  type Commit
+  type Commit,
+  type Reason
 } from '../../messages/messages.ts'
 import { extractSpeedNote, recordSpeedNotes } from '../speed-notes.ts'
 import { reportIntroductionUse, ledgerValueOfUsage } from '../introductions.ts'
@@ -32,6 +33,7 @@ import { shouldKillImmediately, resign } from './drop-out.ts'
 import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from './paid-grace.ts'
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
+import { reasonFrom } from '../../messages/make.ts'
 
 interface EndLeaseOptions {
   /** Replaces the usage that this process has counted. */
@@ -50,7 +52,7 @@ export function endLease(
   transition: Transition,
   row: LeaseRow,
   cause: EndCause,
-  detail: string,
+  why: string | Reason,
   { used, apart, afterLead = false }: EndLeaseOptions = {}
 ): void {
   if (!isLive(row.phase)) return
@@ -62,7 +64,7 @@ export function endLease(
     lease,
     epoch,
     cause,
-    detail,
+    ...reasonFrom(why),
     mono: transition.at.monoMs,
     ...optionalFields
   })
@@ -84,8 +86,8 @@ export function endLease(
  * Ends a lease for non-payment. Payment usually stops for all members at once, so the others wait for the lead, as they
  * do at the end of a term.
  */
-export function endUnpaid(transition: Transition, row: LeaseRow, detail: string): void {
-  endLease(transition, row, EndCause.unpaid, detail, { afterLead: row.commit?.driver !== transition.options.self })
+export function endUnpaid(transition: Transition, row: LeaseRow, why: string | Reason): void {
+  endLease(transition, row, EndCause.unpaid, why, { afterLead: row.commit?.driver !== transition.options.self })
 }
 
 /**
@@ -138,13 +140,13 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
     return
   }
   const { lease, epoch, job, attempt, ending } = row
-  const { cause, detail } = whyEnded(ending, report.outOfMemory)
+  const { cause, ...why } = whyEnded(ending, report.outOfMemory)
   const receipt =
     ending.usage &&
     transition.signed(receiptOf(transition, row, cause, withAdvancedGrace(transition, row, ending.usage)))
   const { output } = report
   const optionalFields = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
-  const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, detail, output, receipt, ...optionalFields }
+  const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, ...why, output, receipt, ...optionalFields }
   const recordFields = {
     lease,
     epoch,
@@ -164,7 +166,11 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
   for (const peer of Object.keys(transition.member(lease).tunnels)) transition.emit('tunnel:closed', row, { peer })
   transition.emit('work:stopped', row, { units: unitIds(row) })
   // The detail can quote the command, and is printed to terminals and system logs, from which nothing can be deleted.
-  transition.emit('lease:ended', row, { units: unitIds(row), cause, detail: row.needs.forget === true ? '' : detail })
+  transition.emit('lease:ended', row, {
+    units: unitIds(row),
+    cause,
+    detail: row.needs.forget === true ? '' : why.detail
+  })
   if (receipt)
     transition.emit('receipt:issued', row, { unitMs: receipt.body.unitMs, amountMicro: receipt.body.amountMicro })
   const { endingMono } = transition.member(lease)
@@ -175,10 +181,11 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
  * If the kernel killed a process for lack of memory, that is why the program failed. The exit code (137, or 1 from a
  * launcher) does not say so.
  */
-function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Pick<LeaseEnd, 'cause' | 'detail'> {
-  const { cause, detail } = ending
+function whyEnded(ending: NonNullable<LeaseRow['ending']>, outOfMemory = ''): Reason & { cause: EndCause } {
+  const { cause } = ending
   const isFailure = cause === EndCause.failed || cause === EndCause.runtimeFailed
-  return isFailure && outOfMemory !== '' ? { cause: EndCause.outOfMemory, detail: outOfMemory } : { cause, detail }
+  if (isFailure && outOfMemory !== '') return { cause: EndCause.outOfMemory, detail: outOfMemory }
+  return { cause, ...reasonFrom(ending) }
 }
 
 function receiptOf(transition: Transition, row: LeaseRow, cause: EndCause, usage: Usage): UsageReceipt {

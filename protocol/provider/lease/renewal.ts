@@ -4,7 +4,7 @@
  * TTL lapses.
  */
 import { ASK_EVERY_MS, DEFAULT_TERMS, MAX_ASK_ROUND_MS, ORPHAN_CHECK_MS, RENEWAL_LATE_MS } from '../../limits.ts'
-import { EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type MessageOf, type PeerId, ReasonCode, type Reason } from '../../messages/messages.ts'
 import { endLease, endUnpaid, stopWork } from './ending.ts'
 import { advancedRunMs, unitIds, elapsedUnitMs, leaseTtlMs, maxUnsignedUnitMs, unsignedMs } from '../units.ts'
 import type { LeaseRow } from '../state.ts'
@@ -127,11 +127,12 @@ export function lapse(transition: Transition, row: LeaseRow): void {
   transition.setTimer(timerKey('orphan', lease), Math.max(1, commit.terms.orphanMs - leaseTtlMs(row)))
 }
 
-function unpaidDetail(transition: Transition, row: LeaseRow): string {
+function unpaidDetail(transition: Transition, row: LeaseRow): string | Reason {
   const { length } = row.grant.units
   const unsignedUnitMs = maxUnsignedUnitMs(transition, row)
   const advancedUnitMs = length * advancedRunMs(transition, row) - row.renewals.unitMs
-  if (advancedUnitMs > 0 && advancedUnitMs <= unsignedUnitMs) return ADVANCE_USED_UP
+  if (advancedUnitMs > 0 && advancedUnitMs <= unsignedUnitMs)
+    return { detail: ADVANCE_USED_UP, reasonCode: ReasonCode.advanceUsedUp }
   return `no payment for ${Math.round(unsignedUnitMs / length / 1000)} s`
 }
 

@@ -1,6 +1,9 @@
 /** Why a lease cannot be paid, and what the user can do. The keys are the fields of refusals with the code `price`. */
-import type { Requirements } from '../../messages/messages.ts'
+import { type Requirements, ReasonCode, type Reason } from '../../messages/messages.ts'
 import { CREDITS } from '../../payment/money.ts'
+import type { RefusalExample } from '../../fit/mismatch.ts'
+import { ownValue } from '../../own-value.ts'
+import { mismatchIn } from '../../older-texts.ts'
 
 export const OBSTACLES = Object.freeze({
   currency:
@@ -32,21 +35,25 @@ export function limitUnitOf({
   return limitUnit ?? (maxPriceMicroPerGpuHour > 0 ? CREDITS : undefined)
 }
 
-/**
- * Explains a `price` refusal, given its example text from the search statistics (`Funnel`). Undefined if the price was
- * simply too high.
- */
-export function obstacleIn(example = '', limitUnit?: string): string | undefined {
-  const [, currency = 'USD'] = /have ([A-Z]{3,8})$/.exec(example) ?? []
+/** Explains a `price` refusal. Undefined if the price was simply too high. */
+export function obstacleIn(refusal: RefusalExample, limitUnit?: string): string | undefined {
+  const { field, have } = mismatchIn(refusal)
+  const currency = /^[A-Z]{3,8}$/.test(have) ? have : 'USD'
   // A job with a limit in credits offers no money, whatever the monthly limit is.
-  if (limitUnit === CREDITS && example.startsWith('currency:'))
+  if (limitUnit === CREDITS && field === 'currency')
     return `the price is in ${currency}, but a plain number in --max-price, --budget or --max-cost means credits; add the currency, like 0.50${currency}, and have a monthly limit in it`
-  return Object.entries(OBSTACLES)
-    .find(([field]) => example.startsWith(`${field}:`))?.[1]
-    .replaceAll('USD', currency)
+  return ownValue<string>(OBSTACLES, field)?.replaceAll('USD', currency)
 }
 
-/** The explanation of an obstacle, with the peer filled in so that its command can be copied. */
-export function obstacleAt(obstacle: Obstacle, peer: string): string {
-  return OBSTACLES[obstacle].replace('PEER', peer)
+const LIMIT_CODES: Partial<Record<Obstacle, ReasonCode>> = {
+  maxCost: ReasonCode.maxCost,
+  limit: ReasonCode.monthlyLimit,
+  advance: ReasonCode.monthlyLimit,
+  deposits: ReasonCode.monthlyLimit,
+  trust: ReasonCode.allowance
+}
+
+/** An obstacle as the reason for a job's end, with the peer filled in so that its command can be copied. */
+export function unpaidReason(obstacle: Obstacle, peer = 'PEER'): Reason {
+  return { detail: OBSTACLES[obstacle].replace('PEER', peer), reasonCode: LIMIT_CODES[obstacle] }
 }

@@ -31,10 +31,10 @@ import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
 import { openChannels, paymentOf } from '../payment/deposits.ts'
-import { OBSTACLES } from '../payment/obstacles.ts'
 import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
+import { unpaidReason } from '../payment/obstacles.ts'
 
 /**
  * Commits to these grants, which are ordered best first. The best provider becomes the Ray head. The second one becomes
@@ -52,7 +52,7 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
       grants.map(({ body }) => body)
     )
   if (unpayable !== undefined) {
-    const outcome = outcomeOf(EndCause.noProvider, OBSTACLES[unpayable.field])
+    const outcome = outcomeOf(EndCause.noProvider, unpaidReason(unpayable.field))
     return failAttempt(transition, id, { outcome, soft: [], hard: [], counted: true, settled: true })
   }
   const commit = commitOf(transition, uncommittedJob, grants)

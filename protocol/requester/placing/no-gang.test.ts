@@ -54,7 +54,7 @@ for (const [title, facts, first] of CASES)
   test(title, (t) => {
     const steps = noGangSteps({ ...NOBODY, ...facts })
     t.is(
-      steps.find((step) => step !== 'waitForPools' && step !== 'clearWaiting'),
+      steps.find((step) => !['waitForPools', 'clearWaiting'].includes(step)),
       first
     )
   })

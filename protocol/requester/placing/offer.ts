@@ -18,8 +18,16 @@ import type { Command, Report } from '../../inputs.ts'
 import { oneInFor } from '../../market/answers.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
-import { describeFunnel, type Funnel } from '../../market/funnel.ts'
-import type { Bid, JobId, Outcome, PeerId, Refusal, Signed } from '../../messages/messages.ts'
+import { describeFunnel, type Funnel, refusalExample } from '../../market/funnel.ts'
+import {
+  type Bid,
+  type JobId,
+  type Outcome,
+  type PeerId,
+  type Refusal,
+  type Signed,
+  ReasonCode
+} from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
@@ -46,7 +54,7 @@ import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
-import { limitUnitOf, obstacleAt, obstacleIn } from '../payment/obstacles.ts'
+import { limitUnitOf, obstacleIn, unpaidReason } from '../payment/obstacles.ts'
 import { noGangSteps, type NoGangStep } from './no-gang.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
@@ -374,15 +382,14 @@ function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   )
   const obstacle =
     untrusted === undefined
-      ? obstacleIn(funnel.examples?.price, limitUnitOf(job.spec.needs))
-      : obstacleAt('trust', untrusted.peer)
-  const outage = hasChainOutage(transition, job)
-    ? '; a provider cannot check deposits now, because its RPC endpoint fails'
-    : ''
-  return outcomeOf(
-    EndCause.noProvider,
-    `${reason}${obstacle === undefined ? '' : `; ${obstacle}`}${outage}${restrictionSuffix(transition, unsplit)}`
-  )
+      ? obstacleIn(refusalExample(funnel, RefusalCode.price), limitUnitOf(job.spec.needs))
+      : unpaidReason('trust', untrusted.peer).detail
+  const outage =
+    hasChainOutage(transition, job) && 'a provider cannot check deposits now, because its RPC endpoint fails'
+  const restriction = restrictionText(transition, unsplit)
+  const detail = [reason, obstacle, outage, restriction].filter(Boolean).join('; ')
+  const reasonCode = funnel.shortfall === undefined ? ReasonCode.tooFewBids : undefined
+  return { ...outcomeOf(EndCause.noProvider, { detail, reasonCode }), ...(restriction !== '' && { restriction }) }
 }
 
 /** Whether a matching provider refused only because it cannot read its payment chain. It bids again once it can. */
@@ -416,12 +423,12 @@ function retryOrEnd(transition: Transition, job: Job, funnel: Funnel): void {
   endJob(transition, id, job.lastFailure ?? noProviderOutcome, { funnel })
 }
 
-/** Why some providers were not asked, as a suffix for the error message. */
-function restrictionSuffix({ state }: Transition, job: Job): string {
+/** Why some providers were not asked, or empty. */
+function restrictionText({ state }: Transition, job: Job): string {
   const { contacts } = state
   const rules = describeAudience(contacts, rulesOf(state, job))
-  if (rules !== '') return `; the job is restricted by ${rules}`
-  return contacts.banned.length === 0 ? '' : '; providers that you have banned or revoked were not asked'
+  if (rules !== '') return `the job is restricted by ${rules}`
+  return contacts.banned.length === 0 ? '' : 'providers that you have banned or revoked were not asked'
 }
 
 /** Whether a restarting job is still within the period in which finding no provider does not count as a failure. */

@@ -12,7 +12,14 @@ import { chooseGroup, countExcluded } from '../../market/gang.ts'
 import { betterConnected, linkBetween, type PastLinks, worstOf } from '../../market/links.ts'
 import { type MarketView, type RankedBid, transferMs } from '../../market/ranker.ts'
 import { learnSpeeds } from '../../market/speeds.ts'
-import { EndCause, type JobId, type PeerId, type Requirements } from '../../messages/messages.ts'
+import {
+  EndCause,
+  type JobId,
+  type PeerId,
+  type Requirements,
+  ReasonCode,
+  type Outcome
+} from '../../messages/messages.ts'
 import { MAX_SPEED_NOTES } from '../../messages/shape.ts'
 import { plannedVolumes, volumesAt } from '../volumes.ts'
 import { failedToConnectIn, hasFailed } from '../apart.ts'
@@ -35,7 +42,7 @@ import { isPaid } from '../payment/accounts.ts'
 import { limitMismatch } from '../payment/allowance.ts'
 import { plannedPayment } from '../payment/deposits.ts'
 import { priceFields } from '../payment/prices.ts'
-import { OBSTACLES } from '../payment/obstacles.ts'
+import { unpaidReason } from '../payment/obstacles.ts'
 
 /** The providers that could form the gang, best first, and how many matching bids were excluded, by reason. */
 export interface PlanChoice {
@@ -186,8 +193,9 @@ export function choosePlan(
   const chosen = ranked.slice(0, nodes).map(({ bid }) => bid)
   const overLimit = limitMismatch(transition, transition.job(id), chosen)
   if (overLimit !== undefined) {
-    const detail = `${OBSTACLES[overLimit.field]} (the ${nodes} providers need ${overLimit.asked}, and ${overLimit.have} is left)`
-    return endJob(transition, id, outcomeOf(EndCause.unpaid, detail), { funnel })
+    const why = unpaidReason(overLimit.field)
+    const detail = `${why.detail} (the ${nodes} providers need ${overLimit.asked}, and ${overLimit.have} is left)`
+    return endJob(transition, id, outcomeOf(EndCause.unpaid, { ...why, detail }), { funnel })
   }
   const members = nodes > 1 ? ranked.slice(0, nodes).map(({ peer }) => peer) : []
   const plan = withAbsence(transition, transition.job(id), planRows(ranked, nodes, spec.needs)).map((row, position) => {
@@ -224,7 +232,7 @@ export function choosePlan(
     ...(job.spec.needs.egress === '' ? {} : { egress: job.spec.needs.egress })
   })
   if (job.spec.dryRun)
-    return endJob(transition, id, outcomeOf(EndCause.succeeded, 'dry run: nothing was committed'), { funnel })
+    return endJob(transition, id, planOnly(EndCause.succeeded, 'dry run: nothing was committed'), { funnel })
   if (!job.spec.confirm) return sendAwards(transition, id)
   const validMs = Math.min(
     ...ranked.slice(0, nodes).map((row) => row.atMonoMs + row.bid.validMs - transition.at.monoMs)
@@ -237,13 +245,13 @@ export function onConfirm(transition: Transition, id: JobId, accept: boolean): v
   const job = transition.state.jobs[id]
   if (job?.state !== JobState.planned) return
   if (accept) sendAwards(transition, id)
-  else endJob(transition, id, outcomeOf(EndCause.stopped, 'the plan was declined'), { funnel: job.funnel })
+  else endJob(transition, id, planOnly(EndCause.stopped, 'the plan was declined'), { funnel: job.funnel })
 }
 
 /** The bids of an unconfirmed plan have expired. Asks for new ones, a limited number of times. */
 export function onPlanStale(transition: Transition, job: Job): void {
   if (job.replans + 1 >= MAX_PLANS) {
-    return endJob(transition, job.job, outcomeOf(EndCause.stopped, 'the plan was not confirmed in time'), {
+    return endJob(transition, job.job, planOnly(EndCause.stopped, 'the plan was not confirmed in time'), {
       funnel: job.funnel
     })
   }
@@ -307,4 +315,8 @@ function roleAt(position: number, nodes: number): PlanRow['role'] {
 /** The counts of excluded bids, by reason. */
 export function excludedBids({ excludedByVersions, excludedByUdp, excludedByFailure }: PlanChoice): Partial<Funnel> {
   return { excludedByVersions, ...(excludedByUdp > 0 ? { excludedByUdp } : {}), excludedByFailure }
+}
+
+function planOnly(cause: EndCause, detail: string): Outcome {
+  return outcomeOf(cause, { detail, reasonCode: ReasonCode.planOnly })
 }

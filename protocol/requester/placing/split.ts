@@ -4,7 +4,7 @@
  */
 import { gpuMib, layerCapacity } from '../../fit/split.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
-import type { Funnel } from '../../market/funnel.ts'
+import { type Funnel, refusalExample } from '../../market/funnel.ts'
 import { chooseGroup } from '../../market/gang.ts'
 import type { RankedBid } from '../../market/ranker.ts'
 import { shortfallOf } from '../../market/shortfall.ts'
@@ -100,12 +100,10 @@ export function withShortfall(job: Job, bids: readonly ReceivedBid[], latest: Fu
   }
 }
 
-function describeExcluded(
-  { refused, examples = {}, asked, answered, excludedByFailure }: Funnel,
-  bids: readonly ReceivedBid[]
-): string {
+function describeExcluded(funnel: Funnel, bids: readonly ReceivedBid[]): string {
+  const { refused, asked, answered, excludedByFailure } = funnel
   const exclusions = Object.entries(refused).map(([code, count]) => {
-    const example = examples[code as RefusalCode] ?? ''
+    const example = refusalExample(funnel, code as RefusalCode)
     const why = code === RefusalCode.price ? (obstacleIn(example) ?? 'too expensive') : rewordMismatch(example)
     return `${count} × ${refusalLabel(code)}${why === '' ? '' : ` (${why})`}`
   })

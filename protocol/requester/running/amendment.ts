@@ -3,7 +3,7 @@
  * requester does so with an amendment: a new revision of the Commit, the message that lists an attempt's members.
  */
 import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
-import { type Commit, EndCause, type Loss, type Member, type PeerId } from '../../messages/messages.ts'
+import { type Commit, EndCause, type Loss, type Member, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
 import { nameOf, release } from '../attempt.ts'
 import { endKey, type Gang, type GangMember, gangOf, type Job } from '../job.ts'
@@ -13,6 +13,7 @@ import { redactForRelays, gangFrom } from '../placing/commit.ts'
 import type { Transition } from '../transition.ts'
 import { hasSeenEnd, recordLosses } from './recovery.ts'
 import { openChannels } from '../payment/deposits.ts'
+import { reasonFrom } from '../../messages/make.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
@@ -55,11 +56,12 @@ export function failOver(transition: Transition, job: Job, silenceDetail: string
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
-  const detail = end !== undefined && end.output === undefined ? end.detail : silenceDetail
+  const { detail, reasonCode } =
+    end !== undefined && end.output === undefined ? end : { detail: silenceDetail, reasonCode: ReasonCode.silent }
   if (detail === undefined || !canSpare(recentlyHeardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
     return false
   amend(transition, job, gang, {
-    loss: { peer, cause: EndCause.providerLost, detail: detail.slice(0, MAX_LOSS_CHARS) }
+    loss: { peer, cause: EndCause.providerLost, ...reasonFrom({ detail: detail.slice(0, MAX_LOSS_CHARS), reasonCode }) }
   })
   return true
 }
@@ -103,6 +105,7 @@ function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Me
   const originals = presentMembers(job, gang).filter(isOriginal)
   const nextLead = recentlyHeardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
   const driver = gang.lost?.[gang.driver] === undefined || nextLead === undefined ? gang.driver : nextLead.peer
+  // No reason codes: members of all versions must agree on a Commit.
   const lost = Object.entries(gang.lost ?? {}).map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
   const commit: Commit = {
     ...gang.commit,

@@ -105,7 +105,7 @@ function isLate({ at }: Transition, { gang }: PaidLease): boolean {
 /** Abandons the attempt without blaming a provider. A job that has run before gets the usual number of attempts. */
 function giveUp(transition: Transition, job: Job, detail: string): void {
   const hasWaitTimeLeft = waitLeftMs(transition, job) > 0
-  if (!hasWaitTimeLeft && restartsOf(job) === 0) return stopJob(transition, job.job, detail)
+  if (!hasWaitTimeLeft && restartsOf(job) === 0) return stopJob(transition, job.job, { detail })
   const outcome = outcomeOf(EndCause.unpaid, detail)
   failAttempt(transition, job.job, { outcome, soft: [], hard: [], counted: !hasWaitTimeLeft, settled: false })
 }

@@ -3,7 +3,16 @@
  * `driver`. If the lead is lost, the requester salvages the outputs of the other members.
  */
 import { FINISH_ASK_MS, LOST_MS, MAX_FETCHES, SALVAGE_MS, WATCH_EVERY_MS } from '../../limits.ts'
-import type { Finish, JobId, Outcome, Output, PeerId, Result, Signed } from '../../messages/messages.ts'
+import {
+  type Finish,
+  type JobId,
+  type Outcome,
+  type Output,
+  type PeerId,
+  type Result,
+  type Signed,
+  ReasonCode
+} from '../../messages/messages.ts'
 import { EndCause } from '../../messages/messages.ts'
 import type { Report } from '../../inputs.ts'
 import { pairOf } from '../apart.ts'
@@ -13,7 +22,6 @@ import { restartWhenEnded, loseAttempt } from './recovery.ts'
 import { judgeLoss } from '../headway.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { LEAD_LOST_PREFIX } from '../losses.ts'
 import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted, withUnpaidReason } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { takeLastReport } from './progress.ts'
@@ -174,15 +182,16 @@ export function onFetchTimeout(transition: Transition, job: Job): void {
 }
 
 /** The lead is lost. The other members stop; then their outputs are collected, or another attempt follows. */
-export function loseLead(transition: Transition, id: JobId, cause: EndCause, detail: string): void {
+export function loseLead(transition: Transition, id: JobId, cause: EndCause, detail: string, isSilent = false): void {
   const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined || nextJobState(job.state, 'lose') === undefined) return
   const endCause = job.stopAsked ? EndCause.stopped : cause
   const knownOutcome =
     job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? transition.live(id).inspection?.outcome)
+  const reasonCode = isSilent ? ReasonCode.leadSilent : ReasonCode.leadLost
   const outcome = knownOutcome ?? {
-    ...outcomeOf(endCause, LEAD_LOST_PREFIX + detail, gang.driver),
+    ...outcomeOf(endCause, { detail: `the lead: ${detail}`, reasonCode }, gang.driver),
     exitCode: job.finish?.exitCode ?? 0
   }
   // A program that succeeded is not run again, even if its outputs are lost.

@@ -6,7 +6,7 @@ import { attemptOver, endUnrunnable, salvageWhenDone } from './finishing.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isFinalFault, isHardFailure } from '../outcome.ts'
-import { outcomeOf } from '../../messages/make.ts'
+import { outcomeOf, reasonFrom } from '../../messages/make.ts'
 import { acknowledgeEnd, emitReceipt, journalEnd, sendAck, noteStart } from './receipts.ts'
 import type { Transition } from '../transition.ts'
 
@@ -32,7 +32,7 @@ export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): v
     peer: from,
     epoch: end.epoch,
     cause: end.cause,
-    detail: end.detail
+    ...reasonFrom(end)
   })
   emitReceipt(transition, job, ended)
   acknowledgeEnd(transition, job, ended)
@@ -60,7 +60,7 @@ function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Si
     case JobState.committing:
     case JobState.forming: {
       const pair = pairOf(job, end.attempt, { ...end, peer: from })
-      const outcome = { ...outcomeOf(end.cause, end.detail, from), ...(pair === undefined ? {} : { apart: end.apart }) }
+      const outcome = { ...outcomeOf(end.cause, end, from), ...(pair === undefined ? {} : { apart: end.apart }) }
       const hard = isHardFailure(end.cause) ? [from] : []
       const soft = pair === undefined ? [from] : []
       transition.emit(job, 'job:member-failed', outcomeFields(outcome))

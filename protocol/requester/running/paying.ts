@@ -17,7 +17,6 @@ import {
 } from '../payment/accounts.ts'
 import { allowanceAt, remainingLimitMicro, remainingTrustMicro } from '../payment/allowance.ts'
 import { channelAvailableMicro, fundingOf, isFunding, noteChannel, topUp } from '../payment/deposits.ts'
-import { obstacleAt, OBSTACLES } from '../payment/obstacles.ts'
 import { isReadyToPay, pay } from '../payment/vouchers.ts'
 import type { Transition } from '../transition.ts'
 import { beginDelay, delayOf, depositFailed, followDeposit } from './deposit-delay.ts'
@@ -26,6 +25,8 @@ import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
 import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
 import { remainingCostMicro } from '../payment/max-cost.ts'
+import type { Reason } from '../../messages/messages.ts'
+import { unpaidReason } from '../payment/obstacles.ts'
 
 /** Books a renewal, and returns its payment fields. Returns undefined if it must not be signed. */
 export function payRenewal(
@@ -102,23 +103,23 @@ function limitReached(
   transition: Transition,
   { job, member: { peer, payment } }: PaidLease,
   addedMicro: number
-): string | undefined {
-  if (remainingCostMicro(transition.job(job.job)) < addedMicro) return OBSTACLES.maxCost
-  if (remainingLimitMicro(transition, payment.currency) < addedMicro) return OBSTACLES.limit
-  return remainingTrustMicro(transition, peer, payment) < addedMicro ? obstacleAt('trust', peer) : undefined
+): Reason | undefined {
+  if (remainingCostMicro(transition.job(job.job)) < addedMicro) return unpaidReason('maxCost')
+  if (remainingLimitMicro(transition, payment.currency) < addedMicro) return unpaidReason('limit')
+  return remainingTrustMicro(transition, peer, payment) < addedMicro ? unpaidReason('trust', peer) : undefined
 }
 
 /** Tops up the channel if possible. Returns the reason to stop the job if the deposit is exhausted. */
-function depositUsedUp(transition: Transition, { gang, member }: PaidLease, addedMicro: number): string | undefined {
+function depositUsedUp(transition: Transition, { gang, member }: PaidLease, addedMicro: number): Reason | undefined {
   const account = accountOf(transition.state, member.channel)
   if (account === undefined) return undefined
-  if (account.isWithdrawing) return OBSTACLES.withdrawal
+  if (account.isWithdrawing) return unpaidReason('withdrawal')
   const isUnderfunded = channelAvailableMicro(transition, account) < addedMicro
   // A job that has not started keeps waiting for a delayed deposit.
   const delay = gang.startedAt === undefined ? undefined : delayOf(transition, account.channel)
   const failure = fundingOf(transition, account.channel)?.failure ?? delay
-  if (isUnderfunded && failure !== undefined) return depositFailed(failure)
+  if (isUnderfunded && failure !== undefined) return { detail: depositFailed(failure) }
   topUp(transition, member)
   if (!isUnderfunded || isFunding(transition, account.channel)) return undefined
-  return obstacleAt(allowanceAt(transition, member.peer, member.payment).by, member.peer)
+  return unpaidReason(allowanceAt(transition, member.peer, member.payment).by, member.peer)
 }

@@ -1,15 +1,25 @@
 /** Restarts a job after a running attempt is lost (README, section 9.1). Fields call the lead `driver`. */
 import { LOST_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
-import { EndCause, type Members, type Outcome, type PeerId, type Signed, type Loss } from '../../messages/messages.ts'
+import {
+  EndCause,
+  LEAD_GIVEN_UP,
+  type Members,
+  type Outcome,
+  type PeerId,
+  type Signed,
+  type Loss
+} from '../../messages/messages.ts'
 import { outcomeFields, release, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
-import { LEAD_LOST_PREFIX, isReplaced, lostPeers, restartsOf } from '../losses.ts'
+import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { hasRevision, Revision } from '../../revision.ts'
+import { reasonFrom } from '../../messages/make.ts'
+import { reasonCodeOf } from '../../older-texts.ts'
 
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
 const FIRST_BACKOFF = 2
@@ -80,7 +90,7 @@ function awaitsMember(transition: Transition, job: Job, gang: Gang): boolean {
   const isSaving = (peer: PeerId): boolean =>
     peer === gang.driver &&
     (hasRevision(transition.context, Revision.current)
-      ? !gang.lost?.[peer]?.detail.startsWith(LEAD_LOST_PREFIX)
+      ? !LEAD_GIVEN_UP.includes(reasonCodeOf(gang.lost?.[peer]))
       : isReplaced(gang, peer))
   const lost = lostPeers(gang).filter((peer) => !isSaving(peer))
   return gang.members.some(({ peer }) => {
@@ -144,9 +154,17 @@ export function recordLosses(
   const nodes = gang.members.filter(isOriginal).length
   const updatedGang = transition.job(job.job).gangs[gang.attempt] ?? gang
   const left = gang.members.length - lostPeers(updatedGang).length
-  for (const { peer, cause, detail } of lost) {
+  for (const { peer, cause, ...why } of lost) {
     const name = memberOf(gang, peer)?.name
-    transition.emit(job, 'job:member-lost', { attempt: gang.attempt, peer, name, cause, detail, left, nodes })
+    transition.emit(job, 'job:member-lost', {
+      attempt: gang.attempt,
+      peer,
+      name,
+      cause,
+      ...reasonFrom(why),
+      left,
+      nodes
+    })
   }
 }
 

@@ -9,7 +9,6 @@ import { byRank, isOriginal } from '../../messages/roster.ts'
 import { classify } from '../audience.ts'
 import { type Job, memberOf } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
-import { REPLACED_DETAIL } from '../losses.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
@@ -19,6 +18,7 @@ import { stragglerToReplace } from './slow-member.ts'
 import { unprovenLast } from '../../payment/trust.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { REPLACED } from '../losses.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
@@ -82,8 +82,8 @@ function vacancy(
   const scheduledPeer = peers.find((peer) => peer === gang.replacing?.peer)
   const peer = scheduledPeer ?? stragglerToReplace(transition, job, gang, newcomer)
   if (peer === undefined || !canReplaceInPlace(job, peer)) return undefined
-  const detail = scheduledPeer === undefined ? 'it held up the others' : REPLACED_DETAIL
-  return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, detail } }
+  const detail = scheduledPeer === undefined ? 'it held up the others' : REPLACED.detail
+  return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, ...REPLACED, detail } }
 }
 
 /** Pins the job to the Python version for which the members' packages were locked. */

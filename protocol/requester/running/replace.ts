@@ -4,11 +4,11 @@ import { release } from '../attempt.ts'
 import { headwayOf, judgeLoss } from '../headway.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
-import { REPLACED_DETAIL } from '../losses.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { loseAttempt } from './recovery.ts'
 import type { Transition } from '../transition.ts'
 import { amend, amendable, canReplaceInPlace } from './amendment.ts'
+import { REPLACED } from '../losses.ts'
 
 /**
  * Replaces this provider, restarting the program if necessary. Unless `now` is set, it waits for the next checkpoint so
@@ -22,7 +22,7 @@ export function replaceMember(transition: Transition, id: JobId, peer: PeerId, n
   const amendableGang = amendable(transition, job)
   if (now && amendableGang !== undefined && canReplaceInPlace(job, peer))
     return amend(transition, job, amendableGang, {
-      loss: { peer, cause: EndCause.providerLost, detail: REPLACED_DETAIL },
+      loss: { peer, cause: EndCause.providerLost, ...REPLACED },
       replaced: true
     })
   if (now) return replaceNow(transition, job, gang, peer)
@@ -51,15 +51,15 @@ export function replaceIfStored(transition: Transition, job: Job, gang: Gang): v
  * Replaces a member by ending the attempt, unless the job may not restart.
  * @param why the reason shown to the user
  */
-export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: PeerId, why = REPLACED_DETAIL): void {
-  const outcome = outcomeOf(EndCause.providerLost, why, peer)
+export function replaceNow(transition: Transition, job: Job, gang: Gang, peer: PeerId, why?: string): void {
+  const outcome = outcomeOf(EndCause.providerLost, { ...REPLACED, detail: why ?? REPLACED.detail }, peer)
   const { again, judged } = judgeLoss(transition, job, outcome)
   const name = memberOf(gang, peer)?.name
   transition.emit(job, again ? 'job:replacing' : 'job:not-replaced', {
     attempt: gang.attempt,
     peer,
     name,
-    ...(why === REPLACED_DETAIL ? {} : { why })
+    ...(why === undefined ? {} : { why })
   })
   if (!again) {
     if (gang.replacing !== undefined)

@@ -46,7 +46,7 @@ export function watchMembers(transition: Transition, job: Job): void {
   const isLost = isLeadLost(transition, job, gang, { silentMs, isOverdue, isMissed: hearsOtherPeers && !isLeadSeen })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
   if (!failOver(transition, job, silence) && silence !== undefined)
-    return loseLead(transition, job.job, EndCause.driverLost, silence)
+    return loseLead(transition, job.job, EndCause.driverLost, silence, true)
   // Poll the lead: if it has come back online without the job, it sends nothing unless it is asked.
   if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS)
     askStatus(transition, job)

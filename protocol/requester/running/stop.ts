@@ -1,5 +1,5 @@
 /** Stops a job. */
-import { EndCause, type JobId } from '../../messages/messages.ts'
+import { EndCause, type JobId, type Reason } from '../../messages/messages.ts'
 import { endJob, failAttempt, participants, release } from '../attempt.ts'
 import { JobState } from '../job-states.ts'
 import { outcomeOf } from '../../messages/make.ts'
@@ -11,10 +11,10 @@ import type { Transition } from '../transition.ts'
  * because the program may have started.
  * @param unpaid the reason, if it is this node that stops the job because it cannot pay
  */
-export function stopJob(transition: Transition, id: JobId, unpaid?: string): void {
+export function stopJob(transition: Transition, id: JobId, unpaid?: Reason): void {
   const job = transition.state.jobs[id]
   if (job === undefined || job.state === JobState.ended || job.stopAsked) return
-  const unpaidField = unpaid === undefined ? {} : { unpaid }
+  const unpaidField = unpaid && { unpaid: unpaid.detail, ...(unpaid.reasonCode && { unpaidCode: unpaid.reasonCode }) }
   transition.record({ type: 'requester/stopAsked', job: id, ...unpaidField })
   transition.emit(job, 'job:stop-asked', { state: job.state, ...unpaidField })
   const outcome = outcomeOf(EndCause.stopped, 'stopped before it started')

@@ -36,7 +36,7 @@ test('a lapsed lease counts as false only if both sides are online and can reach
 
 test('a partition is detected by the first suspicion across it, and only once', (t) => {
   const { metrics, world, cut, log } = setUp()
-  const suspect = (): void => log('member:lost', 1, { peer: '2', cause: 'provider-lost', detail: 'silent for 8 s' })
+  const suspect = (): void => log('member:lost', 1, { peer: '2', cause: 'provider-lost', reasonCode: 'silent' })
   world.run(10_000)
   cut.is = true
   metrics.onPartition(true)

@@ -67,10 +67,11 @@ function countItems(body: Message): number {
   }
 }
 
-/** A copy of a value with peer ids of real length. */
+/** A copy of a value with peer ids of real length. Reason codes are left out, as they would change published results. */
 function withRealPeerIds<T>(value: T): T {
   if (typeof value === 'string') return (SHORT_ID.test(value) ? PEER_ID : value) as T
   if (Array.isArray(value)) return value.map(withRealPeerIds) as T
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withRealPeerIds(field)])) as T
+  const fields = Object.entries(value).filter(([key]) => key !== 'reasonCode')
+  return Object.fromEntries(fields.map(([key, field]) => [key, withRealPeerIds(field)])) as T
 }

@@ -1,7 +1,6 @@
 /** Measures failure detection, by comparing what nodes conclude from silence with what really happened. */
 import type { LogLine } from '../../../protocol/checker/checker.ts'
-import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { LEAD_LOST_PREFIX } from '../../../protocol/requester/losses.ts'
+import { type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
 import type { Edition } from '../edition.ts'
 import type { MeasuredWorld } from './job-table.ts'
 
@@ -51,10 +50,9 @@ export class Suspicions {
 
   /** Counts a line in which `observer` declares `peer` lost, if the reason is a heartbeat timeout. */
   add(line: LogLine, peer: PeerId, observer: number): void {
-    const { cause, detail = '' } = line as { cause?: string; detail?: string }
-    const isMember = detail.startsWith('silent')
-    const isLead =
-      this.#edition >= 3 && line.event === 'job:driver-lost' && detail.startsWith(`${LEAD_LOST_PREFIX}silent`)
+    const { cause, reasonCode } = line as { cause?: string; reasonCode?: string }
+    const isMember = reasonCode === ReasonCode.silent
+    const isLead = this.#edition >= 3 && line.event === 'job:driver-lost' && reasonCode === ReasonCode.leadSilent
     if ((cause !== 'provider-lost' && cause !== 'driver-lost') || !(isMember || isLead)) return
     const suspect = this.#nodes.nodeOf(peer)
     if (suspect < 0) return

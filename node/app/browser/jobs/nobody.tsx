@@ -66,8 +66,8 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
       {waiting === undefined && poolProblemLines(funnel).map((line) => <p class="notice warn">{capitalised(line)}</p>)}
       {advice !== '' && <p>{advice}</p>}
       <ul class="rows">
-        {refusals.map(({ code, example }, index) => {
-          const [text, flags] = (obstacleIn(example) === undefined ? REMEDIES[code] : undefined) ?? []
+        {refusals.map(({ code, ...refusal }, index) => {
+          const [text, flags] = (obstacleIn(refusal) === undefined ? REMEDIES[code] : undefined) ?? []
           return (
             <li>
               <span class="grow">{lines[index]}</span>

@@ -20,8 +20,9 @@ import { activeJobs } from './list.ts'
 import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workloadCommand } from './workloads.ts'
 import { CANCELED_WHILE_UNREACHABLE } from '../../../core/text/unreachable.ts'
 import { within } from '../../../core/waiting.ts'
-import { LEAD_LOST_PREFIX } from '../../../../protocol/requester/losses.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
+import { reasonCodeOf } from '../../../../protocol/older-texts.ts'
+import { LEAD_GIVEN_UP } from '../../../../protocol/messages/messages.ts'
 
 /** How often a stopping job is checked for an unreachable provider. */
 const POLL_MS = 3000
@@ -195,7 +196,7 @@ async function stopJob({ client, flags, output: { err } }: StopContext, initialV
 
 /** Whether the provider is unreachable, or was until this node gave up on it. */
 function isUnreachable({ unreachableSinceAt, outcome }: JobView): boolean {
-  return unreachableSinceAt !== undefined || outcome?.detail.startsWith(LEAD_LOST_PREFIX) === true
+  return unreachableSinceAt !== undefined || LEAD_GIVEN_UP.includes(reasonCodeOf(outcome))
 }
 
 async function untilEndedOrUnreachable(client: ApiClient, initialView: JobView): Promise<JobView> {

@@ -51,11 +51,6 @@ export function strictDetail(differences: readonly string[]): string {
   return STRICT_FAILURE + truncateDifferences(all, firstOverLimit < 0 ? all.length : firstOverLimit).join('; ')
 }
 
-/** The inverse of `strictDetail`. Empty for the detail of any other outcome. */
-export function differencesIn(detail: string): string[] {
-  return detail.startsWith(STRICT_FAILURE) ? detail.slice(STRICT_FAILURE.length).split('; ') : []
-}
-
 export function truncateDifferences(differences: readonly string[], limit: number): string[] {
   const omittedCount = differences.length - limit
   return omittedCount > 0 ? [...differences.slice(0, limit), `and ${omittedCount} more`] : [...differences]

@@ -14,6 +14,7 @@ import { SENT_FOLDER, type Supplied } from './supplied.ts'
 import { throwIfIndexUnreachable, UV, type UvOutcome } from './uv.ts'
 import { resolveSources } from './uv-resolve.ts'
 import { exclusionOverride, type Terms } from './optional-requirements.ts'
+import { ReasonCode } from '../../../../protocol/messages/messages.ts'
 
 export interface Resolution {
   /** The lock text, in the format that `splitLock` parses. */
@@ -456,5 +457,6 @@ function lastLines(output: string): string {
 }
 
 function failure(summary: string, output: string, isFinal = true): LayerError {
-  return new LayerError(LayerErrorCode.failed, `${summary}\n${lastLines(output)}`.trim(), { isFinal })
+  const message = `${summary}\n${lastLines(output)}`.trim()
+  return new LayerError(LayerErrorCode.failed, message, { isFinal, reasonCode: ReasonCode.packages })
 }

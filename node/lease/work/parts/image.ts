@@ -5,7 +5,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Dataset } from '../../../../protocol/messages/messages.ts'
+import { type Dataset, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { fileContentKey } from '../../../files/blob/cached-blob.ts'
 import type { ArrivingSet } from '../../../files/data/arriving-set.ts'
@@ -199,7 +199,9 @@ export class LeaseImage {
       }
     }
     const packed = { name: `packages ${packages.name}`, sizeBytes, files: arrived }
-    const key = await layers.add(digest, packed, lease, signal)
+    const key = await layers.add(digest, packed, lease, signal).catch((error: unknown) => {
+      throw error instanceof ImageUseError ? Object.assign(error, { reasonCode: ReasonCode.apt }) : error
+    })
     await layers.save(digest, { layers: [key], config: '' })
     return [key]
   }

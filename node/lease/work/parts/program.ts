@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
-import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import {
   isStartupSafeEnv,
   type Driver,
@@ -384,6 +384,7 @@ function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
     signal: signal ?? '',
     peer,
     detail: cause === EndCause.succeeded ? '' : summary,
+    ...(logLimitHit && cause === EndCause.failed && { reasonCode: ReasonCode.logLimit }),
     lastLines
   }
 }

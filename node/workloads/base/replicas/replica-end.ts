@@ -38,11 +38,9 @@ export function detailOf({ outcome, reason, funnel, restrictedBy, members }: Rep
     return matched === 0 && answered === 0
       ? 'no provider meets its requirements (`swarm providers` lists the providers)'
       : endDetail(outcome)
-  const refusalTexts = refusals.map(({ code, count, example, limitUnit }) => {
+  const refusalTexts = refusals.map(({ code, count, ...refusal }) => {
     const detail =
-      code === RefusalCode.price
-        ? (obstacleText({ example, limitUnit }) ?? priceDetail(example, limitUnit))
-        : rewordMismatch(example)
+      code === RefusalCode.price ? (obstacleText(refusal) ?? priceDetail(refusal)) : rewordMismatch(refusal)
     return `${count} × ${refusalLabel(code)}${detail === '' ? '' : ` (${detail})`}`
   })
   return `no provider accepts it: ${refusalTexts.join(', ')}`

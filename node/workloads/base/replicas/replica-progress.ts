@@ -10,7 +10,7 @@ import type { ReplicaPlan, ReplicaView } from './plan.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
-import { parsePriceExcess, obstacleText } from '../../../core/text/price-detail.ts'
+import { priceExcess, obstacleText } from '../../../core/text/price-detail.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
 
@@ -90,7 +90,7 @@ export function priceProblemText(
 ): string {
   const obstacle = unpayableText(funnel)
   const [refusal] = priceRefusals(funnel)
-  const excess = parsePriceExcess(refusal?.example ?? '')
+  const excess = refusal && priceExcess(refusal)
   if (obstacle !== '' || excess === undefined) return obstacle
   const { priceMicro, allowedMicro } = excess
   const currency = refusal?.limitUnit === CREDITS ? undefined : refusal?.limitUnit

@@ -31,6 +31,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { withProgress } from '../reports.ts'
 import type { LeasePreparation } from './preparation.ts'
+import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 
 const PROGRESS_LINE = 'checking the packages'
 const TIMEOUT_MS = 120_000
@@ -80,7 +81,8 @@ export class LeaseCheck {
     })
     this.#differences = [...new Set([...this.#differences, ...found].map(oneLine))]
     if (!this.#isStrict || this.#differences.length === 0) return undefined
-    return new LayerError(LayerErrorCode.failed, strictDetail(this.#differences), { isFinal: true })
+    const detail = strictDetail(this.#differences)
+    return new LayerError(LayerErrorCode.failed, detail, { isFinal: true, reasonCode: ReasonCode.strict })
   }
 
   /** Tells the requester that the list of differences will follow the setup script's output. */

@@ -22,6 +22,7 @@ import { decodeFields } from '../../private-fields.ts'
 import { withProgress } from '../reports.ts'
 import type { LeaseCheck } from './check.ts'
 import type { LeasePreparation } from './preparation.ts'
+import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 
 const PHASES = {
   solve: 'solving the conda environment',
@@ -159,6 +160,7 @@ export class LeaseConda {
     if (fault === 'provider') throw new LayerError(LayerErrorCode.failed, channel?.problem ?? reason)
     const detail = fault === 'packages' ? `${CONDA_UNSOLVED}${reason}` : `${doing} failed: ${reason}`
     const isFinal = fault !== 'packages' || input.isRequired
-    throw new LayerError(LayerErrorCode.failed, [detail, ...lastLines].join('\n'), { isFinal })
+    const reasonCode = fault === 'packages' ? ReasonCode.condaUnsolved : ReasonCode.environment
+    throw new LayerError(LayerErrorCode.failed, [detail, ...lastLines].join('\n'), { isFinal, reasonCode })
   }
 }

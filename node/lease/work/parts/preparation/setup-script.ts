@@ -32,7 +32,7 @@ done`
  */
 const COVERED_ROUTES = ['/pypi', '/data']
 
-export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'>
+export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'> & { reasonCode?: string }
 
 export interface SetupScriptOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,

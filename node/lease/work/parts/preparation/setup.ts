@@ -6,7 +6,7 @@
 import { appendFile, open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { EndCause, type Outcome, type PeerId } from '../../../../../protocol/messages/messages.ts'
+import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../../../core/shared-work.ts'
 import { pause } from '../../../../core/waiting.ts'
 import { ByteReader } from '../../../../files/blob/byte-reader.ts'
@@ -15,13 +15,14 @@ import type { LeaseCheck } from './check.ts'
 import type { LeaseVolumes } from './volumes.ts'
 import { markAsStderr } from '../../../../files/transfer/log-marks.ts'
 import { decodeFields } from '../../private-fields.ts'
-import { SETUP_FAILURE, STRICT_FAILURE } from '../../../../files/transfer/log-notes.ts'
+import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
 import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
 import type { LeaseShared } from '../../../shared/shared.ts'
 import type { LeaseParts } from '../parts.ts'
 import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
+import { reasonCodeOf } from '../../../../../protocol/older-texts.ts'
 
 const POLL_MS = 250
 const CHUNK_BYTES = 256 * 1024
@@ -38,7 +39,8 @@ const Progress = z.object({
       code: z.int().min(1).max(255).nullable(),
       summary: z.string(),
       lastLines: z.array(z.string()),
-      oomKilled: z.boolean()
+      oomKilled: z.boolean(),
+      reasonCode: z.string().optional()
     })
     .optional()
 })
@@ -145,7 +147,8 @@ export class LeaseSetup {
   /** The script may install packages, so they are checked after it. */
   async #check(): Promise<SetupFailure | undefined> {
     const summary = (await this.#options.check.run())?.message
-    return summary === undefined ? undefined : { code: 1, summary, lastLines: [], oomKilled: false }
+    if (summary === undefined) return undefined
+    return { code: 1, summary, lastLines: [], oomKilled: false, reasonCode: ReasonCode.strict }
   }
 
   async #follow(member: RankMember, logFile: string, prefix: string): Promise<SetupFailure | undefined> {
@@ -224,8 +227,11 @@ export class LeaseSetup {
   }
 }
 
-function outcomeOf({ code, summary, lastLines, oomKilled }: SetupFailure, peer: PeerId): Outcome {
+function outcomeOf({ code, summary, lastLines, oomKilled, reasonCode }: SetupFailure, peer: PeerId): Outcome {
   const cause = oomKilled ? EndCause.outOfMemory : EndCause.failed
-  const detail = summary.startsWith(STRICT_FAILURE) ? summary : SETUP_FAILURE + summary
-  return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, detail, lastLines }
+  const why =
+    reasonCodeOf({ cause, detail: summary, reasonCode }) === ReasonCode.strict
+      ? { detail: summary, reasonCode: ReasonCode.strict }
+      : { detail: SETUP_FAILURE + summary, reasonCode: ReasonCode.setupScript }
+  return { cause, exitCode: code ?? KILLED_EXIT_CODE, signal: '', peer, ...why, lastLines }
 }

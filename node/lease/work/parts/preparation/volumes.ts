@@ -12,6 +12,7 @@ import { mountPath, pathsOverlap, volumesProblem } from '../../../volumes/spec.t
 import { cacheVariables } from '../../../volumes/variables.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 
 const MIB = 2 ** 20
 /** How long the end of a job waits for its volumes to be measured. */
@@ -49,15 +50,16 @@ export class LeaseVolumes {
     const named = (await this.#options.program.volumes()).filter(({ defaultFor }) => defaultFor === undefined)
     if (named.length === 0) return
     const { resolve } = await this.#layout()
+    const fault = { isFinal: true, reasonCode: ReasonCode.mount }
     const problem = volumesProblem(named, resolve)
-    if (problem !== undefined) throw new LayerError(LayerErrorCode.failed, problem.join(': '), { isFinal: true })
+    if (problem !== undefined) throw new LayerError(LayerErrorCode.failed, problem.join(': '), fault)
     for (const { name, path } of named)
       await this.#mount(name, resolve(path)).catch((error: Error) => {
         const [, reason] = /bad mount point: (.*)/.exec(error.message) ?? []
         if (reason === undefined) throw error
         const advice = 'choose another path, or exclude it from the upload in .swarmignore'
         const message = `volume ${name} cannot be mounted at ${path}: ${reason}; ${advice}`
-        throw new LayerError(LayerErrorCode.failed, message, { isFinal: true })
+        throw new LayerError(LayerErrorCode.failed, message, fault)
       })
     const { volumes, files } = this.#options
     if (volumes?.isInPool !== true) return
