@@ -3,69 +3,31 @@
  * (`ray/launch.py`) starts Ray in the sandbox and reports events through its log. In a sandbox that does not start with
  * the launcher, `plain.py` is the first program instead.
  */
-import { hash } from 'node:crypto'
 import { join } from 'node:path'
-import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { addStartupFiles } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { addBytecode } from '../sandbox/bytecode.ts'
 import {
-  DATA_ENVIRONMENT,
-  ELASTIC_ENVIRONMENT,
-  ELASTIC_HEAD_ENVIRONMENT,
-  HEAD_ENVIRONMENT,
-  SandboxPaths,
-  NO_WORKER_PRESTART,
-  PER_NODE_ENVIRONMENT,
   RUNTIME_PYTHON,
-  withoutManagedRayHooks,
-  gpuEnvironment,
-  launcherEnvironment,
-  managedCommand,
+  SandboxPaths,
   sandboxRootOf,
-  sandboxEnvironment,
-  sandboxSpec
+  HEAD_ENVIRONMENT,
+  ELASTIC_HEAD_ENVIRONMENT
 } from '../sandbox/spec.ts'
-import { imageProgram, imageRayEnvironment } from './image-program.ts'
 import { type AttachmentOptions, attachmentProgram, imageAttachmentSpec, saverSpec } from './attachment.ts'
-import { headArguments, ownClusterEnvironment, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
+import { headArguments, type RayNodeOptions, workerArguments } from './ray/arguments.ts'
 import { openDashboard } from './ray/dashboard.ts'
-import {
-  rayInheritableVariables,
-  isStartupSafeEnv,
-  type Driver,
-  type DriverExit,
-  type DriverOptions,
-  driverSpec,
-  followDriver,
-  summariseExit,
-  threadVariables
-} from './driver.ts'
+import { type Driver, type DriverOptions, followDriver } from './driver.ts'
 import { RayError, RayErrorCode } from './errors.ts'
-import {
-  describeEnd,
-  gcsOf,
-  type LauncherDelays,
-  parseLauncherLine,
-  plainLine,
-  type StartMessage,
-  launcherDelaysFor
-} from './ray/launcher.ts'
+import { gcsOf, plainLine } from './ray/launcher.ts'
 import { RayPort } from './ray/ports.ts'
-import { programSource } from './programs.ts'
+import { RayWatcher } from './ray-watcher.ts'
+import { ProcessSpecs, type RoleMessage } from './process-specs.ts'
 import { type PackedOutput, packerSpec, type PackOutputOptions, receiveOutput } from './pack-output.ts'
-import type { PrepareOptions, RayEvent, RayHost, RayPart, StartOptions, WorkerOptions } from './runtime.ts'
+import type { PrepareOptions, RayEvent, RayHost, StartOptions, WorkerOptions } from './runtime.ts'
 import { shutdownSpec, type StartHelper } from './shutdown.ts'
-import { type FileTail, followFile, lastLines } from './tail.ts'
-
-const LAUNCHER = 'ray/launch.py'
-
-/** The default timeout for starting Ray. A start takes 2-5 s on an idle machine. */
-export const START_TIMEOUT_MS = 60_000
-
-/** The fields of the start message that differ between a head and a worker. */
-type RoleMessage = Omit<StartMessage, 'token' | keyof LauncherDelays>
+import { type FileTail, followFile } from './tail.ts'
 
 /** A `RayLease`, or a test double for one. */
 export type RayNode = Pick<RayLease, keyof RayLease>
@@ -79,14 +41,12 @@ export type RayNode = Pick<RayLease, keyof RayLease>
 export class RayLease {
   readonly #host: RayHost
   readonly #key: string
-  readonly #onEvent: (event: RayEvent) => void
+  readonly #watcher: RayWatcher
   /** Settings shared by all of the lease's programs. `prepare` sets them first. */
   #options!: Omit<RayHost, 'lastStartWorked'> & PrepareOptions
+  #specs!: ProcessSpecs
   #logFile = ''
   #root = ''
-  readonly #started = Promise.withResolvers<void>()
-  /** Resolves once programs can start, even though Ray is not up yet. */
-  readonly #readyForPrograms = Promise.withResolvers<void>()
   /** Set if Ray starts on demand. */
   #deferredLaunch: (() => Promise<void>) | undefined
   #onDemandStart: Promise<void> | undefined
@@ -96,26 +56,13 @@ export class RayLease {
   #tail: FileTail | undefined
   #dashboard: Promise<void> | undefined
   #token = ''
-  #inheritedEnv: Record<string, string> = {}
-  #elasticEnv: Readonly<Record<string, string>> = {}
-  #usesJobsOwnRay = false
   #stopped = false
-  /** Types of the events that the launcher has reported. */
-  readonly #reported = new Set<string>()
-  /**
-   * Set once Ray, one of its components or the sandbox has exited. Only the first exit is reported, since it causes the
-   * others.
-   */
-  #firstExitReport: Promise<void> | undefined
-  /** Set once the sandbox has ended. Resolves when the event `died` has been sent for it. */
-  #sandboxEndReported: Promise<void> | undefined
 
   /** @param key names the lease in messages */
   constructor(host: RayHost, key: string, onEvent: (event: RayEvent) => void) {
     this.#host = host
     this.#key = key
-    this.#onEvent = onEvent
-    this.#started.promise.catch(() => {})
+    this.#watcher = new RayWatcher(onEvent, () => this.#logFile)
   }
 
   /**
@@ -127,27 +74,10 @@ export class RayLease {
     const { privileged, environment } = this.#host
     this.#options = { ...prepareOptions, privileged, environment }
     this.#root = sandboxRootOf(this.#options)
-    this.#usesJobsOwnRay = prepareOptions.mayBeOtherRay === true
     this.#logFile = join(prepareOptions.logDir, 'ray.log')
+    this.#specs = new ProcessSpecs({ ...this.#options, logFile: this.#logFile }, this.#root)
     this.#prepared ??= this.#createSandbox()
     await this.#prepared
-  }
-
-  get #usesRay(): boolean {
-    return this.#options.withoutRay !== true
-  }
-
-  /**
-   * Whether the job is known to use the Ray of the managed environment (the provider's own venv), rather than one from
-   * its image or packages.
-   */
-  get #usesManagedRay(): boolean {
-    return this.#usesRay && this.#options.isRayInImage !== true && this.#options.mayBeOtherRay !== true
-  }
-
-  /** Whether the launcher starts with the sandbox, as its first program. */
-  get #launchesWithSandbox(): boolean {
-    return this.#usesManagedRay && this.#options.mayBeOnDemand !== true
   }
 
   /** Whether Ray's last start on this host succeeded. */
@@ -180,7 +110,7 @@ export class RayLease {
    * Idempotent.
    */
   async demand(): Promise<void> {
-    await (this.#onDemandStart ??= this.#deferredLaunch?.() ?? this.#started.promise)
+    await (this.#onDemandStart ??= this.#deferredLaunch?.() ?? this.#watcher.started.promise)
   }
 
   /** Starts the job's program. Resolves once it is running. */
@@ -196,7 +126,7 @@ export class RayLease {
     void driver.exited.then(() => this.#drivers.delete(driver))
     // Killing the sandbox kills the program too. Report the sandbox's exit first, since it is the cause.
     const exited = driver.exited.then(async (exit) => {
-      await this.#sandboxEndReported
+      await this.#watcher.sandboxEndReported
       return exit
     })
     return { ...driver, exited }
@@ -232,7 +162,7 @@ export class RayLease {
   /** Opens Ray's dashboard on a head. The first call starts it, which takes about 2 s. Later calls share it. */
   async openDashboard(): Promise<void> {
     await this.#runningSandbox()
-    await this.#started.promise
+    await this.#watcher.started.promise
     const { privileged, name } = this.#options
     this.#dashboard ??= openDashboard({ privileged, name, token: this.#token })
     this.#dashboard.catch(() => {
@@ -248,7 +178,7 @@ export class RayLease {
    */
   async stop({ destroys = true } = {}): Promise<void> {
     this.#stopped = true
-    this.#started.reject(this.#stoppedError())
+    this.#watcher.stop(this.#stoppedError())
     if (this.#prepared === undefined) return
     await this.#prepared.catch(() => {})
     await Promise.all([...this.#drivers].map((driver) => driver.stop()))
@@ -263,26 +193,22 @@ export class RayLease {
   }
 
   async #createSandbox(): Promise<void> {
-    const { privileged, environment } = this.#options
+    const { privileged, environment, limits } = this.#options
     // If the venv is read-only, jobs still find their packages through PYTHONPATH.
     await Promise.all([
       addStartupFiles(environment, SandboxPaths.swarm).catch(() => {}),
       addBytecode(environment.python)
     ])
-    const isBare = !this.#launchesWithSandbox
-    const source = programSource(isBare ? 'plain.py' : LAUNCHER)
-    const spec = sandboxSpec({ ...this.#options, logFile: this.#logFile, source, isBare }, this.#root)
-    this.#sandbox = await privileged.createSandbox(spec)
+    this.#sandbox = await privileged.createSandbox(this.#specs.sandbox())
     this.#sandbox.stdin.on('error', () => {})
-    void this.#sandbox.exited.then((exit) => this.#onSandboxEnd(exit))
-    this.#tail = await followFile(this.#logFile, (line) => this.#onLine(line))
+    void this.#sandbox.exited.then((exit) => this.#watcher.onSandboxEnd(exit, limits.memoryMib))
+    this.#tail = await followFile(this.#logFile, (line) => this.#watcher.onLine(line, limits.memoryMib))
   }
 
   async #start(start: StartOptions, message: RoleMessage): Promise<void> {
     // These are set before anything else, because a prestarted (`held`) program can be started before Ray.
     this.#token = start.token
-    this.#inheritedEnv = rayInheritableVariables(start.env ?? {})
-    this.#elasticEnv = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
+    this.#specs.configure(start)
     if (start.onDemand !== true) return await this.#launch(start, message)
     const standingBy = this.#standBy(start, message)
     this.#deferredLaunch = async () => {
@@ -300,42 +226,26 @@ export class RayLease {
     // would see an incomplete cluster.
     const listen = start.isAlone === true ? announce : undefined
     sandbox.stdin.write(plainLine(start.token, ['open'], listen))
-    using _ = this.#startTimer(start, 'the sandbox')
-    // `#started` rejects if the sandbox ends.
-    await Promise.race([this.#readyForPrograms.promise, this.#started.promise])
-  }
-
-  #startTimer({ timeoutMs = START_TIMEOUT_MS }: StartOptions, subject: string): AwakeTimer {
-    const reason = `${subject} did not start within ${timeoutMs / 1000} s`
-    return new AwakeTimer(() => void this.#fail(RayErrorCode.startTimeout, reason), timeoutMs)
+    using _ = this.#watcher.startTimer(start, 'the sandbox')
+    // `started` rejects if the sandbox ends.
+    await Promise.race([this.#watcher.readyForPrograms.promise, this.#watcher.started.promise])
   }
 
   async #launch(start: StartOptions, message: RoleMessage): Promise<void> {
     const sandbox = await this.#runningSandbox()
-    if (this.#usesJobsOwnRay && start.image === undefined) this.#usesJobsOwnRay = (await start.hasRayPackage) === true
-    const env = {
-      ...this.#inheritedEnv,
-      ...this.#envForRayVersion(this.#elasticEnv),
-      ...message.env,
-      ...(start.importsDataAhead === true ? this.#envForRayVersion(DATA_ENVIRONMENT) : {}),
-      ...(start.workerAhead === false ? NO_WORKER_PRESTART : {}),
-      ...(start.perNode === true ? PER_NODE_ENVIRONMENT : {})
-    }
-    const launcher = this.#usesRay && !this.#launchesWithSandbox ? await this.#launchLate(start.image) : sandbox
-    // Variables that Ray's processes do not inherit reach workers through a runtime environment, which needs Ray's
-    // runtime-env agent. Without such variables, the agent's start can be deferred.
-    const defersEnvAgent = this.#usesManagedRay && isStartupSafeEnv(start.env ?? {})
-    const { token, leadFiles } = start
-    const line = `${JSON.stringify({ ...message, token, leadFiles, env, defersEnvAgent, ...launcherDelaysFor(start) })}\n`
-    launcher.stdin.end(this.#usesRay ? line : lineWithoutRay(start, message))
-    using _ = this.#startTimer(start, 'Ray')
+    if (this.#specs.usesJobsOwnRay && start.image === undefined)
+      this.#specs.usesJobsOwnRay = (await start.hasRayPackage) === true
+    const launcher =
+      this.#specs.usesRay && !this.#specs.launchesWithSandbox ? await this.#launchLate(start.image) : sandbox
+    launcher.stdin.end(this.#specs.startLine(start, message))
+    using _ = this.#watcher.startTimer(start, 'Ray')
     try {
-      await this.#started.promise
-      if (this.#usesManagedRay) this.#host.lastStartWorked = true
+      await this.#watcher.started.promise
+      if (this.#specs.usesManagedRay) this.#host.lastStartWorked = true
     } catch (error) {
       // A lease that was stopped does not count as a failed Ray start.
       const isStopped = (error as RayError).code === RayErrorCode.notPrepared
-      if (this.#usesManagedRay && !isStopped) this.#host.lastStartWorked = false
+      if (this.#specs.usesManagedRay && !isStopped) this.#host.lastStartWorked = false
       throw error
     }
   }
@@ -347,63 +257,24 @@ export class RayLease {
     return await privileged.exec(name, specOf(this.#options))
   }
 
-  #programSpec(driverOptions: DriverOptions): ExecSpec {
-    const { image, argv, own } = driverOptions
-    const { cpus, slot } = this.#options.limits
-    const options = {
-      ...driverOptions,
-      own: { ...threadVariables(argv, slot?.threads ?? cpus, image?.variables), ...own }
-    }
-    if (image === undefined) {
-      const ownClusterEnv = this.#usesRay ? {} : ownClusterEnvironment(this.#options.limits)
-      const base = { ...this.#environment(), ...this.#envForRayVersion(this.#elasticEnv), ...ownClusterEnv }
-      const cluster = { withoutCluster: !this.#usesRay, demandsRay: this.#deferredLaunch !== undefined }
-      return driverSpec({ ...options, ...cluster }, base, this.#inheritedEnv, this.#root)
-    }
-    const imageSpec = imageProgram(image, options, { hasGpus: this.#options.gpuCount > 0 })
-    // Without a cluster, the program may start its own Ray.
-    if (!this.#usesRay) return imageSpec
-    return {
-      ...imageSpec,
-      env: { ...imageSpec.env, ...driverSpec(options, this.#imageEnvironment(image), this.#inheritedEnv).env }
-    }
+  #programSpec(options: DriverOptions): ExecSpec {
+    return this.#specs.program(options, this.#deferredLaunch !== undefined)
   }
 
   /**
    * Starts the launcher on demand, or once the job's image or packages are ready. Uses their Ray if they include one.
    */
   async #launchLate(image: ImageSettings | undefined): Promise<SandboxProcess> {
-    const source = programSource(LAUNCHER)
-    const isManaged = image === undefined && !this.#usesJobsOwnRay
-    const launcher = await this.#exec(({ limits }) => ({
-      argv: isManaged ? managedCommand(source, this.#root) : ['python3', '-I', '-c', source],
-      env: { ...launcherEnvironment(limits), ...(image ? this.#imageEnvironment(image) : this.#environment()) },
-      ...(image === undefined ? { cwd: this.#root + SandboxPaths.ray } : { cwd: '/', inImage: true }),
-      stdout: this.#logFile
-    }))
+    const launcher = await this.#exec(() => this.#specs.launcher(image))
     launcher.stdin.on('error', () => {})
     const reason = `the Ray launcher in the ${image === undefined ? "job's environment" : 'image'} exited`
-    void launcher.exited.then(async () => await this.#onComponentExit('ray', RayErrorCode.died, reason))
+    void launcher.exited.then(async () => await this.#watcher.onComponentExit('ray', RayErrorCode.died, reason))
     return launcher
-  }
-
-  #imageEnvironment(image: ImageSettings): Record<string, string> {
-    return imageRayEnvironment(image, this.#environment(), this.#options.gpuCount > 0)
   }
 
   #nodeOptions(start: StartOptions, nodeIp: string): RayNodeOptions {
     const { limits, gpuCount: gpus } = this.#options
     return { nodeIp, limits, gpus, provider: start.provider, labels: start.labels, root: this.#root }
-  }
-
-  #environment(): Record<string, string> {
-    const { environment, gpus, gpuCount } = this.#options
-    const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root))
-    return { ...common, ...gpuEnvironment(gpus, gpuCount, this.#root) }
-  }
-
-  #envForRayVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-    return this.#usesRay && !this.#usesJobsOwnRay ? env : withoutManagedRayHooks(env)
   }
 
   /** Waits until the sandbox runs. Throws `notPrepared` if the lease was stopped. */
@@ -413,53 +284,8 @@ export class RayLease {
     return this.#sandbox
   }
 
-  #onLine(line: string): void {
-    const event = parseLauncherLine(line)
-    const { memoryMib } = this.#options.limits
-    // Handle each event type only once, because the job may find a way to write to this file too.
-    if (this.#stopped || this.#reported.has(event.type)) return
-    this.#reported.add(event.type)
-    // Report a dead component immediately: `ray start` itself would keep looking for the dead raylet for a minute.
-    if (event.type === 'log') return
-    if (event.type === 'died') void this.#onComponentExit(event.process, RayErrorCode.died, `${event.process} ended`)
-    else if (event.type === 'ended')
-      void this.#onComponentExit('ray', RayErrorCode.died, describeEnd(event.code, memoryMib))
-    else this.#onEvent(event)
-    if (event.type === 'open') this.#readyForPrograms.resolve()
-    if (event.type === 'started') this.#started.resolve()
-  }
-
-  #onSandboxEnd(exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled'>): void {
-    const code = exit.oomKilled ? RayErrorCode.outOfMemory : RayErrorCode.died
-    const reason = summariseExit({ ...exit, logLimitHit: false }, this.#options.limits.memoryMib, 0)
-    this.#sandboxEndReported = this.#onComponentExit('sandbox', code, reason)
-  }
-
-  async #onComponentExit(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
-    this.#firstExitReport ??= this.#reportExit(part, code, reason)
-    await this.#firstExitReport
-  }
-
-  async #reportExit(part: RayPart, code: RayErrorCode, reason: string): Promise<void> {
-    await this.#fail(code, `the Ray node exited: ${reason}`)
-    if (!this.#stopped) this.#onEvent({ type: 'died', part, reason })
-  }
-
-  /** Rejects the pending Ray start, with the last lines of its log in the error. */
-  async #fail(code: RayErrorCode, reason: string): Promise<void> {
-    this.#started.reject(new RayError(code, [reason, ...(await lastLines(this.#logFile))].join('\n')))
-  }
-
   #stoppedError(): RayError {
     const reason = `lease ${this.#key} has no sandbox: it was not prepared, or was stopped`
     return new RayError(RayErrorCode.notPrepared, reason)
   }
-}
-
-/** Builds the input line that makes `plain.py` report the events that the Ray launcher would. */
-function lineWithoutRay(start: StartOptions, { announce }: RoleMessage): string {
-  // Hash the token, since the job API's keys derive from it. A cluster that the program starts only needs a token that
-  // all members share.
-  const token = hash('sha256', `swarm/own-cluster/v1|${start.token}`)
-  return plainLine(token, announce === undefined ? ['started'] : ['listening', 'started'])
 }

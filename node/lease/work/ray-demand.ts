@@ -7,7 +7,7 @@ import { within } from '../../core/waiting.ts'
 import type { MeshAgent } from '../../files/job-api/mesh-agent.ts'
 import { JobApiRefusal, type JobApiRoute, reply } from '../../files/job-api/route.ts'
 import { AwakeTimer } from '../../machine/privileged/host/awake.ts'
-import { START_TIMEOUT_MS } from '../runtime/lease.ts'
+import { START_TIMEOUT_MS } from '../runtime/ray-watcher.ts'
 import type { LeaseContext } from './parts/context.ts'
 import type { LeaseNetwork } from './parts/network.ts'
 
