@@ -187,7 +187,6 @@ export class DiskStore {
     this.#closing.abort()
     await Promise.allSettled(this.#pending)
     await this.#fileQueue.idle()
-    await this.#index.close()
   }
 
   #track<T>(work: () => Promise<T>): Promise<T> {

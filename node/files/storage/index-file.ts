@@ -3,8 +3,9 @@
  * one line for each change. It is compacted when most of its lines are outdated, so that its size stays proportional to
  * the number of entries.
  */
-import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises'
+import { readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { appendLines } from '../../core/disk/append.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { isEntry, isOp, isVersion, keysOf, type StorageEntry, type StorageOp, type StorageVersion } from './entry.ts'
 
@@ -21,7 +22,6 @@ export interface IndexContent {
 /** The caller must serialize all calls. */
 export class IndexFile {
   readonly #dir: string
-  #handle: FileHandle | undefined
   #changeCount = 0
 
   /** @param dir the storage's folder, which must contain a `tmp/` on the same file system */
@@ -46,16 +46,7 @@ export class IndexFile {
 
   /** Appends a change, which is durable once this resolves. */
   async append(version: StorageVersion, op: StorageOp): Promise<void> {
-    this.#handle ??= await open(join(this.#dir, JOURNAL_FILE), 'a', 0o600)
-    const { size } = await this.#handle.stat()
-    try {
-      await this.#handle.appendFile(`${JSON.stringify({ ...version, ...op })}\n`)
-      await this.#handle.datasync()
-    } catch (error) {
-      // A partial line, left by a full disk, would corrupt the next one.
-      await this.#handle.truncate(size).catch(() => {})
-      throw error
-    }
+    await appendLines(join(this.#dir, JOURNAL_FILE), [JSON.stringify({ ...version, ...op })])
     this.#changeCount += 1
   }
 
@@ -68,24 +59,10 @@ export class IndexFile {
   async rewrite(version: StorageVersion, entries: readonly StorageEntry[]): Promise<void> {
     const file = join(this.#dir, 'tmp', 'index')
     await rm(file, { force: true })
-    const handle = await open(file, 'ax', 0o600)
-    try {
-      await handle.appendFile(`${JSON.stringify({ ...version, entries })}\n`)
-      await handle.datasync()
-      await rename(file, join(this.#dir, JOURNAL_FILE))
-    } catch (error) {
-      await handle.close()
-      throw error
-    }
-    await this.#handle?.close()
-    this.#handle = handle
+    await writeFile(file, `${JSON.stringify({ ...version, entries })}\n`, { flag: 'wx', mode: 0o600, flush: true })
+    await rename(file, join(this.#dir, JOURNAL_FILE))
     this.#changeCount = 0
     await syncToDisk(this.#dir)
-  }
-
-  async close(): Promise<void> {
-    await this.#handle?.close()
-    this.#handle = undefined
   }
 }
 

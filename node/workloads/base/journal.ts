@@ -1,17 +1,7 @@
 /** A write-ahead log: each line is synced to disk before the action that it records is taken. */
-import {
-  appendFileSync,
-  closeSync,
-  existsSync,
-  fdatasyncSync,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  readFileSync
-} from 'node:fs'
-import { dirname } from 'node:path'
+import { existsSync, readFileSync, truncateSync } from 'node:fs'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
-import { syncToDiskSync } from '../../core/disk/sync.ts'
+import { appendLineSync } from '../../core/disk/append.ts'
 
 export class Journal {
   readonly file: string
@@ -24,8 +14,7 @@ export class Journal {
   lines(): string[] {
     const text = existsSync(this.file) ? readFileSync(this.file, 'utf8') : ''
     const completeLines = text.slice(0, text.lastIndexOf('\n') + 1)
-    if (completeLines.length < text.length)
-      this.#withOpenFile((fd) => ftruncateSync(fd, Buffer.byteLength(completeLines)))
+    if (completeLines.length < text.length) truncateSync(this.file, Buffer.byteLength(completeLines))
     return completeLines.split('\n').filter((line) => line !== '')
   }
 
@@ -45,26 +34,6 @@ export class Journal {
 
   /** Returns once the line is synced to disk. If the disk is full, it removes the partial line and throws. */
   append(line: string): void {
-    this.#withOpenFile((fd) => {
-      const { size } = fstatSync(fd)
-      try {
-        appendFileSync(fd, `${line}\n`)
-        fdatasyncSync(fd)
-        if (size === 0) syncToDiskSync(dirname(this.file))
-      } catch (error) {
-        // An incomplete line would make the next one unreadable.
-        ftruncateSync(fd, size)
-        throw error
-      }
-    })
-  }
-
-  #withOpenFile(action: (fd: number) => void): void {
-    const fd = openSync(this.file, 'a', 0o600)
-    try {
-      action(fd)
-    } finally {
-      closeSync(fd)
-    }
+    appendLineSync(this.file, line)
   }
 }

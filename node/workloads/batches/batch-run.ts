@@ -83,8 +83,8 @@ export class BatchRun implements Workload {
   get batch(): Batch {
     const { batch } = this.#state.value
     if (hasEnded(batch)) return batch
-    const { completed, failed, usage } = this.#results
-    const waits = this.#state.trouble || this.#dispatcher?.waits
+    const { completed, failed, usage, output, errors } = this.#results
+    const waits = this.#state.trouble || output.trouble || errors.trouble || this.#dispatcher?.waits
     const request_counts = { ...batch.request_counts, completed, failed }
     return { ...batch, request_counts, usage, ...(waits === undefined ? {} : { waits }) }
   }

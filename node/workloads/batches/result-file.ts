@@ -2,13 +2,14 @@
  * An append-only JSONL file of batch results. Only complete lines count, so a crash loses only those that were being
  * written.
  */
-import { type FileHandle, open, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { linesOf } from './lines.ts'
-import { syncToDisk } from '../../core/disk/sync.ts'
+import { appendLines } from '../../core/disk/append.ts'
+import { explainWriteError } from '../base/state-file.ts'
 
 /** The retry interval when the disk is full. */
 const RETRY_MS = 1000
@@ -21,6 +22,8 @@ interface Group {
 
 export class ResultFile {
   readonly path: string
+  /** Why results cannot be written at the moment. Empty if they can. */
+  trouble = ''
   /** The number of bytes of complete lines on disk. */
   #size = 0
   #pendingGroup: Group | undefined
@@ -68,32 +71,24 @@ export class ResultFile {
     for (let group = this.#pendingGroup; group !== undefined; group = this.#pendingGroup) {
       // Lines that arrive during this write form the next group.
       this.#pendingGroup = undefined
-      const bytes = Buffer.from(`${group.lines.join('\n')}\n`)
-      let isWritten = await this.#append(bytes)
+      let isWritten = await this.#append(group.lines)
       while (!isWritten && !this.#closed.signal.aborted) {
         await delay(RETRY_MS, undefined, { signal: this.#closed.signal }).catch(() => {})
-        isWritten = await this.#append(bytes)
+        isWritten = await this.#append(group.lines)
       }
       group.written.resolve(isWritten)
     }
   }
 
-  async #append(bytes: Buffer): Promise<boolean> {
-    let file: FileHandle | undefined
+  async #append(lines: readonly string[]): Promise<boolean> {
     try {
       await makeFolder(dirname(this.path), 0o700)
-      file = await open(this.path, 'a', 0o600)
-      // Remove any partial write left by a crash or a full disk.
-      if ((await file.stat()).size > this.#size) await file.truncate(this.#size)
-      await file.writeFile(bytes)
-      await file.datasync()
-      if (this.#size === 0) await syncToDisk(dirname(this.path))
-      this.#size += bytes.length
+      this.#size = await appendLines(this.path, lines, this.#size)
+      this.trouble = ''
       return true
-    } catch {
+    } catch (error) {
+      this.trouble = explainWriteError(this.path, error as Error).message
       return false
-    } finally {
-      await file?.close().catch(() => {})
     }
   }
 }
