@@ -3363,7 +3363,7 @@ export interface Operations {
         | Array<{
             kind: 'service' | 'map' | 'study' | 'pipeline'
             name: string
-            /** its own state, as its own route reports it, or `removed` if only its jobs are left */
+            /** its own state, as its own route reports it, `damaged`, or `removed` if only its jobs are left */
             state: string
             /** what it waits for or why it ended, or empty */
             note: string
@@ -4705,6 +4705,13 @@ export interface Operations {
   'GET /v1/studies': {
     answer: {
       studies: Array<StudyState>
+      /** what cannot be read or resumed, with the cause and the next step; absent if there is none */
+      damaged?:
+        | Array<{
+            name: string
+            message: string
+          }>
+        | undefined
     }
   }
   /** Start a study, or resume an identical one */
@@ -4772,6 +4779,13 @@ export interface Operations {
   'GET /v1/steps': {
     answer: {
       steps: Array<StepsState>
+      /** what cannot be read or resumed, with the cause and the next step; absent if there is none */
+      damaged?:
+        | Array<{
+            name: string
+            message: string
+          }>
+        | undefined
     }
   }
   /** Start a pipeline, or rerun its failed and changed steps */
@@ -4822,6 +4836,13 @@ export interface Operations {
   'GET /v1/maps': {
     answer: {
       maps: Array<MapState>
+      /** what cannot be read or resumed, with the cause and the next step; absent if there is none */
+      damaged?:
+        | Array<{
+            name: string
+            message: string
+          }>
+        | undefined
     }
   }
   /** Run a program over many inputs. A map with the same name runs only missing or changed pieces */
@@ -4878,6 +4899,13 @@ export interface Operations {
         models: Array<string>
         expiresAt?: number | undefined
       }>
+      /** what cannot be read or resumed, with the cause and the next step; absent if there is none */
+      damaged?:
+        | Array<{
+            name: string
+            message: string
+          }>
+        | undefined
       batches?:
         | Array<{
             batch: string

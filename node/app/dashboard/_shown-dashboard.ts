@@ -7,6 +7,7 @@ import type { ApiContext } from '../http/context.ts'
 import type { NodeDouble } from '../http/_node-double.ts'
 import { readDashboardFiles } from './files.ts'
 import { NodeDashboard } from './dashboard.ts'
+import { DamageList } from '../../workloads/base/damage.ts'
 
 export const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium'
 /** Chromium cannot make its own sandbox for root. */
@@ -144,7 +145,9 @@ export async function showPage(
   isEmpty = false
 ): Promise<{ newUrl: () => Promise<string>; close: () => Promise<void> }> {
   const absent = undefined as never
+  const damage = new DamageList()
   const services = {
+    damage,
     list: async () =>
       isEmpty
         ? { address: '', key: '', services: [], joined: [] }
@@ -162,11 +165,11 @@ export async function showPage(
     notebooks: absent,
     explain: absent,
     uploads: absent,
-    maps: { list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
-    steps: {} as unknown as ApiContext['steps'],
+    maps: { damage, list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
+    steps: { damage } as unknown as ApiContext['steps'],
     settings: [],
     shutdown: async () => {},
-    studies: { list: async () => (isEmpty ? [] : [study()]) } as unknown as ApiContext['studies'],
+    studies: { damage, list: async () => (isEmpty ? [] : [study()]) } as unknown as ApiContext['studies'],
     services: services as unknown as ApiContext['services'],
     onFault: (error) => console.error(error)
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExecutionContext } from 'ava'
 import { type Release, startOld } from '../../jobs/_released.ts'
-import { apiClient } from './client.ts'
+import { apiClient, callOperation } from './client.ts'
 import { serveApi } from './server.ts'
 import { socketPath } from './socket.ts'
 
@@ -22,6 +22,8 @@ export async function openOld(t: ExecutionContext, release: Release, dataDir: st
     onFault: (error) => t.fail(String(error))
   })
   t.teardown(server.close)
+  for (const path of ['services', 'studies', 'maps', 'steps'])
+    t.like(await callOperation(socket, `GET /v1/${path}`, {}), { damaged: undefined }, path)
   return { node, socket, client: apiClient(socket), address: node.provider.view().settings.addrs[0] }
 }
 

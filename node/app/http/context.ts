@@ -26,12 +26,14 @@ export interface ApiContext {
   modelHub?: Config['modelHub']
   /** Rejects requests about workloads until the owner confirms a restore from a backup. */
   hold?: Pick<WorkloadHold, 'check'>
+  /** The damaged workloads that have been found so far. */
+  damaged?: () => Promise<Array<{ message: string }>>
   uploads: Pick<Uploads, 'begin' | 'add' | 'folder' | 'keep' | 'remove'>
-  studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
+  studies: Pick<Studies, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   /** Pipelines. */
-  steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
-  maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove'>
-  services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing'>
+  steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
+  maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
+  services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing' | 'damage'>
   /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
   /** Starts a graceful shutdown or restart of the node. Resolves once it has begun. */

@@ -71,10 +71,12 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const uploads = new Uploads(join(dataDir, 'uploads'))
   // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
+  const damaged = async () => [...(await services.damaged()), ...[studies, maps, steps].flatMap((m) => m.damage.all)]
   const parts = { ...options, node, dashboards, notebooks, page, uploads, studies, maps, steps, services, settings }
   // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
   let loadingApi: ReturnType<typeof makeApi> | undefined
-  const api = async (): ReturnType<typeof makeApi> => await (loadingApi ??= makeApi({ ...parts, hold }, version))
+  const api = async (): ReturnType<typeof makeApi> =>
+    await (loadingApi ??= makeApi({ ...parts, hold, damaged }, version))
   // Normally the node runs from a private copy of its code, which `COPY` or the variable `GIVEN_COPY` names. Without
   // one, load the API now, since the installed files could be replaced before the first request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()

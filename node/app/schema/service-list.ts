@@ -5,6 +5,7 @@
 import * as z from 'zod'
 import { BatchSchema, JoinedSchema, ServiceSchema } from '../../workloads/serving/schema.ts'
 import { ListenSchema } from './sharing.ts'
+import { DamagedField } from '../../workloads/base/schema.ts'
 
 /** `joined` lists the services of other nodes that this one may use. */
 export const ServicesSchema = z.object({
@@ -12,6 +13,7 @@ export const ServicesSchema = z.object({
   key: z.string(),
   services: z.array(ServiceSchema),
   joined: z.array(JoinedSchema),
+  damaged: DamagedField,
   batches: z.array(BatchSchema).optional(),
   network: ListenSchema.optional()
 })

@@ -1,4 +1,10 @@
 import type { WorkloadCosts } from './ledger.ts'
 
 /** For node doubles whose jobs are free. */
-export const NO_COSTS: WorkloadCosts = { add: () => {}, seed: () => {}, of: () => [], remove: () => {} }
+export const NO_COSTS: WorkloadCosts = {
+  add: () => {},
+  seed: () => {},
+  of: () => [],
+  activeJobs: () => [],
+  remove: () => {}
+}

@@ -35,6 +35,7 @@ export interface WorkloadCosts {
    */
   seed: (workload: string, spent: readonly Cost[], running?: readonly JobId[]) => void
   of: (workload: string) => Cost[]
+  activeJobs: (workload: string) => JobId[]
   /** Forgets the cost of a workload and its parts, so that the next one with its name starts at zero. */
   remove: (workload: string) => void
 }
@@ -81,6 +82,10 @@ export class CostLedger {
           ...omitUndefined({ limitLastsMs: limitLastsMs(stateOf(), cost, now()) })
         }))
       },
+      activeJobs: (workload) =>
+        (this.#accounts.get(workload)?.jobs ?? []).filter(
+          (job) => job in stateOf().jobs && stateOf().jobs[job]?.endedAt === undefined
+        ),
       remove: (workload) => this.#remove(workload)
     }
   }

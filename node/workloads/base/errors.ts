@@ -2,8 +2,21 @@
 import { SwarmError } from '../../../protocol/errors.ts'
 import { NodeErrorCode } from '../../core/errors.ts'
 
-/** The kind also names the workload's state file, such as `map.json`. `steps` is a pipeline. */
-export type WorkloadKind = 'study' | 'map' | 'steps' | 'service' | 'batch' | 'job'
+/** Each kind's display names and CLI command. The kind also names its state file, such as `map.json`. */
+export const KIND_LABELS = {
+  study: { one: 'study', all: 'studies', command: 'tune' },
+  map: { one: 'map', all: 'maps', command: 'map' },
+  steps: { one: 'pipeline', all: 'pipelines', command: 'pipeline' },
+  service: { one: 'service', command: 'serve' },
+  batch: { one: 'batch', command: 'serve' },
+  job: { one: 'fine-tuning job', command: 'serve' },
+  file: { one: 'file', command: 'serve' }
+}
+export type WorkloadKind = keyof typeof KIND_LABELS
+
+export function removalHint(kind: WorkloadKind, name: string): string {
+  return `repair it and restart the node, or remove it and stop any of its jobs with \`swarm ${KIND_LABELS[kind].command} remove ${name}\``
+}
 
 export type WorkloadFault =
   | 'UNKNOWN'

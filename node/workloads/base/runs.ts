@@ -3,9 +3,8 @@
  * and removed in the same way.
  */
 import { type Workload, Workloads } from './workloads.ts'
-import { WorkloadError, type WorkloadFault } from './errors.ts'
+import { KIND_LABELS, WorkloadError, type WorkloadFault } from './errors.ts'
 import { type Cost, costField } from '../../jobs/costs/job-cost.ts'
-import type { WorkloadCosts } from '../../jobs/costs/ledger.ts'
 
 export interface RunView {
   state: string
@@ -26,27 +25,14 @@ export interface Run<View> extends Workload {
   stop: () => void | Promise<void>
 }
 
-/** For each kind: its singular (`one`) and plural (`all`) display name, and its CLI command. `steps` is a pipeline. */
-const KIND_LABELS = {
-  study: { one: 'study', all: 'studies', command: 'tune' },
-  map: { one: 'map', all: 'maps', command: 'map' },
-  steps: { one: 'pipeline', all: 'pipelines', command: 'pipeline' }
-}
-
 export abstract class Runs<R extends Run<View>, State, View extends RunView> extends Workloads<R, State> {
-  declare protected readonly kind: keyof typeof KIND_LABELS
-  readonly #costs: WorkloadCosts
-
-  constructor(kind: keyof typeof KIND_LABELS, root: string, costs: WorkloadCosts) {
-    super(kind, root)
-    this.#costs = costs
-  }
+  declare protected readonly kind: 'study' | 'map' | 'steps'
 
   /** The view of a run that is not in memory, built from its saved state. */
   protected abstract viewOf(state: State): View | Promise<View>
 
   /**
-   * Lists all runs, newest first.
+   * Lists all runs, newest first. Damaged ones are in `damage` afterwards.
    * @param isActiveOnly skips those that would have to be read from disk
    */
   async list({ isActiveOnly = false } = {}): Promise<View[]> {
@@ -59,11 +45,24 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   /** @throws WorkloadError UNKNOWN, DAMAGED */
   async view(name: string): Promise<View> {
     await this.opened()
-    return this.withCost(name, this.get(name)?.view ?? (await this.viewOf(await this.read(name))))
+    return this.withCost(name, this.get(name)?.view ?? (await this.#storedView(name)))
+  }
+
+  async #storedView(name: string): Promise<View> {
+    if (this.unresumed.has(name)) this.damage.check(name)
+    try {
+      const state = await this.folder(name).read()
+      const view = state && (await this.viewOf(state))
+      this.damage.unlist(name)
+      if (view) return view
+    } catch (error) {
+      throw this.markDamaged(name, error as Error)
+    }
+    throw this.#unknown(name)
   }
 
   protected withCost(name: string, view: View): View {
-    return { ...view, ...costField(this.#costs.of(this.folder(name).workload)) }
+    return { ...view, ...costField(this.node.costs.of(this.folder(name).workload)) }
   }
 
   /** Resolves with the view once its version is newer than `since`, or immediately if it is not running. */
@@ -85,19 +84,22 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
     })
   }
 
-  /** Removes a run that is not running. Its results are kept. @throws WorkloadError UNKNOWN, RUNNING */
+  /** Removes a run that is damaged or not running. Its results are kept. @throws WorkloadError UNKNOWN, RUNNING */
   async remove(name: string): Promise<void> {
     await this.runExclusive(name, async () => {
       const { one, command } = KIND_LABELS[this.kind]
-      if ((await this.view(name)).state === 'running') {
+      const view = await this.view(name).catch(async (error: unknown) => {
+        if (!(await this.damage.remove(name))) throw error
+      })
+      if (view === undefined) return
+      if (view.state === 'running') {
         const advice = `stop it first with \`swarm ${command} stop ${name}\``
         throw this.error('RUNNING', `the ${one} ${name} is running: ${advice}`)
       }
       await this.get(name)?.left
       this.drop(name)
       await this.clear(name)
-      this.#costs.remove(this.folder(name).workload)
-      await this.folder(name).remove()
+      await this.erase(name)
     })
   }
 
@@ -119,9 +121,13 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   /** @throws WorkloadError UNKNOWN, DAMAGED */
   protected async read(name: string): Promise<State> {
     const state = await this.folder(name).read()
-    if (state !== undefined) return state
+    if (state === undefined) throw this.#unknown(name)
+    return state
+  }
+
+  #unknown(name: string): WorkloadError {
     const { one, all, command } = KIND_LABELS[this.kind]
-    throw this.error('UNKNOWN', `this node has no ${one} ${name}; \`swarm ${command} list\` shows its ${all}`)
+    return this.error('UNKNOWN', `this node has no ${one} ${name}; \`swarm ${command} list\` shows its ${all}`)
   }
 
   /** Refuses an output directory that differs from the previous run's. @throws WorkloadError DIFFERS */

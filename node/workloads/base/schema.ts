@@ -5,6 +5,11 @@ import { CostField } from '../../jobs/costs/schema.ts'
 
 export const CommandField = z.array(z.string()).optional().describe('the command that it runs; absent up to 0.5.0')
 
+export const DamagedField = z
+  .array(z.object({ name: z.string(), message: z.string() }))
+  .optional()
+  .describe('what cannot be read or resumed, with the cause and the next step; absent if there is none')
+
 export const WorkloadSchema = z.object({
   name: z.string(),
   openedAt: Count,

@@ -1,6 +1,6 @@
 /** A JSON state file that only its owner can read. After a crash or power loss, it holds the last saved state. */
 import { readFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -10,6 +10,7 @@ import { WorkloadError, type WorkloadKind } from './errors.ts'
 export class StateFile<State> {
   readonly file: string
   protected readonly kind: WorkloadKind
+  protected damageHint = 'repair it, or delete it to start over, then restart the node'
 
   /** @param kind the kind of workload, for error codes */
   constructor(file: string, kind: WorkloadKind) {
@@ -19,14 +20,26 @@ export class StateFile<State> {
 
   /** Returns undefined if the file does not exist. @throws WorkloadError DAMAGED */
   async read(): Promise<State | undefined> {
-    try {
-      return JSON.parse(await readFile(this.file, 'utf8')) as State
-    } catch (cause) {
-      const { code, message } = cause as NodeJS.ErrnoException
-      if (code === 'ENOENT') return undefined
-      const text = `${this.file} cannot be read (${message}): remove it to start over`
-      throw new WorkloadError(this.kind, 'DAMAGED', text, { cause })
-    }
+    const bytes = await readFile(this.file).catch(({ code }: NodeJS.ErrnoException) => {
+      if (code !== 'ENOENT' && code !== 'ENOTDIR') throw this.#damaged(`cannot be read: ${code}`)
+    })
+    if (bytes === undefined) return undefined
+    const { parseStateFile } = await import('./state-schemas.ts')
+    const state = parseStateFile<State>(basename(this.file), bytes)
+    if (state === undefined) throw this.#damaged('is incomplete or invalid')
+    return state
+  }
+
+  /** Why the file cannot be read and what to do, or undefined if it can. */
+  async problem(): Promise<string | undefined> {
+    return await this.read().then(
+      () => undefined,
+      (error: Error) => `${error.message}: ${this.damageHint}`
+    )
+  }
+
+  #damaged(problem: string): WorkloadError {
+    return Object.assign(new WorkloadError(this.kind, 'DAMAGED', `${this.file} ${problem}`), { hint: this.damageHint })
   }
 
   /** Must not be called concurrently. @throws NodeError diskFull */

@@ -10,7 +10,7 @@ import { syncToDisk } from '../../core/disk/sync.ts'
 import type { PackedArchive, PackOptions } from '../../files/archive/pack.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
-import type { WorkloadKind } from './errors.ts'
+import { removalHint, type WorkloadKind } from './errors.ts'
 import { StateFile } from './state-file.ts'
 
 /** The syntax of a workload's name, which is also the name of its directory. */
@@ -31,6 +31,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
   constructor(dir: string, kind: WorkloadKind) {
     super(join(dir, `${kind}.json`), kind)
     this.dir = dir
+    this.damageHint = removalHint(kind, basename(dir))
   }
 
   /** The workload's key in `WorkloadCosts`. */
@@ -100,7 +101,7 @@ export class WorkloadFolder<State> extends StateFile<State> {
 
   /** Deletes the state file first, because a directory without one is ignored if a crash interrupts the removal. */
   async remove(): Promise<void> {
-    await rm(this.file, { force: true })
+    await rm(this.file, { recursive: true, force: true })
     // Without the sync, a power loss could bring back a stopped workload. The directory may already be gone.
     await syncToDisk(this.dir).catch(() => {})
     await rm(this.dir, { recursive: true, force: true })

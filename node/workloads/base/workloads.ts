@@ -8,10 +8,14 @@ import { Changes } from '../../core/changes.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { WorkloadFolder, WORKLOAD_NAME_PATTERN } from './workload-folder.ts'
-import type { WorkloadKind } from './errors.ts'
+import { isStopping, type WorkloadKind } from './errors.ts'
 import type { ProgramJob } from './program-job.ts'
+import { DamageList } from './damage.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
 
 export const HUB_PINS_FILE = 'hub-pins.json'
+
+export type WorkloadNode = Pick<SwarmNode, 'costs' | 'stop'>
 
 export interface Workload {
   /** Stops managing the workload. Its jobs keep running, and the node adopts them again after a restart. */
@@ -19,6 +23,10 @@ export interface Workload {
 }
 
 export abstract class Workloads<E extends Workload, State> {
+  readonly damage: DamageList
+  /** The damaged workloads that did not resume. They stay damaged even if their files can be read. */
+  protected readonly unresumed = new Set<string>()
+  protected readonly node: WorkloadNode
   /** Must be notified whenever a workload changes. */
   protected readonly changes = new Changes()
   protected readonly kind: WorkloadKind
@@ -30,7 +38,9 @@ export abstract class Workloads<E extends Workload, State> {
   #opening: Promise<void> | undefined
   #isClosed = false
 
-  constructor(kind: WorkloadKind, root: string) {
+  constructor(kind: WorkloadKind, root: string, node: WorkloadNode, damage = new DamageList()) {
+    this.node = node
+    this.damage = damage
     this.kind = kind
     this.root = root
   }
@@ -87,9 +97,34 @@ export abstract class Workloads<E extends Workload, State> {
           const state = this.#workloads.has(name) ? undefined : await this.folder(name).read()
           if (state !== undefined) await this.reopen(state)
         })
-        // An unreadable workload must not block the others. Its error is reported when it is requested.
-        .catch(() => {})
+        .catch(async (error: Error) => {
+          if (isStopping(error)) return
+          await Promise.allSettled([this.get(name)?.leave()])
+          this.drop(name)
+          this.unresumed.add(name)
+          this.markDamaged(name, error)
+        })
     await prepared
+  }
+
+  protected markDamaged(name: string, cause: Error): Error {
+    return this.damage.add(this.kind, name, cause, async () => {
+      await this.stopJobs(name)
+      await this.erase(name)
+    })
+  }
+
+  /** Stops a workload's jobs without reading its state. */
+  protected async stopJobs(name: string): Promise<void> {
+    for (const job of this.node.costs.activeJobs(this.folder(name).workload))
+      await this.node.stop(job).catch((error: NodeError) => {
+        if (error.code !== NodeErrorCode.jobNotRunning) throw error
+      })
+  }
+
+  protected async erase(name: string): Promise<void> {
+    this.node.costs.remove(this.folder(name).workload)
+    await this.folder(name).remove()
   }
 
   /** Resolves once the saved workloads are loaded, or `open` has failed. Until then they would appear to be missing. */
@@ -107,6 +142,8 @@ export abstract class Workloads<E extends Workload, State> {
   protected add(name: string, workload: E): void {
     if (this.#isClosed) throw new NodeError(NodeErrorCode.stopping, 'this node is stopping')
     this.#workloads.set(name, workload)
+    this.unresumed.delete(name)
+    this.damage.unlist(name)
   }
 
   /** Removes a workload from memory. If `workload` is given, only that instance is removed. Its directory is kept. */

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { BATCH_FILE_TTL_S, type ClientFiles, newId, nowS } from '../client-files/client-files.ts'
 import { createdMsOf, nextCreatedMs } from '../client-files/creation-order.ts'
 import { RefusedError } from '../base/api-errors.ts'
-import { Workloads } from '../base/workloads.ts'
+import { type WorkloadNode, Workloads } from '../base/workloads.ts'
 import type { RouteCaller } from '../serving/gateway/gateway.ts'
 import { findTarget, servicesFor } from '../serving/gateway/target.ts'
 import type { Services } from '../serving/services.ts'
@@ -19,8 +19,8 @@ import type { RulesNode } from '../base/privacy.ts'
 const MAX_ACTIVE_BATCHES = 100
 
 export interface BatchesOptions {
-  node: RulesNode
-  services: Pick<Services, 'address' | 'served' | 'orphans'>
+  node: RulesNode & WorkloadNode
+  services: Pick<Services, 'address' | 'served' | 'orphans' | 'damage'>
   files: ClientFiles
   dataDir: string
 }
@@ -30,7 +30,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
   readonly #parts: BatchParts
 
   constructor({ node, services, files, dataDir }: BatchesOptions) {
-    super('batch', join(dataDir, 'batches'))
+    super('batch', join(dataDir, 'batches'), node, services.damage)
     this.#parts = {
       files,
       admit: async (job, paths) => await node.datasetRules.admit(job, paths),
@@ -147,6 +147,7 @@ export class Batches extends Workloads<BatchRun, BatchRecord> {
 
   async #find(id: string, { owner }: RouteCaller): Promise<BatchRun> {
     await this.open()
+    this.damage.checkForClient(id)
     const run = this.get(id)
     if (run?.owner !== owner) throw new RefusedError(404, 'batch_not_found', `there is no batch ${id}`, 'id')
     return run

@@ -9,7 +9,8 @@ import { join } from 'node:path'
 import { isDiskFull, usableBytes } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
-import { readJson } from '../../core/text/json.ts'
+import { DamageList } from '../base/damage.ts'
+import { StateFile } from '../base/state-file.ts'
 import { RefusedError } from '../base/api-errors.ts'
 import { moveIntoPlace } from '../../core/disk/sync.ts'
 import { createdMsOf, nextCreatedMs } from './creation-order.ts'
@@ -60,15 +61,14 @@ export type InUseCheck = (id: string) => Promise<string | undefined>
 
 export class ClientFiles {
   readonly #root: string
-  readonly #maxBytes: number
+  readonly #damage: DamageList
   readonly #inUseChecks: InUseCheck[] = []
   #opening: Promise<void> | undefined
 
-  /** @param maxBytes the storage quota of local clients */
-  constructor(dataDir: string, maxBytes = MAX_LOCAL_BYTES) {
+  constructor(dataDir: string, damage = new DamageList()) {
     // The path dates from when only fine-tuning used files.
     this.#root = join(dataDir, 'fine-tuning', 'files')
-    this.#maxBytes = maxBytes
+    this.#damage = damage
   }
 
   /** Registers a check that protects files in use from deletion. */
@@ -150,6 +150,7 @@ export class ClientFiles {
   /** @throws RefusedError if the owner has no file with this ID */
   async get(id: string, param = 'id', owner = ''): Promise<FileObject> {
     const record = FILE_ID_PATTERN.test(id) ? await this.#read(id) : undefined
+    this.#damage.checkForClient(id)
     if (record === undefined || (record.owner ?? '') !== owner)
       throw new RefusedError(404, 'file_not_found', `there is no file ${id}`, param)
     return toFileObject(record)
@@ -163,6 +164,10 @@ export class ClientFiles {
   /** @throws RefusedError if the file does not exist or is in use */
   async remove(id: string, owner = ''): Promise<void> {
     await this.get(id, 'id', owner)
+    await this.#dropUnused(id)
+  }
+
+  async #dropUnused(id: string): Promise<void> {
     const inUseReason = await this.#whyInUse(id)
     if (inUseReason !== undefined) throw new RefusedError(409, 'file_in_use', `${inUseReason}; cancel it first`, 'id')
     await this.#drop(id)
@@ -208,7 +213,10 @@ export class ClientFiles {
   }
 
   async #read(id: string): Promise<FileRecord | undefined> {
-    const record = await readJson<FileRecord>(join(this.#root, id, 'file.json'))
+    const record = await new StateFile<FileRecord>(join(this.#root, id, 'file.json'), 'file')
+      .read()
+      .catch((error: Error) => void this.#damage.add('file', id, error, async () => await this.#dropUnused(id)))
+    if (record !== undefined) this.#damage.unlist(id)
     const isExpired = record?.expires_at !== undefined && record.expires_at * 1000 <= Date.now()
     if (!isExpired || (await this.#whyInUse(id)) !== undefined) return record
     await this.#drop(id)
@@ -216,7 +224,7 @@ export class ClientFiles {
   }
 
   async #checkQuota(owner: string, bytes: number): Promise<void> {
-    const max = owner === '' ? this.#maxBytes : MAX_GUEST_BYTES
+    const max = owner === '' ? MAX_LOCAL_BYTES : MAX_GUEST_BYTES
     const used = (await this.list(owner)).reduce((sum, file) => sum + file.bytes, 0)
     if (used + bytes > max) throw quotaExceededError(used, max)
     if ((await usableBytes(this.#root)) <= 0)

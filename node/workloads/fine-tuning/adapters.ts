@@ -23,7 +23,7 @@ const RETRY_MS = 5_000
 /** How long a fine-tuning job waits for an engine to load its adapter. */
 const LOAD_MS = 600_000
 
-export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait'>
+export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait' | 'damage'>
 export type AdapterNode = Pick<SwarmNode, 'attach' | 'openPort' | 'datasetRules'>
 
 /** The fine-tuning jobs that produce the adapters. */

@@ -31,7 +31,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
 
   constructor(options: FineTuningOptions) {
     const folder = join(options.dataDir, 'fine-tuning')
-    super('job', join(folder, 'jobs'))
+    super('job', join(folder, 'jobs'), options.node, options.services.damage)
     this.#options = options
     this.#adapters = new Adapters(this, options, join(folder, 'served'))
     options.files.addInUseCheck(async (file) => await this.#whyInUse(file))
@@ -102,6 +102,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
   /** @throws RefusedError */
   async find(id: string): Promise<TuningRun> {
     await this.open()
+    this.damage.checkForClient(id)
     const run = this.get(id)
     if (run === undefined) throw new RefusedError(404, 'job_not_found', `there is no fine-tuning job ${id}`, 'id')
     return run

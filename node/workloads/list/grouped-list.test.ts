@@ -7,6 +7,7 @@ import { parentOfOrigin } from '../../jobs/parent.ts'
 import type { JobQuery, ListedJob } from '../../jobs/job.ts'
 import { GroupedList, type GroupedListParts } from './grouped-list.ts'
 import { type GroupedPage, rowsOf } from './page.ts'
+import { DamageList } from '../base/damage.ts'
 
 const CENT = [{ currency: 'USD', spentMicro: 10_000, microPerHour: 0 }]
 
@@ -45,6 +46,8 @@ function nodeOf(live: ListedJob[] = [], read: string[] = []): GroupedListParts['
   return { listJobs: async (query: HistoryQuery) => await listJobs(live, history as unknown as History, query, 0) }
 }
 
+const damage = new DamageList()
+
 function listOf(change: object = {}): GroupedList {
   const chat = { name: 'chat', openedAt: 50, state: 'ready', wanted: 1, overBudget: 1 }
   const map = { state: 'completed', pieces: 3, workers: [], command: ['blender'] }
@@ -55,10 +58,13 @@ function listOf(change: object = {}): GroupedList {
   const night = { name: 'night', openedAt: 40, state: 'failed', steps: [{ name: 'train', phase: 'failed' }] }
   return new GroupedList({
     node: nodeOf(),
-    services: { list: async () => ({ services: [{ ...chat, replicas: [{ state: 'ready', providers: ['anna'] }] }] }) },
-    maps: { list: async () => maps },
-    studies: { list: async () => [] },
-    steps: { list: async () => [night] },
+    services: {
+      damage,
+      list: async () => ({ services: [{ ...chat, replicas: [{ state: 'ready', providers: ['anna'] }] }] })
+    },
+    maps: { damage, list: async () => maps },
+    studies: { damage, list: async () => [] },
+    steps: { damage, list: async () => [night] },
     ...change
   } as unknown as GroupedListParts)
 }
@@ -112,7 +118,7 @@ test('a poll reads only the jobs that it shows', async (t) => {
 test('a running study with a failed trial is found as failed and as active', async (t) => {
   const trials = [{ phase: 'failed', rungs: [] }]
   const study = { name: 'rates', openedAt: 9000, state: 'running', wanted: 2, trials }
-  const list = listOf({ studies: { list: async () => [study] } })
+  const list = listOf({ studies: { damage, list: async () => [study] } })
   for (const state of ['failed', 'active']) t.is(namesIn(await list.page({ states: [state] }))[0], 'rates')
 })
 
@@ -124,13 +130,13 @@ test('a job that outlives its workload is active', async (t) => {
 
 test('a reused name has the cost of the earlier jobs too, and each job counts once', async (t) => {
   const chat = { name: 'chat', openedAt: 1997, state: 'ready', wanted: 1, replicas: [], cost: CENT }
-  const services = { list: async () => ({ services: [chat] }) }
+  const services = { damage, list: async () => ({ services: [chat] }) }
   const list = listOf({ services, node: nodeOf([job(1998, 'chat', 'failed', 'service')]) })
   t.like(await list.page({ name: 'chat' }), { workloads: [{ cost: [{ spentMicro: 5_000_000 }] }] })
 })
 
 test('a kind that cannot be listed shows its jobs, and does not seem removed', async (t) => {
-  const list = listOf({ steps: { list: async () => await Promise.reject(new Error('broken')) } })
+  const list = listOf({ steps: { damage, list: async () => await Promise.reject(new Error('broken')) } })
   t.deepEqual(namesIn(await list.page({})), ALL.with(4, 'train'))
 })
 

@@ -27,10 +27,10 @@ const DEFAULT_LIMIT = 1000
 
 export interface GroupedListParts {
   node: { listJobs: (query: HistoryQuery) => Promise<HistoryPage> }
-  services: Pick<Services, 'list'>
-  maps: Pick<Maps, 'list'>
-  studies: Pick<Studies, 'list'>
-  steps: Pick<Steps, 'list'>
+  services: Pick<Services, 'list' | 'damage'>
+  maps: Pick<Maps, 'list' | 'damage'>
+  studies: Pick<Studies, 'list' | 'damage'>
+  steps: Pick<Steps, 'list' | 'damage'>
 }
 
 /** The workloads that currently exist on the node. */
@@ -101,8 +101,11 @@ export class GroupedList {
     const { totals = [] } = await this.#parts.node.listJobs({ totals: true })
     const { rows, unknown } = await this.#listExisting(isActiveOnly)
     const unlisted: string[] = []
+    const { services: service, maps: map, studies: study, steps: pipeline } = this.#parts
     for (const total of totals) {
       const key = parentKey(total)
+      const damage = { service, map, study, pipeline }[total.kind].damage.all.find(({ name }) => name === total.name)
+      if (damage !== undefined) rows.set(key, { ...removedRow(total), state: 'damaged', note: damage.message })
       if (unknown.has(total.kind)) unlisted.push(key)
       else rows.set(key, withTotal(rows.get(key) ?? removedRow(total), total))
     }

@@ -150,7 +150,11 @@ export function matchesNameAndText(row: WorkloadRow, { name, text = '' }: JobQue
 
 /** A map ends as `completed` even if pieces have failed, and then its results are incomplete. */
 export function hasFailed({ kind, state, progress }: WorkloadRow): boolean {
-  return state === 'failed' || (kind === 'map' && state === 'completed' && (progress?.failed ?? 0) > 0)
+  return (
+    state === 'failed' ||
+    state === 'damaged' ||
+    (kind === 'map' && state === 'completed' && (progress?.failed ?? 0) > 0)
+  )
 }
 
 export function isActive(row: WorkloadRow): boolean {

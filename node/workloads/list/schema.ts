@@ -7,7 +7,9 @@ import { PARENT_KINDS } from '../../jobs/parent.ts'
 export const ParentSchema = z.object({ kind: z.enum(PARENT_KINDS), name: z.string() })
 
 export const WorkloadRowSchema = ParentSchema.extend({
-  state: z.string().describe('its own state, as its own route reports it, or `removed` if only its jobs are left'),
+  state: z
+    .string()
+    .describe('its own state, as its own route reports it, `damaged`, or `removed` if only its jobs are left'),
   note: z.string().describe('what it waits for or why it ended, or empty'),
   progress: z
     .object({ done: Count, failed: Count, total: Count })

@@ -83,7 +83,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
   readonly #options: MapsOptions
 
   constructor(options: MapsOptions) {
-    super('map', join(options.dataDir, 'maps'), options.node.costs)
+    super('map', join(options.dataDir, 'maps'), options.node)
     this.#options = options
   }
 
@@ -96,7 +96,9 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       // For example, an input has changed meanwhile. The error is shown in the map's status, and completed results are
       // kept.
       const end = { ...EMPTY_COUNTS, state: MapState.failed, reason: error.message, at: Date.now() }
-      if (!isStopping(error)) await this.folder(setup.name).save({ ...setup, end })
+      if (isStopping(error)) return
+      await this.folder(setup.name).save({ ...setup, end })
+      await this.#endJobs(setup.name)
     })
   }
 
@@ -207,6 +209,13 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       await this.#start(resumedSetup, false)
       return await this.view(name)
     })
+  }
+
+  /** Stops the maps that run as steps of a pipeline, given its key in `WorkloadCosts`. */
+  async stopStepsOf(pipeline: string): Promise<void> {
+    await this.opened()
+    for (const { setup } of this.all)
+      if (setup.end === undefined && setup.job.origin?.partOf?.includes(pipeline)) await this.stop(setup.name)
   }
 
   /** Undefined if there is no such map. */

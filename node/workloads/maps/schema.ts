@@ -1,7 +1,7 @@
 /** API schemas of a map's state. */
 import * as z from 'zod'
 import { all, Count } from '../../core/schema.ts'
-import { CommandField, WorkloadSchema } from '../base/schema.ts'
+import { CommandField, DamagedField, WorkloadSchema } from '../base/schema.ts'
 import { MapState } from './state.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
@@ -43,4 +43,4 @@ export const MapSchema = WorkloadSchema.extend({
     .describe('likely mistakes in the inputs or the program, and abandoned workers')
 })
 
-export const MapsSchema = z.object({ maps: z.array(MapSchema) })
+export const MapsSchema = z.object({ maps: z.array(MapSchema), damaged: DamagedField })

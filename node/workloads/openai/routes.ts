@@ -22,7 +22,7 @@ export function openAiRoutes(
 ): OpenAiParts {
   const { services, dataDir } = options
   const { address } = services
-  const files = new ClientFiles(dataDir)
+  const files = new ClientFiles(dataDir, services.damage)
   const tuning = new FineTuning({ ...options, files })
   const batches = new Batches({ node: options.node, services, files, dataDir })
   const sharedHandler = lazyHandler(async () => (await import('./api.ts')).sharedRoutes(files, batches))

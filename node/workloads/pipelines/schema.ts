@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { StepPhase } from '../../../protocol/steps/order.ts'
 import { Count } from '../../core/schema.ts'
 import { JobSchema } from '../../jobs/job-schema.ts'
-import { WorkloadSchema } from '../base/schema.ts'
+import { DamagedField, WorkloadSchema } from '../base/schema.ts'
 import { MapState } from '../maps/state.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
@@ -38,4 +38,4 @@ export const StepsSchema = WorkloadSchema.extend({
     .describe('files moved aside for results, data that has changed, and the warnings of maps')
 })
 
-export const StepsListSchema = z.object({ steps: z.array(StepsSchema) })
+export const StepsListSchema = z.object({ steps: z.array(StepsSchema), damaged: DamagedField })

@@ -36,7 +36,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   readonly #options: StepsOptions
 
   constructor(options: StepsOptions) {
-    super('steps', join(options.dataDir, 'steps'), options.node.costs)
+    super('steps', join(options.dataDir, 'steps'), options.node)
     this.#options = options
   }
 
@@ -123,6 +123,12 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     for (const step of steps) if (step.map !== undefined) await this.#maps(name).remove(step)
     for (const { job, isIntermediate } of storedResults(steps))
       if (isIntermediate) await this.#options.releaseResult?.(job, true)
+  }
+
+  /** Stops the steps' maps first, or they would replace their workers. */
+  protected override async stopJobs(name: string): Promise<void> {
+    await this.#options.maps.stopStepsOf(this.folder(name).workload)
+    await super.stopJobs(name)
   }
 
   #start(setup: StepsSetup): void {

@@ -89,6 +89,8 @@ export class JoinedServices {
   }
 
   async #save(joined: readonly JoinedService[]): Promise<void> {
+    // Throws instead of overwriting a damaged file, whose invitations were not loaded.
+    await this.#file.read()
     await this.#file.save(joined.map(({ name, text }) => ({ name, invitation: text })))
   }
 }

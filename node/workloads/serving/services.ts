@@ -29,6 +29,8 @@ import {
 } from './setup.ts'
 import type { Served } from './gateway/target.ts'
 import { inheritPrivacy, assertRestrictionsKept, restrictions, withOrigin, type RulesNode } from '../base/privacy.ts'
+import { type Damage, damagedField } from '../base/damage.ts'
+import { StateFile } from '../base/state-file.ts'
 
 /** A service as a user submits it. */
 export interface ServiceSubmission extends ServicePlan {
@@ -64,6 +66,7 @@ export interface ServiceList {
   batches?: BatchView[]
   /** The listen address for remote clients. Absent unless the owner has enabled it. */
   network?: Listener
+  damaged?: Damage[]
 }
 
 export class Services extends Workloads<Service, ServiceSetup> {
@@ -76,7 +79,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
   readonly #options: ServicesOptions
 
   constructor(options: ServicesOptions) {
-    super('service', join(options.dataDir, 'services'))
+    super('service', join(options.dataDir, 'services'), options.node)
     this.#options = options
     this.address = new ServiceAddress({
       folder: this.root,
@@ -129,6 +132,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
     const { name } = plan
+    this.damage.check(name)
     if (this.joined.all.some((joined) => joined.name === name)) {
       const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
       throw new WorkloadError('service', 'NAME_TAKEN', message)
@@ -199,9 +203,20 @@ export class Services extends Workloads<Service, ServiceSetup> {
     return { ...plan, job, tuning: { ...tuning, job: { ...tuning.job, prices } } }
   }
 
+  /** The damaged services, batches, fine-tuning jobs and client files, and the files that all services share. */
+  async damaged(): Promise<Damage[]> {
+    const damaged = this.damage.all
+    for (const name of ['.access.json', '.keys.json', '.joined.json']) {
+      const message = await new StateFile(join(this.root, name), this.kind).problem()
+      if (message !== undefined) damaged.push({ name, message })
+    }
+    return damaged
+  }
+
   async list(): Promise<ServiceList> {
     await this.opened()
-    if (!this.#isUsed) return { address: '', key: '', services: [], joined: [] }
+    const damaged = damagedField(await this.damaged())
+    if (!this.#isUsed) return { address: '', key: '', services: [], joined: [], ...damaged }
     const access = await this.address.open()
     const services = this.all.map((service) => service.view(originOf(access)))
     const batches = this.orphans.all
@@ -210,6 +225,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
       key: access.key,
       services: services.sort((a, b) => b.openedAt - a.openedAt),
       joined: this.joined.all.map(({ view }) => view),
+      ...damaged,
       ...(batches.length === 0 ? {} : { batches }),
       ...(access.network === undefined ? {} : { network: access.network })
     }
@@ -259,11 +275,11 @@ export class Services extends Workloads<Service, ServiceSetup> {
    */
   async stop(name: string): Promise<void> {
     await this.runExclusive(name, async () => {
+      if (await this.damage.remove(name)) return
       const service = this.#find(name)
       this.drop(name)
       await service.end()
-      this.#options.node.costs.remove(this.folder(name).workload)
-      await this.folder(name).remove()
+      await this.erase(name)
       await this.settleAddress()
       this.changes.tell()
     })
@@ -296,6 +312,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
   #find(name: string): Service {
     const service = this.get(name)
     if (service !== undefined) return service
+    this.damage.check(name)
     const message = `this node has no service ${name}; \`swarm serve list\` shows its services`
     throw new WorkloadError('service', 'UNKNOWN', message)
   }

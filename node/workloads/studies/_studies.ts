@@ -11,7 +11,7 @@ import { FakeNode, type FakeOptions } from './_fake-node.ts'
 import { Studies, type StudiesOptions, type StudySubmission } from './studies.ts'
 import type { StudyView } from './view.ts'
 
-const PLAN: StudyPlan = {
+export const PLAN: StudyPlan = {
   space: { rate: { type: 'log', min: 1e-4, max: 1 } },
   searcher: { name: 'random', seed: 5 },
   metric: 'loss',

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { TrialPhase } from '../../../protocol/tune/trial-phases.ts'
 import { all, Count } from '../../core/schema.ts'
-import { CommandField, WorkloadSchema } from '../base/schema.ts'
+import { CommandField, DamagedField, WorkloadSchema } from '../base/schema.ts'
 import { StudyState } from './state.ts'
 import { PRICE_FIELDS } from '../../jobs/prices/schema.ts'
 
@@ -46,4 +46,4 @@ export const StudySchema = WorkloadSchema.extend({
   best: Count.optional().describe('number of the best trial; absent until a trial has a value')
 })
 
-export const StudiesSchema = z.object({ studies: z.array(StudySchema) })
+export const StudiesSchema = z.object({ studies: z.array(StudySchema), damaged: DamagedField })

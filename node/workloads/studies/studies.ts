@@ -40,7 +40,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
   readonly #options: StudiesOptions
 
   constructor(options: StudiesOptions) {
-    super('study', join(options.dataDir, 'studies'), options.node.costs)
+    super('study', join(options.dataDir, 'studies'), options.node)
     this.#options = options
   }
 

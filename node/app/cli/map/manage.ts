@@ -5,9 +5,13 @@ import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
+import { warn } from '../../terminal/output.ts'
 
-export const listMaps = requestCommand((client) => client.maps.$get()).telling(({ maps }, output) => {
-  if (maps.length === 0) return output.err.line('no maps yet; start one: swarm map 1..10 -- echo {}')
+export const listMaps = requestCommand((client) => client.maps.$get()).telling((list, output) => {
+  const { maps, damaged = [] } = list
+  for (const { message } of damaged) warn(output.err, plain(message))
+  if (maps.length + damaged.length === 0) return output.err.line('no maps yet; start one: swarm map 1..10 -- echo {}')
+  if (maps.length === 0) return
   printTable(output.out, maps, [
     { head: 'MAP', least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: ({ state }) => state },

@@ -10,7 +10,7 @@ import { requestCommand, connect } from '../../connection/connect.ts'
 import { fieldList, printTable, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago, dateTime, priceText } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { readReplicas, replicasText } from '../../engines/service/replica-count.ts'
 import {
   batchText,
@@ -29,9 +29,10 @@ export const listServices = requestCommand((client) => client.services.$get()).t
   const services = list.services as ServiceView[]
   const [first] = services
   const joined = list.joined as JoinedView[]
-  const { batches = [] } = list
+  const { batches = [], damaged = [] } = list
+  for (const { message } of damaged) warn(output.err, plain(message))
   if (first === undefined && joined.length + batches.length === 0)
-    return output.err.line('no services yet; start one: swarm serve -- COMMAND')
+    return damaged.length > 0 ? undefined : output.err.line('no services yet; start one: swarm serve -- COMMAND')
   if (services.length > 0)
     printTable(output.out, services, [
       { head: 'SERVICE', least: 8, cell: ({ name }) => plain(name) },

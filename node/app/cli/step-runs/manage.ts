@@ -10,9 +10,13 @@ import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
 import { partPriceLines } from '../../job-text/prices.ts'
+import { warn } from '../../terminal/output.ts'
 
-export const listSteps = requestCommand((client) => client.steps.$get()).telling(({ steps }, output) => {
-  if (steps.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
+export const listSteps = requestCommand((client) => client.steps.$get()).telling((list, output) => {
+  const { steps, damaged = [] } = list
+  for (const { message } of damaged) warn(output.err, plain(message))
+  if (steps.length + damaged.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
+  if (steps.length === 0) return
   printTable(output.out, steps, [
     { head: 'STEPS', least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: ({ state }) => state },

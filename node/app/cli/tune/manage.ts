@@ -7,13 +7,16 @@ import { requestCommand, connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
-import { type Output, printJson } from '../../terminal/output.ts'
+import { type Output, printJson, warn } from '../../terminal/output.ts'
 import { missingOutputs, printMissingOutputs, printPackageChanges } from '../../job-text/summary.ts'
 import { studySummary } from './table.ts'
 import { costColumn } from '../../format/cost.ts'
 
-export const listStudies = requestCommand((client) => client.studies.$get()).telling(({ studies }, output) => {
-  if (studies.length === 0) return output.err.line('no studies yet; start one: swarm tune study.yaml')
+export const listStudies = requestCommand((client) => client.studies.$get()).telling((list, output) => {
+  const { studies, damaged = [] } = list
+  for (const { message } of damaged) warn(output.err, plain(message))
+  if (studies.length + damaged.length === 0) return output.err.line('no studies yet; start one: swarm tune study.yaml')
+  if (studies.length === 0) return
   printTable(output.out, studies, [
     { head: 'STUDY', least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: ({ state }) => state },

@@ -16,7 +16,11 @@ import { streamedEvents } from './streamed.ts'
 export function nodeRoutes(context: ApiContext) {
   const { node, page, settings, shutdown, onFault } = context
   return new Hono()
-    .get('/status', async (c) => c.json(await node.status()))
+    .get('/status', async (c) => {
+      const status = await node.status()
+      const damaged = (await context.damaged?.()) ?? []
+      return c.json({ ...status, warnings: [...status.warnings, ...damaged.map(({ message }) => message)] })
+    })
     .post('/dashboard', async (c) => c.json({ url: await page.open() }))
     .put('/dashboard/network', accept('json', DashboardListenSchema), async (c) => {
       const { dataDir } = await node.status()

@@ -9,8 +9,10 @@ import { MapSubmitSchema } from '../../schema/maps.ts'
 import { StepsSubmitSchema } from '../../schema/steps.ts'
 import { StudySubmitSchema } from '../../schema/studies.ts'
 import { accept } from '../validate.ts'
+import { damagedField, type DamageList } from '../../../workloads/base/damage.ts'
 
 interface WorkloadManager<Asked, View> {
+  damage: DamageList
   begin: (request: Asked) => Promise<View>
   list: () => Promise<View[]>
   view: (name: string) => Promise<View>
@@ -43,7 +45,10 @@ function workRoutes<
 ) {
   const param = nameParam(paramName)
   return new Hono()
-    .get('/', async (c) => c.json({ [listField]: await manager.list() } as Record<All, View[]>))
+    .get('/', async (c) => {
+      const list = { [listField]: await manager.list() } as Record<All, View[]>
+      return c.json({ ...list, ...damagedField(manager.damage.all) })
+    })
     .post('/', accept('json', schema), async (c) =>
       c.json(await beginWorkload(node, manager, c.req.valid('json')), 201)
     )

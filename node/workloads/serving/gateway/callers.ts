@@ -33,7 +33,8 @@ export async function findCaller(
   // The key length is not secret, so its check need not be constant-time.
   if (presentedBytes.length === ownerKeyBytes.length && timingSafeEqual(presentedBytes, ownerKeyBytes))
     return listener === 'loopback' ? {} : WRONG_LISTENER
-  const guest = await keys.find(presentedKey)
+  const guest = await keys.find(presentedKey).catch(() => 'damaged' as const)
+  if (guest === 'damaged') return OWNER_ONLY
   if (guest === undefined) return listener === 'loopback' ? NO_KEY : NO_GUEST_KEY
   if (guest.isExpired) return EXPIRED
   if (isOwnerOnly?.() === true) return OWNER_ONLY
