@@ -113,7 +113,8 @@ export function withImportedHistory(ledger: Ledger, past: Ledger['accounts']): L
   const bookings = Object.entries(past).flatMap(([peer, account]) =>
     account.map(({ tenDays, ...amounts }) => ({ peer, wallMs: tenDays * BUCKET_MS, ...amounts }))
   )
-  return { accounts: book(ledger, bookings).accounts }
+  const { unread: _, ...complete } = book(ledger, bookings)
+  return complete
 }
 
 /** The ledger after these bookings. The accounts are copied once for all of them. */
