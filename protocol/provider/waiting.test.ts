@@ -221,3 +221,18 @@ test('an idle provider bids at once, whoever asks', (t) => {
   t.is(bench.hear(REQUESTER, { ...offerOf('x'), job: JOB, trace: TRACE }).sent('bid').length, 1)
   t.is(bench.state.live.queue, undefined)
 })
+
+test('a queued job that ends within its reservation leaves the provider free', (t) => {
+  const bench = busy()
+  end(bench.hear(REQUESTER, offerOf(REQUESTER)))
+  const short = named(`of ${REQUESTER}`, REQUESTER)
+  bench.job = short.job
+  const grant = bench.granted(short)
+  bench.prepared().hear(REQUESTER, commitOf([grant], short))
+  bench.report({ type: 'workReady', ...bench.about() })
+  t.is(bench.row()?.phase, 'running')
+  bench.hear(REQUESTER, { type: 'release', job: short.job, attempt: 1, cause: 'stopped' }).stopped()
+  bench.hear(REQUESTER, offerOf(REQUESTER, { ...named('next'), waits: false }))
+  t.deepEqual(bench.sent('refusal'), [])
+  t.is(bench.sent('bid').length, 1)
+})

@@ -6,7 +6,8 @@ import { MAX_WAITING, WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
 import type { JobOffer, PeerId } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
-import type { WaitQueue, Waiting } from './queue-state.ts'
+import { takesUnits } from './lease-phases.ts'
+import type { Reservation, WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
 import { leaseKey } from './state.ts'
 import type { Transition } from './transition.ts'
@@ -80,7 +81,7 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
   const { monoMs } = transition.at
   const { waiting, reservations } = queueOf(transition)
   const expired = reservations.filter(
-    (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease
+    (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease || hasRun(transition, each)
   )
   const absentRequesters = expired.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
   const remaining = waiting.filter(
@@ -91,6 +92,18 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
       waiting: remaining,
       reservations: reservations.filter((each) => !expired.includes(each))
     })
+}
+
+/** Whether a short job has already used its reservation, which would otherwise make an idle provider refuse as busy. */
+function hasRun({ state, options }: Transition, reservation: Reservation): boolean {
+  if (!reservation.isClaimed || !hasRevision(options, Revision.current)) return false
+  return Object.values(state.table.leases).some(
+    (row) =>
+      isSameJob(row, reservation) &&
+      row.attempt >= reservation.attempt &&
+      row.startedAt !== undefined &&
+      !takesUnits(row.phase)
+  )
 }
 
 export function isSameJob(a: Pick<Attempt, 'requester' | 'job'>, b: Pick<Attempt, 'requester' | 'job'>): boolean {

@@ -163,7 +163,7 @@ it(`${NEEDS} jobs with --memory share a machine, and one that exceeds it is evic
   const { requester } = stage
   const start = (memory: string, mib: number): Running =>
     stage.start(requester, [
-      ...`run --region solo --ray none --wait 1m --cpus 0.5 --memory ${memory} --env MIB=${mib}`.split(' '),
+      ...`run --region solo --ray none --cpus 0.5 --memory ${memory} --env MIB=${mib}`.split(' '),
       ...['--working-dir', stage.folder(HOLDING), '--output', stage.output(), '--', 'python', 'main.py']
     ])
   const greedy = start('100MiB', 900)
