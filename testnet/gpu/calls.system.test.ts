@@ -23,7 +23,9 @@ const RESULTS = `
 def train(model, device):
     model = copy.deepcopy(model).to(device)
     loss = model(torch.ones(3, device=device)).square().sum()
-    loss.backward()
+    # A GPU's autograd thread can outlast backward(), and aborts a Python that exits before the thread has its turn.
+    with torch.autograd.set_multithreading_enabled(False):
+        loss.backward()
     model.weight.data -= 0.1 * model.weight.grad
     return model, loss.bfloat16()
 
