@@ -25,6 +25,7 @@ export interface GangMember {
   peer: string
   address: string
   disk: StoreRegistry
+  storage: LeaseStorage
   url: string
   events: SwarmEvent[]
   /** Resolves with the first number of changes that the member reports. */
@@ -101,7 +102,16 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
       t.teardown(leave)
       mesh.serve(await listenOn(address, MESH_JOB_API_PORT))
       own.serve(await listenOn(address, 20080))
-      return { peer, address, disk, events, changes: changes.promise, leave, url: `http://${address}:20080/storage` }
+      return {
+        peer,
+        address,
+        disk,
+        storage,
+        events,
+        changes: changes.promise,
+        leave,
+        url: `http://${address}:20080/storage`
+      }
     })
   )
 }

@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import type { Clock } from '../../core/clock.ts'
+import { FOLDER } from './_checkpoints.ts'
 import { StoreRegistry } from './store-registry.ts'
 import type { DiskStore } from './disk-store.ts'
 
@@ -87,4 +88,20 @@ test('a sweep does not delete a store that was used since it read the note', asy
   await note.close()
   await sweeping
   t.deepEqual((await readdir(dir)).sort(), ['j-1', 'j-2'])
+})
+
+test('a store is erased only for its requester, and only after its last user has released it', async (t) => {
+  const { dir, stores } = await registryOf(t)
+  await (await stores.acquire('job', ABOUT)).apply({ op: 'put', entry: FOLDER })
+  await stores.withStore('job', async () => {})
+  t.false(await stores.erase('job', ABOUT.requester))
+  await stores.release('job')
+  await stores.erase('job', 'stranger')
+  t.deepEqual(await readdir(dir), ['job'])
+  t.true(await stores.erase('job', ABOUT.requester))
+  await stores.release('job')
+  t.is(await stores.withStore('job', async () => true), undefined)
+  await stores.acquire('empty', ABOUT)
+  await stores.release('empty')
+  t.deepEqual(await readdir(dir), [])
 })

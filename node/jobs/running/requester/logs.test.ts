@@ -17,6 +17,13 @@ test('readers of a log with marks neither see nor count them, unless they ask fo
   const read = async (isPast: boolean, options: LogOptions): Promise<string> => {
     const found = { view: { job: 'j-1', phase: 'ended' }, record: { hasLogMarks: true }, isPast } as unknown as FoundJob
     const chunks = await Array.fromAsync(readLog(found, files, options))
+    // A reader resumes at the end of its last chunk.
+    let position = options.offset ?? 0
+    for (const { offset, bytes } of chunks) {
+      t.is(offset, position)
+      t.not(bytes.length, 0)
+      position += bytes.length
+    }
     return Buffer.concat(chunks.map(({ bytes }) => bytes)).toString()
   }
   for (const isPast of [false, true]) {
@@ -24,4 +31,6 @@ test('readers of a log with marks neither see nor count them, unless they ask fo
       t.is(await read(isPast, { offset, follow: true }), 'one\ntwo\nthree\n'.slice(offset))
     t.is(await read(isPast, { marks: true }), stored)
   }
+  rmSync(file)
+  await t.throwsAsync(read(true, {}), { message: /was deleted to make room for newer logs\. Raise/ })
 })

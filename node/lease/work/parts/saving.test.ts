@@ -59,3 +59,97 @@ test('only a program that has run before is said to have no saved files', async 
   t.is(await said([]), '')
   t.regex(await said(['lost']), /none of its files had been saved/)
 })
+
+const { signal: NEVER } = new AbortController()
+
+/** A second attempt. Its saver prints `lines`, and `orders` lists what it is told after its settings. */
+function open(lines: object[], info: object = {}, attempt = 2) {
+  const seen = { settings: {}, orders: [] as string[], log: [] as string[], events: [] as string[] }
+  const stdout = new PassThrough()
+  const exited = Promise.withResolvers<{ code: number | null }>()
+  for (const line of lines) stdout.write(`${JSON.stringify(line)}\n`)
+  const write = (line: string): void => {
+    if (line.startsWith('{')) seen.settings = JSON.parse(line) as object
+    else seen.orders.push(line.trim())
+    if (line === 'flush\n') stdout.write('{"flushed": true}\n')
+    if (/^(finish|failed)/.test(line)) exited.resolve({ code: 0 })
+  }
+  const saver = { stdin: { on: () => {}, write }, stdout, exited: exited.promise, kill: write }
+  const saving = new LeaseSaving({
+    attempt,
+    self: 'me',
+    info: () => ({ isElastic: true, members: ['other', 'me'], driver: 'me', ...info }),
+    signal: NEVER,
+    ended: NEVER,
+    emit: (event: string) => seen.events.push(event),
+    ray: { startSaver: async () => saver },
+    resultFolders: () => undefined,
+    onPreparing: () => {},
+    onRestored: (text: string) => seen.log.push(text),
+    onProblem: async (text: string) => seen.log.push(text)
+  } as unknown as LeaseSavingOptions)
+  return { saving, seen, exit: exited.resolve }
+}
+
+test('a later attempt of a restartable job restores its files, and its lead says what it found', async (t) => {
+  const older = { driver: 'other', hasLeadFiles: false, sync: { mode: 'local' } }
+  for (const [restored, info, attempt, log, settings] of [
+    [
+      'a.pt',
+      {},
+      2,
+      /resumes from its saved files: a.pt/,
+      { is_lead: true, has_older_members: false, resilient: undefined }
+    ],
+    [null, {}, 2, /could not be downloaded/, { member: 1 }],
+    ['a.pt', older, 2, /^$/, { is_lead: false, has_older_members: true, resilient: true }],
+    ['a.pt', { isElastic: false }, 2, /^$/, { member: undefined }],
+    ['a.pt', {}, 1, /^$/, { member: undefined }]
+  ] as const) {
+    const { saving, seen } = open([{ restored }], info, attempt)
+    await saving.restore()
+    t.regex(seen.log.join(), log)
+    t.like(seen.settings, settings)
+    t.false(saving.isSignaled)
+  }
+})
+
+test('files are saved before a stop, and after the end unless a signal may have cut a write short', async (t) => {
+  for (const [info, signal, exitCode, hasHandledStop, orders] of [
+    [{}, '', 0, false, 'begin flush finish'],
+    [{}, '', 1, false, 'begin flush failed'],
+    [{}, 'SIGTERM', 143, true, 'begin flush failed'],
+    [{}, 'SIGTERM', 143, false, 'begin flush SIGKILL failed'],
+    [{}, 'SIGKILL', 137, true, 'begin flush SIGKILL failed'],
+    [{ isReplacement: true }, '', 0, false, 'finish'],
+    [{ isElastic: false }, '', 0, false, '']
+  ] as const) {
+    const { saving, seen } = open([{ restored: 'a.pt' }], { driver: 'other', ...info })
+    await saving.restore()
+    saving.begin()
+    await saving.flush(60_000, NEVER)
+    await saving.programEnded({ signal, exitCode }, hasHandledStop)
+    await saving.flush(60_000, NEVER)
+    await saving.finish(NEVER)
+    t.is(seen.orders.join(' '), orders)
+    t.deepEqual(seen.log, [])
+  }
+})
+
+test('a saver that exits does not hold up the program, and its crash is reported', async (t) => {
+  for (const code of [1, 0, null]) {
+    const { saving, seen, exit } = open([], { driver: 'other' })
+    exit({ code })
+    await saving.restore()
+    t.regex(seen.log.join(), code === 1 ? /the saver exited with 1/ : /^$/)
+  }
+})
+
+test("the saver's reports become events, and only its first 20 problems reach the log", async (t) => {
+  const problems = Array.from({ length: 21 }, () => ({ problem: 'too large' }))
+  const { saving, seen } = open([...problems, { saved: 1, signaled: true }, { restored: '' }], { driver: 'other' })
+  await saving.restore()
+  t.is(seen.log.length, 20)
+  t.deepEqual(seen.events.slice(20), ['saving:failed', 'saving:saved', 'saving:restored'])
+  t.true(saving.isSignaled)
+})

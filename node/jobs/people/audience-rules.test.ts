@@ -1,0 +1,38 @@
+import test from 'ava'
+import { audienceOf } from '../../../protocol/requester/audience.ts'
+import { type JobWithRules, type RuleContext, rulesOfJob } from './audience-rules.ts'
+
+const PEER = `12D3KooW${'x'.repeat(44)}`
+const contacts = { mine: ['me'], friends: { a: 'anna', b: 'ben' }, banned: [] }
+
+/** A pattern stands for a refusal. */
+const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp]> = [
+  [{}, {}, 'anyone'],
+  [{}, { setting: 'friends' }, 'me a b'],
+  [{ only: 'anyone' }, { setting: 'mine' }, 'anyone'],
+  [{ only: `mine,Anna,${PEER}` }, {}, `me a ${PEER}`],
+  [{ only: 'anyone', datasets: [{ name: 'open' }, { name: 'scans', only: 'ben' }] }, {}, 'b'],
+  [{ origin: { setting: 'anna' } }, { setting: 'friends' }, 'a'],
+  [{ origin: { setting: 'friends' } }, { setting: 'anna' }, 'a'],
+  [{ only: 'ben,removed', origin: { setting: 'anna' } }, {}, 'b'],
+  [{ only: 'attested', origin: { setting: '' } }, {}, ''],
+  [{ only: 'mine' }, { isProvider: true }, 'me'],
+  [{ only: 'mine' }, {}, /by --only mine, so nothing was sent; `swarm friends`/],
+  [{ origin: { setting: 'mine' } }, { setting: 'mine' }, /by the setting only=mine, so/],
+  [{ only: 'anna', datasets: [{ name: 'scans', only: 'ben', via: 'a.csv' }] }, {}, /scans \(only ben\) via a.csv, so/],
+  [{ datasets: [{ name: 'scans', only: 'mine' }] }, {}, /scans \(only mine\), so/],
+  [{}, { contacts: { ...contacts, confinedTo: 'me' } }, /unconfirmed.*nothing was sent$/],
+  [{ only: 'attested' }, {}, /`swarm attest`/],
+  [{ only: 'attested,anna' }, {}, /attested cannot be combined/],
+  [{ only: 'anyone,anna' }, {}, /anyone cannot be combined/],
+  [{ only: 'ana' }, {}, /no friend named ana.*one of anna, ben/],
+  [{ only: 'ana' }, { contacts: { ...contacts, friends: {} } }, /swarm invite/]
+]
+
+test('--only replaces the setting, datasets narrow both, and a job that nobody may run is refused', (t) => {
+  for (const [job, context, expected] of ROWS) {
+    const rules = () => rulesOfJob(job, { contacts, setting: '', self: 'me', isProvider: false, ...context })
+    if (expected instanceof RegExp) t.throws(rules, { message: expected })
+    else t.is(audienceOf(contacts, rules())?.join(' ') ?? 'anyone', expected, JSON.stringify(job))
+  }
+})
