@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import test, { type ExecutionContext } from 'ava'
+import { until } from '../../machine/privileged/host/wait.ts'
 import { emptyStore, save } from './_checkpoints.ts'
 import { type GangMember, get, JOB, openGang, put } from './_gang.ts'
 import type { StorageSource } from './restore.ts'
@@ -21,7 +22,7 @@ async function holders(t: ExecutionContext) {
   return { source, asked }
 }
 
-test('a later attempt restores its checkpoints unasked, and writes new ones to two disks', async (t) => {
+test('a later attempt restores and replicates its checkpoints unasked, and writes new ones to two disks', async (t) => {
   const { source, asked } = await holders(t)
   const [head, other] = (await openGang(t, ['head', 'other'], {
     attempt: 2,
@@ -29,6 +30,7 @@ test('a later attempt restores its checkpoints unasked, and writes new ones to t
     source
   })) as Three
   t.is(await head.changes, 7)
+  t.true(await until(() => head.events.some(({ event }) => event === 'storage:replica'), 30_000, 20))
   head.storage.moveTo('head')
   t.is(await get(`${other.url}/a`), 'a')
   t.is((await put(`${other.url}/b`, 'b')).copies, 2)

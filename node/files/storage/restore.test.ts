@@ -88,3 +88,10 @@ test('a missing file is fetched later from the holder that has it', async (t) =>
   await store.reset(store.version, [])
   t.false(store.has(entry.sha256))
 })
+
+test('a restore that is stopped between downloads keeps the earlier checkpoint', async (t) => {
+  const { options, store, files } = await open(t, ['1.1'])
+  await save(store, 'local')
+  await t.throwsAsync(restoreStorage({ ...options, signal: AbortSignal.abort() }), { name: 'AbortError' })
+  t.is(files(), 'local')
+})

@@ -1,5 +1,6 @@
 import { EventEmitter, on, once } from 'node:events'
 import { duplexPair } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
 import { SETTINGS } from '../../../protocol/provider/_fixtures.ts'
@@ -113,4 +114,12 @@ test('without a pool of its own token, a provider exits after the timeout, unles
     clock.now = 1001
     t.is(await Promise.race([nextReport().then(() => true), called('close', 'emit').then(() => false)]), isBusy)
   }
+})
+
+test('a provider that was suspended for longer than the timeout answers its pool at once', async (t) => {
+  const { provider, called, clock } = start(t, {})
+  await called('refresh')
+  clock.now = 1001
+  provider.admit(POOL_PROMPT_KEY, 'pool')
+  t.like(await Promise.race([called('report'), setImmediate([])]), [{ phase: 'idle' }])
 })

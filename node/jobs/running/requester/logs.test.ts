@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
+import { scratch, writeSet } from '../../../files/data/_sets.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import { markAsStderr } from '../../../files/transfer/log-marks.ts'
 import { type LogOptions, readLog } from './logs.ts'
@@ -33,4 +34,13 @@ test('readers of a log with marks neither see nor count them, unless they ask fo
   }
   rmSync(file)
   await t.throwsAsync(read(true, {}), { message: /was deleted to make room for newer logs\. Raise/ })
+})
+
+test('what may be the start of a mark is held back only while the log can grow', async (t) => {
+  const file = join(await writeSet(await scratch(t), { log: 'one\x1b' }), 'log')
+  const files = { log: () => new LiveLog(file), logFile: () => file }
+  for (const [phase, expected] of Object.entries({ running: 'one', ended: 'one\x1b' })) {
+    const found = { view: { job: 'j-1', phase }, record: { hasLogMarks: true } } as unknown as FoundJob
+    t.is(Buffer.concat(await Array.fromAsync(readLog(found, files, {}), ({ bytes }) => bytes)).toString(), expected)
+  }
 })

@@ -66,12 +66,13 @@ const { signal: NEVER } = new AbortController()
 function open(lines: object[], info: object = {}, attempt = 2) {
   const seen = { settings: {}, orders: [] as string[], log: [] as string[], events: [] as string[] }
   const stdout = new PassThrough()
+  let hasExited = false
   const exited = Promise.withResolvers<{ code: number | null }>()
   for (const line of lines) stdout.write(`${JSON.stringify(line)}\n`)
   const write = (line: string): void => {
     if (line.startsWith('{')) seen.settings = JSON.parse(line) as object
     else seen.orders.push(line.trim())
-    if (line === 'flush\n') stdout.write('{"flushed": true}\n')
+    if (line === 'flush\n' && !hasExited) stdout.write('{"flushed": true}\n')
     if (/^(finish|failed)/.test(line)) exited.resolve({ code: 0 })
   }
   const saver = { stdin: { on: () => {}, write }, stdout, exited: exited.promise, kill: write }
@@ -88,7 +89,11 @@ function open(lines: object[], info: object = {}, attempt = 2) {
     onRestored: (text: string) => seen.log.push(text),
     onProblem: async (text: string) => seen.log.push(text)
   } as unknown as LeaseSavingOptions)
-  return { saving, seen, exit: exited.resolve }
+  const exit = (code: number | null): void => {
+    hasExited = true
+    exited.resolve({ code })
+  }
+  return { saving, seen, exit }
 }
 
 test('a later attempt of a restartable job restores its files, and its lead says what it found', async (t) => {
@@ -136,11 +141,14 @@ test('files are saved before a stop, and after the end unless a signal may have 
   }
 })
 
-test('a saver that exits does not hold up the program, and its crash is reported', async (t) => {
+test('a saver that exits does not hold up the start or the stop, and its crash is reported', async (t) => {
   for (const code of [1, 0, null]) {
     const { saving, seen, exit } = open([], { driver: 'other' })
-    exit({ code })
-    await saving.restore()
+    const restoring = saving.restore()
+    saving.begin()
+    exit(code)
+    await restoring
+    await saving.flush(1, NEVER)
     t.regex(seen.log.join(), code === 1 ? /the saver exited with 1/ : /^$/)
   }
 })
