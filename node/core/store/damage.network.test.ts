@@ -21,7 +21,11 @@ function scratch(t: ExecutionContext): string {
 
 async function withStore<T>(dir: string, use: (store: Store) => Promise<T>): Promise<T> {
   const store = await openStore({ dir })
-  return await use(store).finally(() => store.close())
+  try {
+    return await use(store)
+  } finally {
+    await store.close()
+  }
 }
 
 async function writeRules({ data, history }: Store, name: string): Promise<void> {

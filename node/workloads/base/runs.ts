@@ -49,16 +49,18 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
   }
 
   async #storedView(name: string): Promise<View> {
-    if (this.unresumed.has(name)) this.damage.check(name)
+    let view: View | undefined
     try {
       const state = await this.folder(name).read()
-      const view = state && (await this.viewOf(state))
-      this.damage.unlist(name)
-      if (view) return view
+      view = state === undefined ? undefined : await this.viewOf(state)
     } catch (error) {
       throw this.markDamaged(name, error as Error)
     }
-    throw this.#unknown(name)
+    // A run that has ended, or was deleted by hand, has nothing to resume.
+    if (view?.state === 'running' && this.unresumed.has(name)) this.damage.check(name)
+    this.damage.unlist(name)
+    if (view === undefined) throw this.#unknown(name)
+    return view
   }
 
   protected withCost(name: string, view: View): View {
@@ -102,12 +104,6 @@ export abstract class Runs<R extends Run<View>, State, View extends RunView> ext
       await this.erase(name)
     })
   }
-
-  /**
-   * Removes a run's data outside its own directory. Called before that directory is deleted, so that a failure can be
-   * retried.
-   */
-  protected async clear(_name: string): Promise<void> {}
 
   /** Tracks a started run, and drops it from memory once no work remains. */
   protected override add(name: string, run: R): void {

@@ -110,6 +110,8 @@ export abstract class Workloads<E extends Workload, State> {
   protected markDamaged(name: string, cause: Error): Error {
     return this.damage.add(this.kind, name, cause, async () => {
       await this.stopJobs(name)
+      // This needs the workload's state, which may be unreadable.
+      await this.clear(name).catch(() => {})
       await this.erase(name)
     })
   }
@@ -121,6 +123,9 @@ export abstract class Workloads<E extends Workload, State> {
         if (error.code !== NodeErrorCode.jobNotRunning) throw error
       })
   }
+
+  /** Removes a workload's data outside its directory. That directory is deleted later, so a failure can be retried. */
+  protected async clear(_name: string): Promise<void> {}
 
   protected async erase(name: string): Promise<void> {
     this.node.costs.remove(this.folder(name).workload)

@@ -132,7 +132,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
     const { name } = plan
-    this.damage.check(name)
+    if ((await this.folders()).includes(name)) this.damage.check(name)
     if (this.joined.all.some((joined) => joined.name === name)) {
       const message = `this node uses a service ${name} from another node: choose another name, or leave that one with \`swarm serve leave ${name}\``
       throw new WorkloadError('service', 'NAME_TAKEN', message)
