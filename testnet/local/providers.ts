@@ -12,10 +12,10 @@ interface TestnetNodes {
   client: (node: NodePlan) => ApiClient
 }
 
-/** Requirements that every provider meets. */
+/** Requirements that every provider meets, even one with more GPUs than cores. */
 const MINIMAL_NEEDS = {
   nodes: 1,
-  cpus: 1,
+  cpus: 0,
   memoryMib: 100,
   region: '',
   maxPriceMicroPerGpuHour: 0,
