@@ -35,7 +35,9 @@ const SCENARIO: Scenario = {
       everyMs: HOUR_MS / 12,
       nodes: { least: 4, most: 16 },
       durationMs: { meanMs: 6 * HOUR_MS, shape: 'constant' },
-      checkpointEveryMs: HOUR_MS / 6
+      checkpointEveryMs: HOUR_MS / 6,
+      // The fast path is off while a provider has a queue.
+      waitMs: 0
     }
   },
   faults: [],
