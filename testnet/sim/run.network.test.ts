@@ -71,7 +71,17 @@ test('messages and bytes by class of traffic and by node have the values that we
   const scenario = testScenario(3, { population: [node(1), node(2, { name: 'other' })] })
   const { metrics, pinger } = await run(scenario, { pinger: new PingerPart(100, () => 0) })
   t.is(pinger.sent, 180)
-  t.deepEqual(metrics.counters, { gossip_copies: 177, messages_sent: 180, 'messages_sent/gossip': 180 })
+  t.deepEqual(metrics.counters, {
+    gossip_copies: 177,
+    messages_sent: 180,
+    'messages_sent/gossip': 180,
+    messages_lost: 0,
+    node_arrivals: 0,
+    node_crashes: 0,
+    node_hangs: 0,
+    node_leaves: 0,
+    node_resumes: 0
+  })
   t.is(metrics.ratios['message_loss'], 0)
   const { n, min, max, mean } = metrics.distributions['bytes_sent/gossip'] ?? {}
   t.deepEqual([n, min, max, mean], [3, 6_000, 6_000, 6_000])
