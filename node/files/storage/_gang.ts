@@ -63,7 +63,7 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
   const info: StorageInfo = {
     requester: 'asker',
     head: peers[0] ?? '',
-    retentionMs: 1000,
+    retentionMs: 3_600_000,
     holders: options.holders ?? []
   }
   const none: StorageSource = {

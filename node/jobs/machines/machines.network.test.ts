@@ -162,7 +162,7 @@ test("a token's machine stays listed after the token has dropped it, and so does
   const anna = await network.start('anna', 'provider', {}, { for: '8h' })
   await befriend(anna, admin, 'anna')
   await rowOf(admin, rack.peer, (row) => row.details !== undefined)
-  await rowOf(admin, anna.peer)
+  await rowOf(admin, anna.peer, (row) => row.name !== '')
   await stop(network, 'rack')
   await stop(network, 'anna')
   const isDropped = (): boolean => admin.tokens.view[0]?.machines.length === 0
