@@ -166,6 +166,8 @@ export type Report =
   | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }
   /** At the head: the number of changes to the run's storage, across all attempts. Reported at most once a second. */
   | { type: 'stored'; lease: LeaseKey; epoch: number; changes: number }
+  /** See `Heartbeat.checkpointAttempt`. */
+  | { type: 'checkpointed'; lease: LeaseKey; epoch: number; checkpointAttempt: number }
   /** With `perNode`, at the lead: the last lines that another member's process has written. */
   | { type: 'rankSaid'; lease: LeaseKey; epoch: number; peer: PeerId; lastLines: string[] }
   /** A stopped program has saved its work or was killed. Its output is packed next. */

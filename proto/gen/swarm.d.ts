@@ -4791,6 +4791,9 @@ export namespace swarm {
         /** Heartbeat stopping. */
         stopping?: (boolean|null);
 
+        /** Heartbeat checkpointAttempt. */
+        checkpointAttempt?: (number|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -4858,6 +4861,9 @@ export namespace swarm {
 
             /** Heartbeat stopping */
             stopping?: (boolean|null);
+
+            /** Heartbeat checkpointAttempt */
+            checkpointAttempt?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -7350,6 +7356,9 @@ export namespace swarm {
         /** StatusAsk attempt. */
         attempt: number;
 
+        /** StatusAsk poolProvider. */
+        poolProvider?: (string|null);
+
         /**
          * Encodes the specified StatusAsk message. Does not implicitly {@link swarm.StatusAsk.verify|verify} messages.
          * @param message StatusAsk message or plain object to encode
@@ -7393,6 +7402,9 @@ export namespace swarm {
 
             /** StatusAsk attempt */
             attempt?: (number|null);
+
+            /** StatusAsk poolProvider */
+            poolProvider?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

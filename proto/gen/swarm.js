@@ -9469,6 +9469,7 @@ Heartbeat.prototype.held = null;
 Heartbeat.prototype.leavingMs = null;
 Heartbeat.prototype.hearsLead = null;
 Heartbeat.prototype.stopping = null;
+Heartbeat.prototype.checkpointAttempt = null;
 
 let $oneOfFields;
 
@@ -9493,6 +9494,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Heartbeat.prototype, "_stopping", {
 get: $util.oneOfGetter($oneOfFields = ["stopping"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_checkpointAttempt", {
+get: $util.oneOfGetter($oneOfFields = ["checkpointAttempt"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -9523,6 +9530,8 @@ if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead
 writer.uint32(72).bool(message.hearsLead);
 if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
 writer.uint32(80).bool(message.stopping);
+if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
+writer.uint32(1360).uint32(message.checkpointAttempt);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -9635,6 +9644,13 @@ message.stopping = reader.bool();
 message._stopping = "stopping";
 continue;
 }
+case 170: {
+if (wireType !== 0)
+break;
+message.checkpointAttempt = reader.uint32();
+message._checkpointAttempt = "checkpointAttempt";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9720,6 +9736,8 @@ if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead
 object.hearsLead = message.hearsLead;
 if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
 object.stopping = message.stopping;
+if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
+object.checkpointAttempt = message.checkpointAttempt;
 return object;
 };
 
@@ -14377,6 +14395,15 @@ this[keys[i]] = properties[keys[i]];
 
 StatusAsk.prototype.job = "";
 StatusAsk.prototype.attempt = 0;
+StatusAsk.prototype.poolProvider = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(StatusAsk.prototype, "_poolProvider", {
+get: $util.oneOfGetter($oneOfFields = ["poolProvider"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 StatusAsk.encode = function (message, writer, _depth) {
 if (!writer)
@@ -14389,6 +14416,8 @@ if (message.job != null && $Object.hasOwnProperty.call(message, "job") && messag
 writer.uint32(10).string(message.job);
 if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") && message.attempt !== 0)
 writer.uint32(16).uint32(message.attempt);
+if (message.poolProvider != null && $Object.hasOwnProperty.call(message, "poolProvider"))
+writer.uint32(1362).string(message.poolProvider);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -14440,6 +14469,13 @@ else
 delete message.attempt;
 continue;
 }
+case 170: {
+if (wireType !== 2)
+break;
+message.poolProvider = reader.stringVerify();
+message._poolProvider = "poolProvider";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -14473,6 +14509,8 @@ if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
 object.job = message.job;
 if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
 object.attempt = message.attempt;
+if (message.poolProvider != null && $Object.hasOwnProperty.call(message, "poolProvider"))
+object.poolProvider = message.poolProvider;
 return object;
 };
 

@@ -89,6 +89,8 @@ function full(body: Message): Message {
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment }, queue: { jobs: 5, place: 2 } }
     case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }
+    case 'statusAsk':
+      return { ...body, poolProvider: bob }
     case 'poolDemand':
       return { ...body, needs: fullNeeds(body.needs) }
     case 'award':
@@ -99,7 +101,7 @@ function full(body: Message): Message {
     case 'tunnelAnswer':
       return { ...body, streams: 2 }
     case 'heartbeat':
-      return { ...body, stopping: true }
+      return { ...body, stopping: true, checkpointAttempt: 2 }
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':

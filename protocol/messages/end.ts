@@ -217,4 +217,6 @@ export interface ResultAck extends AttemptRef {
  */
 export interface StatusAsk extends AttemptRef {
   type: 'statusAsk'
+  /** Asks a pool about this provider. If it no longer exists, the Refusal names this field. */
+  poolProvider?: PeerId
 }

@@ -16,6 +16,8 @@ export interface Heartbeat extends LeaseRef {
    * none, or unknown.
    */
   stored?: number
+  /** To the requester: the latest attempt in which the program wrote a newer checkpoint that is backed up. */
+  checkpointAttempt?: number
   /**
    * Before Started: the progress of an environment build at the sender or, from the lead, at any member. It extends the
    * phase timeout. Never empty.

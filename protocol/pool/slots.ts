@@ -56,7 +56,7 @@ function mergeListedSlot({ state, nowMono }: PoolTransition, listed: ClusterSlot
   const hasRun = previous.provider !== undefined || previous.isAdopted === true
   const isReplaced =
     listed.phase === 'pending' && (previous.phase === 'stopping' || (hasRun && !hasRecentReport(previous, nowMono)))
-  const { reason: _, ...previousWithoutReason } = previous
+  const { reason: _, isSuspended: __, ...previousWithoutReason } = previous
   return isReplaced && previous.isStopped !== true ? freshSlot : { ...previousWithoutReason, ...listed }
 }
 

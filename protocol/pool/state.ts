@@ -83,6 +83,13 @@ export function hasRecentReport({ provider }: Slot, nowMono: number): boolean {
   return provider !== undefined && nowMono - provider.heardMono <= REPORT_TTL_MS
 }
 
+/** Whether no slot can hold this provider. One that has not reported since the pool's start could be anybody. */
+export function isProviderGone({ isListed, unavailable, slots }: PoolState, peer: PeerId): boolean {
+  const mayHold = ({ provider, phase, isSuspended }: Slot): boolean =>
+    provider === undefined ? phase !== 'pending' || isSuspended === true : provider.peer === peer
+  return isListed && unavailable === undefined && !slots.some(mayHold)
+}
+
 /** How many whole providers these demands take. */
 export function providersFor(demands: ReadonlyArray<Pick<Demand, 'providers'>>): number {
   const sum = demands.reduce((total, { providers }) => total + providers, 0)

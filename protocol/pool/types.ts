@@ -23,6 +23,8 @@ export interface ClusterSlot {
   phase: 'pending' | 'running' | 'failed' | 'stopping'
   /** Why it is pending or has failed, as reported by the cluster. */
   reason?: string
+  /** It is `pending`, but its provider still exists and may continue. */
+  isSuspended?: true
 }
 
 /** What a pool's provider reports about itself, on each change and at least every `REPORT_EVERY_MS`. */

@@ -18,7 +18,7 @@ import { endLease, onLeaseEndAck } from './lease/ending.ts'
 import { onAward } from './lease/hold.ts'
 import { onIntroductionShown, onIntroductionUsed } from './introductions.ts'
 import { onJobOffer } from './bidding/offer.ts'
-import { onPoolDemand, onPoolOffer } from './bidding/pool.ts'
+import { onPoolDemand, onPoolOffer, onPoolStatusAsk } from './bidding/pool.ts'
 import { onRelease } from './release.ts'
 import { onAskRefused, onLeaseRenew } from './lease/renewal.ts'
 import { type Gang, type LeaseRow, leaseKey } from './state.ts'
@@ -69,7 +69,10 @@ const OPTIONAL_LEASE_HANDLERS: Handlers<LeaseRow | undefined> = Object.freeze({
   poolDemand: (transition, _, message) => onPoolDemand(transition, message),
   release: onRelease,
   renewAsk: onRenewAsk,
-  statusAsk: onStatusAsk,
+  statusAsk: (transition, row, message) =>
+    message.body.poolProvider === undefined
+      ? onStatusAsk(transition, row, message)
+      : onPoolStatusAsk(transition, message),
   resultAck: (transition, _, message) => routeResultAck(transition, message),
   introductionShown: (transition, _, message) => onIntroductionShown(transition, message),
   introductionUsed: (transition, _, message) => onIntroductionUsed(transition, message)

@@ -82,6 +82,7 @@ const REPORT_HANDLERS: {
   preparing: (transition, { lease }, { line }) =>
     transition.updateMember(lease, { preparing: { line, mono: transition.at.monoMs } }),
   stored: (transition, { lease }, { changes }) => transition.updateMember(lease, { stored: changes }),
+  checkpointed: (transition, { lease }, { checkpointAttempt }) => transition.updateMember(lease, { checkpointAttempt }),
   rankSaid: onRankLogLines,
   graceOver: onGraceOver,
   stopped: onStopped

@@ -236,6 +236,8 @@ export interface MemberState extends InitialMember {
   scalars?: ScalarBatch
   /** At the Ray head: the number of changes to the run's storage. */
   stored?: number
+  /** See `Heartbeat.checkpointAttempt`. */
+  checkpointAttempt?: number
   /** Before Started: the progress of this member's environment build. */
   preparing?: Preparing
   /** Before Started: the latest build progress from another member. */

@@ -18,9 +18,9 @@ function loseAndBeginAgain(script: Script): Script {
   return script.grant('p1').lease('p1').started(['p1'], 'p1')
 }
 
-function beat(script: Script, stored: number): Script {
+function beat(script: Script, stored: number, checkpointAttempt = 0): Script {
   const { attempt } = script.job()
-  return script.receive('p1', { type: 'heartbeat', job: JOB, attempt, epoch: 7, count: 3, stored })
+  return script.receive('p1', { type: 'heartbeat', job: JOB, attempt, epoch: 7, count: 3, stored, checkpointAttempt })
 }
 
 function report(script: Script, step: number): Script {
@@ -36,6 +36,7 @@ function end(script: Script): string {
 
 const SIGNS = {
   'stores something': (script: Script, attempt: number) => beat(script, attempt),
+  'writes a newer checkpoint': (script: Script, attempt: number) => beat(script, 0, attempt),
   'reports a higher step': (script: Script, attempt: number) => report(script, 100 * attempt),
   'runs longer than before': (script: Script, attempt: number) => {
     for (let second = 0; second < 61 * attempt; second += 5) beat(script, 0).pass(5_000)
@@ -86,6 +87,13 @@ test('what an attempt achieved is known after a restart of the requester', (t) =
   beat(script, 4).pass(20_000).restart()
   loseAndBeginAgain(script)
   t.like(script.job(), { state: 'running', headway: { stored: 4 }, fruitless: 0 })
+})
+
+test('a checkpoint counts once, also after a restart of the requester', (t) => {
+  const script = loseAndBeginAgain(running(1))
+  beat(script, 0, 2).pass(20_000).restart()
+  t.is(loseAndBeginAgain(script).job().state, 'running')
+  t.is(loseAndBeginAgain(beat(script, 0, 2)).job().state, 'finishing')
 })
 
 test('a job that has run waits half an hour for a provider that comes back', (t) => {

@@ -8,6 +8,7 @@ import type { Transition } from './transition.ts'
 
 /** Without checkpoints or reports, running this much longer than any earlier attempt counts as progress. */
 const LONGER_BY_MS = 60_000
+const NO_HEADWAY: Headway = { stored: 0, step: 0 }
 
 /** Infrastructure failures: a provider, its node or Ray was lost. The program's own exit is never one. */
 const LOSS_CAUSES: ReadonlySet<EndCause> = new Set([
@@ -19,14 +20,31 @@ const LOSS_CAUSES: ReadonlySet<EndCause> = new Set([
   EndCause.unpaid
 ])
 
-/** The known progress of the current attempt: its storage changes (`stored`) and its last reported step. */
+/** The known progress of the current attempt: storage changes (`stored`), reported step and checkpoints. */
 export function headwayOf(transition: Transition, job: Job): Headway {
-  const { stored = 0, step = 0 } = gangOf(job)?.headway ?? {}
+  const { stored = 0, checkpointAttempt = 0 } = transition.live(job.job)
   const report = transition.state.progress[job.job]
+  const step = report?.attempt === job.attempt ? report.step : 0
+  return furthest({ stored, step, checkpointAttempt }, gangOf(job)?.headway)
+}
+
+function furthest(a: Headway, b: Headway = NO_HEADWAY): Headway {
+  const checkpointAttempt = Math.max(a.checkpointAttempt ?? 0, b.checkpointAttempt ?? 0)
   return {
-    stored: Math.max(stored, transition.live(job.job).stored ?? 0),
-    step: Math.max(step, report?.attempt === job.attempt ? report.step : 0)
+    stored: Math.max(a.stored, b.stored),
+    step: Math.max(a.step, b.step),
+    ...(checkpointAttempt > 0 && { checkpointAttempt })
   }
+}
+
+export function isFurther(a: Headway, b: Headway = NO_HEADWAY): boolean {
+  return a.stored > b.stored || a.step > b.step || (a.checkpointAttempt ?? 0) > (b.checkpointAttempt ?? 0)
+}
+
+/** Any member may be the one that writes checkpoints. */
+export function noteCheckpoint(transition: Transition, { job, attempt }: Job, checkpointAttempt = 0): void {
+  if (checkpointAttempt <= attempt && checkpointAttempt > (transition.live(job).checkpointAttempt ?? 0))
+    transition.updateLive(job, { checkpointAttempt })
 }
 
 /**
@@ -40,15 +58,11 @@ export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome):
   if (job.again === true) return { again: true, judged: {} }
   if (!isRestartable) return { again: false, judged: {} }
   const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)
-  const current = { ...headwayOf(transition, job), ranMs }
-  const { stored, step, ranMs: longestMs = 0 } = job.headway ?? { stored: 0, step: 0 }
-  const hasProgressed = current.stored > stored || current.step > step || ranMs >= longestMs + LONGER_BY_MS
+  const current = headwayOf(transition, job)
+  const longestMs = job.headway?.ranMs ?? 0
+  const hasProgressed = isFurther(current, job.headway) || ranMs >= longestMs + LONGER_BY_MS
   const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : restartsWithoutProgress(job) + 1
-  const headway = {
-    stored: Math.max(stored, current.stored),
-    step: Math.max(step, current.step),
-    ranMs: Math.max(longestMs, ranMs)
-  }
+  const headway = { ...furthest(current, job.headway), ranMs: Math.max(longestMs, ranMs) }
   return { again: fruitless < restartLimit(transition, job), judged: { headway, fruitless } }
 }
 

@@ -132,6 +132,8 @@ export interface Headway {
   stored: number
   /** The step of its last report. */
   step: number
+  /** The latest attempt that wrote a newer ordinary checkpoint. */
+  checkpointAttempt?: number
   /** Its running time, so that a program with no visible progress is not abandoned too early. */
   ranMs?: number
 }

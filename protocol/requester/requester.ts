@@ -173,6 +173,7 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
     onQueued(transition, job, message)
     return onOfferRefused(transition, message)
   }
+  if (message.body.field === 'poolProvider') return finishing.onLeadGone(transition, job, message)
   if (job.state === JobState.withdrawing) return onLeadAnswer(transition, message)
   if (job.state === JobState.running && probeTargets(transition, job).includes(message.from))
     return onHeard(transition, job, message.from)

@@ -63,6 +63,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   moves?: number
   /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
+  /** The attempt whose lead no longer exists, according to its pool. */
+  leadGoneAttempt?: number
   /** The pools' responses to the offer. */
   pools?: Readonly<Record<PeerId, PoolStatus>>
   /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */
@@ -92,6 +94,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   askedQuickerMonoMs?: number
   /** The number of changes to the run's storage, as the Ray head last reported it. */
   stored?: number
+  /** See `Heartbeat.checkpointAttempt`. */
+  checkpointAttempt?: number
   /** The revision of the Commit that each member has acknowledged. */
   revisions?: Readonly<Record<PeerId, number>>
   /** The search for a replacement: when providers were last asked, their bids, and the one that has an Award. */

@@ -54,6 +54,7 @@ export class SimCluster {
     this.#options = options
     options.kernel.after(TICK_MS, () => this.#tick())
     for (const atMs of plan.evictionsAtMs ?? []) options.kernel.after(atMs, () => this.#evict())
+    if (plan.vanishesAtMs !== undefined) options.kernel.after(plan.vanishesAtMs, () => this.#vanish())
   }
 
   get isEmpty(): boolean {
@@ -141,6 +142,11 @@ export class SimCluster {
     pod.phase = 'stopping'
     this.#drain(pod)
     pod.node?.input({ type: 'command', command: { type: 'endLeases', cause: EndCause.withdrawn } })
+  }
+
+  #vanish(): void {
+    for (const { node } of this.#pods.values()) if (node !== undefined) this.#options.remove(node)
+    this.#pods.clear()
   }
 
   #drain(pod: Pod): void {

@@ -144,6 +144,16 @@ test('an evicted job resumes on a new provider', (t) => {
   t.like(run(t, [evicting], [{ ...JOB, needs: { minNodes: 1 } }]), { starts: 2, causes: ['succeeded'] })
 })
 
+test('a job stops waiting for a provider that has vanished, also if its pool or requester was down then', (t) => {
+  const spec = { outlastsSilence: true, only: [{ label: '--only pool', names: [], peers: ['pool'] }] }
+  for (const down of [[], ['pool'], ['anna']]) {
+    const faults = down.map((peer): FaultPlan => ({ type: 'crash', peer, atMs: 39_000, downMs: 20_000 }))
+    const { detail, times } = run(t, [pool({ vanishesAtMs: 40_000 })], [{ ...JOB, spec }], faults)
+    t.regex(detail, /no longer exists/)
+    t.true(times('job:ended')[0]! < 120_000, `${times('job:ended')}`)
+  }
+})
+
 test('under random faults, a pool keeps its limit, stops no work and leaks nothing', (t) => {
   for (const seed of ONE_SEED === undefined ? Array(Math.ceil(SEEDS / 10)).keys() : [ONE_SEED]) {
     const rng = createRng(seed)

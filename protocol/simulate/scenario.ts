@@ -22,6 +22,8 @@ export interface ClusterPlan {
   outages?: Array<{ kind: 'away' | 'quota' | 'full'; atMs: number; forMs: number }>
   /** The times at which the cluster evicts its oldest provider. */
   evictionsAtMs?: number[]
+  /** When all providers are deleted without notice. */
+  vanishesAtMs?: number
 }
 
 /** A node: what it offers (nothing if it is only a requester), and the error of its clocks. */

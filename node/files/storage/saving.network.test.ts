@@ -367,3 +367,38 @@ print(two.names())
 `
   t.deepEqual(await run(t, member!, program), ["['work/checkpoint-1/model.pt', 'work/checkpoint-2/model.pt']"])
 })
+
+/** What a second attempt writes, as path, content and seconds since its start, and whether that is progress. */
+const SECOND_ATTEMPTS: Record<string, [writes: string, isProgress: boolean]> = {
+  'a checkpoint with a higher number': ['("checkpoint-100/model.pt", "new", 0)', true],
+  'a checkpoint that replaces the last one': ['("last.ckpt", "new", 600)', true],
+  'a file that keeps changing': ['("count", "1", 0), ("count", "2", 5)', true],
+  'a checkpoint with a lower number': ['("checkpoint-9/model.pt", "new", 600)', false],
+  'new weights at the start': ['("last.ckpt", "new", 0), ("checkpoint-20/model.pt", "newer", 0)', false],
+  'the same weights after a slow start': ['("last.ckpt", "old", 600)', false],
+  'settings after a slow start': ['("config.json", "new", 600), ("version_1/hparams.yaml", "newer", 600)', false],
+  'a growing log': ['("train.log", "1", 0), ("train.log", "12", 600)', false]
+}
+
+for (const [what, [writes, isProgress]] of Object.entries(SECOND_ATTEMPTS))
+  test(`${isProgress ? 'progress' : 'no progress'}: ${what}`, async (t) => {
+    const [member] = await openGang(t, ['a'])
+    const program = `
+import time
+one = Member("one")
+for path in ("checkpoint-20/model.pt", "last.ckpt", "config.json"):
+    one.write(path, "old")
+one.rest()
+start = time.time()
+for attempt, writes in ((2, [${writes}]), (3, [])):
+    member = Member(str(attempt), attempt=attempt)
+    member.restore()
+    for path, text, seconds in writes:
+        member.write(path, text, start + seconds)
+        member.rest()
+        member.after(60)
+    member.rest()
+    print(member.checkpoint_attempt)
+`
+    t.deepEqual(await run(t, member!, program), isProgress ? ['2', '2'] : ['0', '0'])
+  })

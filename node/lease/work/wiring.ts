@@ -95,6 +95,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     ...context,
     resultFolders,
     maxBytes: options.saved?.maxBytes ?? 0,
+    onCheckpoint: (checkpointAttempt) => reports.send({ type: 'checkpointed', checkpointAttempt }),
     onRestored: (text) => files.notes.push(`swarm: ${text}`),
     onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
   })

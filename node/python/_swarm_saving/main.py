@@ -73,6 +73,7 @@ def main() -> None:
     line: bytes | None = None
     while True:
         is_last, is_urgent = line in (b"finish\n", b"failed\n"), line == b"flush\n"
+        reported = saver.checkpoint_attempt
         try:
             is_all = saver.look(time.monotonic(), is_last, is_urgent, line == b"failed\n")
             if is_urgent and not is_all:
@@ -82,6 +83,8 @@ def main() -> None:
         except OSError as error:
             saver.problems.append(f"files are not saved for another attempt: {error}")
         tell_problems(saver, told)
+        if saver.checkpoint_attempt != reported:
+            say(checkpointAttempt=saver.checkpoint_attempt)
         if is_last:
             return say(finished=True)
         if is_urgent:

@@ -15,6 +15,7 @@ from _swarm_files.changes import LAYER, SENT, WORK
 from _swarm_saving import index, snapshot
 from _swarm_saving.experiments import Experiments
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
+from _swarm_saving.headway import Headway
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
 from _swarm_saving.uploads import Uploads
@@ -59,6 +60,9 @@ class Saver:
         # When the lists of all members are compared again.
         self.compare_at = 0
         self.begun_at = None
+        self.headway = None
+        # The latest attempt with a newer checkpoint that is on a second machine, or 0.
+        self.checkpoint_attempt = 0
         # How often in a row each group has changed before it could be copied.
         self.misses = {}
         self.problems = []
@@ -90,6 +94,7 @@ class Saver:
         about to be stopped.
         """
         self.uploads.begin()
+        self.headway = self.headway or Headway(self.attempt, {**self.saved, **self.experiments.saved})
         self.begun_at = now if self.begun_at is None else self.begun_at
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
@@ -100,6 +105,8 @@ class Saver:
             self.on_problems()
         # Asked first, since a program that always has new files would never leave experiments a turn.
         was_copied = self.uploads.is_copied()
+        if was_copied:
+            self.checkpoint_attempt = self.headway.attempt
         asks_at = self.uploads.sent_bytes
         for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
             if group not in self.watch.groups or group not in waiting:
@@ -174,6 +181,7 @@ class Saver:
 
     def _list(self):
         saved = {**self.saved, **self.experiments.saved}
+        self.headway.mark(saved)
         copies = self.uploads.write_list(saved)
         if copies is not None:
             self.on_listed(len(saved), copies)

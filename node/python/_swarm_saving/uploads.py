@@ -6,6 +6,7 @@ import contextlib
 import io
 import os
 import time
+import zlib
 from http import HTTPStatus
 from typing import Any
 
@@ -69,7 +70,7 @@ class Uploads:
         with _Sized(place, size) as file:
             storage.put(key, file)
         self.sent_bytes += size
-        return {**entry, "size": size, "key": key, "mode": mode & 0o777}
+        return {**entry, "size": size, "key": key, "mode": mode & 0o777, "crc": file.crc}
 
     def write_list(self, saved: dict[str, Entry]) -> int | None:
         """From now on these files count. Returns how many members have them, or None if they were listed already."""
@@ -118,6 +119,7 @@ class _Sized(io.FileIO):
     def __init__(self, place: str | int, size: int) -> None:
         super().__init__(place, closefd=isinstance(place, str))
         self._size = size
+        self.crc = 0
 
     def seek(self, at: int, whence: int = os.SEEK_SET) -> int:
         return super().seek(self._size + at) if whence == os.SEEK_END else super().seek(at, whence)
@@ -127,6 +129,7 @@ class _Sized(io.FileIO):
         count = self._size - at if most is None or most < 0 else min(most, self._size - at)
         data = super().read(count).ljust(count, b"\0")
         super().seek(at + count)
+        self.crc = zlib.crc32(data, self.crc if at else 0)
         return data
 
 

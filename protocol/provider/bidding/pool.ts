@@ -7,7 +7,7 @@ import { refusal } from '../../messages/make.ts'
 import { type MessageOf, RefusalCode, type Requirements, type UnitOffer } from '../../messages/messages.ts'
 import { type PoolRequest, onDemand, settleDemands, statusFor } from '../../pool/demand.ts'
 import { drainSurplus, recordNeededCount, onPoolInput } from '../../pool/slots.ts'
-import { INITIAL_POOL } from '../../pool/state.ts'
+import { INITIAL_POOL, isProviderGone } from '../../pool/state.ts'
 import { PoolTransition } from '../../pool/transition.ts'
 import type { PoolInput, PoolView } from '../../pool/types.ts'
 import type { ProviderState } from '../state.ts'
@@ -45,6 +45,11 @@ export function onPoolDemand(transition: Transition, message: MessageOf<'poolDem
   if (body.providers > body.needs.nodes || requestProblem(transition, from, body) !== undefined)
     return transition.drop(from, body, 'not a job that this node accepts')
   runPoolStep(transition, (pool) => onDemand(pool, poolRequestOf(transition, message), body.providers, body.expiring))
+}
+
+export function onPoolStatusAsk(transition: Transition, { from, body }: MessageOf<'statusAsk'>): void {
+  const isGone = isProviderGone(transition.state.live.pool ?? INITIAL_POOL, body.poolProvider ?? '')
+  transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: isGone ? 'poolProvider' : 'job' }))
 }
 
 export function onPoolReport(transition: Transition, input: PoolInput): void {

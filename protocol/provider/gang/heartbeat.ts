@@ -67,13 +67,14 @@ function heartbeatTargets(transition: Transition, row: LeaseRow, toRequester: bo
 /** A `count` of 0 means that this member has not started yet. Only a higher one confirms Started. */
 function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void {
   const { job, attempt, epoch } = row
-  const { beats: count, stored } = transition.member(row.lease)
+  const { beats: count, stored, checkpointAttempt } = transition.member(row.lease)
   const statusFields = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
   const { settings } = transition.state.live
   const requesterFields =
     to !== row.requester
       ? {}
       : {
+          ...(checkpointAttempt !== undefined && { checkpointAttempt }),
           ...inspectionField(transition, row),
           ...hearsLeadField(transition, row),
           ...(settings && leavingField(settings, transition.at.wallMs))

@@ -9,6 +9,7 @@ import {
   type Outcome,
   type Output,
   type PeerId,
+  type Refusal,
   type Result,
   type Signed,
   ReasonCode
@@ -30,7 +31,7 @@ import type { Transition } from '../transition.ts'
 import { checkedOutcome, takeResultSync } from './sync.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
-import { awaitsDownload } from './unreachable.ts'
+import { awaitsDownload, poolOfSilentLead } from './unreachable.ts'
 import { takeScalarSummary } from './scalars.ts'
 
 /** States in which an attempt may end without ending its job. */
@@ -252,6 +253,16 @@ export function askStatus(transition: Transition, job: Job): void {
   const holder = gang.delegates.find((peer) => peer !== gang.driver && isAvailable(peer))
   for (const peer of [gang.driver, ...(holder === undefined ? [] : [holder])])
     transition.send(peer, { type: 'statusAsk', job: job.job, attempt: job.attempt })
+  const pool = poolOfSilentLead(transition, job)
+  if (pool !== undefined)
+    transition.send(pool, { type: 'statusAsk', job: job.job, attempt: job.attempt, poolProvider: gang.driver })
+}
+
+/** A pool reports that the lead no longer exists. Before the start and after the Result, the usual timeouts then apply. */
+export function onLeadGone(transition: Transition, job: Job, { from, body }: Signed<Refusal>): void {
+  if (body.attempt !== job.attempt || from !== poolOfSilentLead(transition, job)) return
+  transition.updateLive(job.job, { leadGoneAttempt: job.attempt })
+  loseLead(transition, job.job, EndCause.driverLost, 'its pool reports that it no longer exists')
 }
 
 /** Sends StatusAsk, and retries until there is a response. */

@@ -5,7 +5,7 @@ import type { Heartbeat, JobId, LeaseRenew, PeerId, RenewAsk, Signed, Started } 
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { outcomeFields, release } from '../attempt.ts'
 import { releaseIfLost } from './recovery.ts'
-import { headwayOf } from '../headway.ts'
+import { headwayOf, isFurther, noteCheckpoint } from '../headway.ts'
 import { type Gang, type GangMember, gangOf, type Headway, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { replaceIfStored } from './replace.ts'
@@ -112,6 +112,7 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
     ...(beat.hearsLead === true && from !== gang?.driver ? { leadSeenMonoMs: monoMs } : {})
   })
   noteLeaving(transition, job, message)
+  noteCheckpoint(transition, job, beat.checkpointAttempt)
   if (gang === undefined || releaseIfLost(transition, job, gang, from)) return
   if (gang.replacing !== undefined) return replaceIfStored(transition, job, gang)
   if (headwayOf(transition, job).stored > storedBefore) seekFasterProvider(transition, job, gang)
@@ -249,8 +250,7 @@ function signRenewals(
 function newHeadway(transition: Transition, job: Job, gang: Gang): { headway?: Headway } {
   if (job.spec.needs.minNodes < 1 || gang.attempt !== job.attempt) return {}
   const headway = headwayOf(transition, job)
-  const { stored = 0, step = 0 } = gang.headway ?? {}
-  return headway.stored > stored || headway.step > step ? { headway } : {}
+  return isFurther(headway, gang.headway) ? { headway } : {}
 }
 
 function sendRenewal(

@@ -1,6 +1,6 @@
 /** Tracks an unreachable lead (`driver` in fields), and decides how long its job waits for it (README, section 9). */
 import { FINISH_MS, LOST_MS } from '../../limits.ts'
-import type { Message, Signed } from '../../messages/messages.ts'
+import type { Message, PeerId, Signed } from '../../messages/messages.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { hasAdvance, isPaid } from '../payment/accounts.ts'
@@ -27,6 +27,13 @@ export function noteIfUnreachable(transition: Transition, job: Job, gang: Gang):
   const sinceAt = Math.round(transition.at.wallMs - silentMs)
   transition.updateLive(job.job, { unreachableSinceAt: sinceAt })
   transition.emit(job, 'job:unreachable', { peer: gang.driver, sinceAt })
+}
+
+/** The pool of an unreachable lead for which the job waits. */
+export function poolOfSilentLead(transition: Transition, job: Job): PeerId | undefined {
+  const gang = gangOf(job)
+  if (gang?.maxSilenceMs === undefined || transition.live(job.job).unreachableSinceAt === undefined) return undefined
+  return job.plan.find(({ peer }) => peer === gang.driver)?.pool
 }
 
 /** Any message from the lead about the job shows that it is back. */
@@ -57,7 +64,7 @@ export function awaitsDownload(transition: Transition, job: Job, gang: Gang): bo
 export function awaitsLead(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
   const toleratedMs = gang === undefined ? 0 : toleratedSilenceMs(job, gang)
-  if (gang === undefined || toleratedMs === 0) return false
+  if (gang === undefined || toleratedMs === 0 || transition.live(job.job).leadGoneAttempt === job.attempt) return false
   noteIfUnreachable(transition, job, gang)
   const { monoMs } = transition.at
   const { unreachableSinceAt, leadBackMonoMs = -Infinity, enteredMonoMs } = transition.live(job.job)

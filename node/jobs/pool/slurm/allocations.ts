@@ -22,6 +22,7 @@ export interface Allocation {
   phase: ClusterSlot['phase'] | 'ended'
   /** Whether the Slurm job is running or queued. */
   isActive: boolean
+  isSuspended?: true
   /** Its pool slot, if a pool submitted it. */
   slot?: number
   host?: string
@@ -140,9 +141,14 @@ export class Allocations {
   }
 }
 
-function activePhase(state: string, partitions: string, reason: string): Pick<Allocation, 'phase' | 'reason'> {
+function activePhase(
+  state: string,
+  partitions: string,
+  reason: string
+): Pick<Allocation, 'phase' | 'reason' | 'isSuspended'> {
   if (/^(?:RUNNING|SIGNALING|RESIZING)$/.test(state)) return { phase: 'running' }
   if (/^(?:COMPLETING|STAGE_OUT)$/.test(state)) return { phase: 'stopping' }
+  if (/^(?:SUSPENDED|STOPPED)$/.test(state)) return { phase: 'pending', reason: state, isSuspended: true }
   if (state !== 'PENDING') return { phase: 'pending', reason: state }
   if (reason === 'None') return { phase: 'pending' }
   // With several partitions, the reason applies to only one of them, so the job may still start.

@@ -47,9 +47,14 @@ export function createSlurmBackend({ folder, flags, script }: SlurmOptions): Poo
     async list(signal) {
       const listed = await listing(signal)
       const slots = new Map<number, ClusterSlot>()
-      for (const { id, slot, isActive, phase, reason } of listed) {
+      for (const { id, slot, isActive, phase, reason, isSuspended } of listed) {
         if (slot === undefined || !isActive || phase === 'ended' || slots.has(slot)) continue
-        slots.set(slot, { slot, phase, ...(reason === undefined ? {} : { reason }) })
+        slots.set(slot, {
+          slot,
+          phase,
+          ...(reason === undefined ? {} : { reason }),
+          ...(isSuspended && { isSuspended })
+        })
         if (phase !== 'stopping') watched.set(slot, id)
       }
       for (const [slot, id] of watched) {

@@ -29,6 +29,8 @@ export interface LeaseSavingOptions
   resultFolders: () => ResultFolders | undefined
   /** Called on the lead before the program starts, with a description of what was restored. */
   onRestored: (text: string) => void
+  /** Called with the latest attempt that has saved a newer checkpoint. */
+  onCheckpoint: (attempt: number) => void
   /** Called with a message about files that could not be saved or restored. */
   onProblem: (text: string) => Promise<void>
 }
@@ -180,13 +182,15 @@ export class LeaseSaving {
    * pipe.
    */
   #onLine(line: string): void {
-    const { restored, saved, copies, problem, flushed, signaled } = tryParseJsonObject(line) ?? {}
+    const { restored, saved, copies, problem, flushed, signaled, checkpointAttempt } = tryParseJsonObject(line) ?? {}
     if (typeof restored === 'string') {
       this.#restored.resolve(restored)
       this.#options.emit('saving:restored', { what: restored })
     }
     if (restored === null) this.#restored.resolve(undefined)
     if (typeof saved === 'number') this.#options.emit('saving:saved', { files: saved, copies })
+    if (typeof checkpointAttempt === 'number' && checkpointAttempt >= 1)
+      this.#options.onCheckpoint(Math.min(Math.floor(checkpointAttempt), this.#options.attempt))
     if (signaled === true) this.#isSignaled = true
     if (flushed === true) this.#flushed.resolve()
     if (typeof problem === 'string') void this.#report(problem)
