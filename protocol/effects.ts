@@ -96,6 +96,8 @@ export type Effect =
   | { type: 'closeTunnel'; lease: LeaseKey; epoch: number; peer: PeerId }
   /** Starts Ray on this member, with the attempt's token. */
   | { type: 'startWork'; lease: LeaseKey; epoch: number; role: 'head' | 'worker'; token: Uint8Array }
+  /** At a worker that was added to a running job: starts its raylet, which `startWork` has left out. */
+  | { type: 'joinCluster'; lease: LeaseKey; epoch: number }
   /**
    * Starts the program exactly once. Without `rank` it runs on the lead. With `rank` (a `perNode` job) each member
    * starts its own process.

@@ -80,6 +80,8 @@ export type Report =
   | { type: 'pool'; input: PoolInput }
   /** A peer's messages are overdue, but it or its host still responds. Repeated every second while that lasts. */
   | { type: 'peerSlow'; peer: PeerId }
+  /** There is evidence that the peer's node has died. An outage of its link is none. */
+  | { type: 'peerGone'; peer: PeerId }
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
   | { type: 'contacts'; contacts: Contacts }
   /**
@@ -162,6 +164,10 @@ export type Report =
   /** The program logged scalars: the new points, and a summary of all so far. */
   | { type: 'scalarsLogged'; lease: LeaseKey; epoch: number; curves: ScalarCurve[]; summary: ScalarCurve[] }
   | { type: 'syncReported'; lease: LeaseKey; epoch: number; reported: SyncEvent }
+  /** At the lead: how many members Ray's pending demand needs in all, or 0 without such demand. */
+  | { type: 'nodesWanted'; lease: LeaseKey; epoch: number; nodes: number }
+  /** At the lead: Ray has drained this idle worker, and its files are here. */
+  | { type: 'memberDrained'; lease: LeaseKey; epoch: number; peer: PeerId; index: number }
   /** The job's environment is being built. `line` describes the current step to the user. */
   | { type: 'preparing'; lease: LeaseKey; epoch: number; line: string }
   /** At the head: the number of changes to the run's storage, across all attempts. Reported at most once a second. */

@@ -35,7 +35,7 @@ type Role = 'requester' | 'provider'
 type Target = Role | 'both' | 'nobody'
 
 /** The messages that a provider sends and that can be refused. Their Refusals go to the provider. */
-const PROVIDER_REQUESTS: readonly string[] = ['bid', 'renewAsk', 'withdraw', 'free']
+const PROVIDER_REQUESTS: readonly string[] = ['heartbeat', 'bid', 'renewAsk', 'withdraw', 'free']
 
 /**
  * Which state machine handles each message type. `either:X` goes to whichever knows the job, and to X if neither does.
@@ -100,6 +100,7 @@ const REQUESTER_REPORTS: ReadonlySet<Report['type']> = new Set([
 const SHARED_REPORTS: ReadonlySet<Report['type']> = new Set([
   'unreachable',
   'peerSlow',
+  'peerGone',
   'paymentPolicy',
   'wallet',
   'channelRead',

@@ -14,10 +14,14 @@ export const Feature = {
   advance: 'advance',
   conda: 'conda',
   dev: 'dev',
+  /** Workers can join and leave a running Ray job. */
+  elasticRay: 'elastic-ray',
   /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
   leadFiles: 'lead-files',
   mpi: 'mpi',
   otherRay: 'other-ray',
+  /** The members of a job wait minutes for each other if all list it. */
+  outages: 'outages',
   packing: 'packing',
   paidGrace: 'paid-grace',
   pixi: 'pixi',

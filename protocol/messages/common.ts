@@ -118,6 +118,8 @@ export type SyncMode = (typeof SYNC_MODES)[number]
 /** What a job needs, for each of its nodes. Offers contain it, and queries for adverts use it as the filter. */
 export interface Requirements {
   nodes: number
+  /** Set if a Ray job may grow from `nodes` to this many members. */
+  maxNodes?: number | undefined
   gpus: GpuRequest | undefined
   cpus: number
   memoryMib: number

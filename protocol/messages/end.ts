@@ -46,6 +46,7 @@ export const ReasonCode = {
   leadSilent: 'lead-silent',
   leadLost: 'lead-lost',
   replaced: 'replaced',
+  idle: 'idle',
   advanceUsedUp: 'advance-used-up',
   maxCost: 'max-cost',
   monthlyLimit: 'monthly-limit',

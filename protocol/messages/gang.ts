@@ -29,6 +29,8 @@ export interface Terms {
    * (`fit/absence.ts`).
    */
   unattended?: boolean
+  /** How long the members wait for a silent one (`fit/outage.ts`). Absent: for seconds. */
+  outageMs?: number
   /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
   /** How long the result of a finished job is kept for its requester. */
@@ -97,6 +99,8 @@ export interface Commit extends AttemptRef {
   relayCommit?: Signed<Commit> | undefined
   /** Set if this Commit changes the members or the lead of a running attempt. Revisions count from 1. */
   amendment?: { revision: number; lost: Loss[] }
+  /** Set if amendments may add Ray workers, up to this many members at a time. */
+  maxNodes?: number
   /** Whether the requester supports the Scalars message. */
   readsScalars?: boolean
   /**

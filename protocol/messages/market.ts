@@ -153,7 +153,7 @@ export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode]
 export interface Refusal extends AttemptRef {
   type: 'refusal'
   /** The type of the refused request. A Bid is refused only for a price above the job's ceiling, which is `asked`. */
-  of: 'jobOffer' | 'bid' | 'award' | 'commit' | 'renewAsk' | 'withdraw' | 'free'
+  of: 'jobOffer' | 'bid' | 'award' | 'commit' | 'renewAsk' | 'withdraw' | 'free' | 'heartbeat'
   code: RefusalCode
   field: string
   /** The requested value of `field`, as display text. */

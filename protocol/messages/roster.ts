@@ -1,11 +1,31 @@
-/** The member list of a fault-tolerant attempt: the original members by rank, then their replacements. */
-import type { Commit, Member, PeerId, Requirements } from './messages.ts'
+/** The member list of an attempt that can change: the original members by rank, then those that were added. */
+import { type Commit, type Member, type PeerId, type Requirements, type Loss, ReasonCode } from './messages.ts'
 
 type RosterEntry = Pick<Member, 'peer' | 'replaces'>
 
 /** Whether the job's training continues when any one member is lost (README, section 9.6). */
 export function survivesLosses({ sync, minNodes }: Pick<Requirements, 'sync' | 'minNodes'>): boolean {
   return sync === 'local' && minNodes > 0
+}
+
+/** Whether Ray workers may be added to the running job, to grow it or to replace lost ones (README, section 9.7). */
+export function addsWorkers(needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'ray'>): boolean {
+  return !needs.perNode && needs.ray !== 'none' && (needs.maxNodes ?? needs.nodes) > (needs.minNodes || needs.nodes)
+}
+
+/** Whether the member left because it was idle. The lead has its files. */
+export function isReturned(loss: Pick<Loss, 'reasonCode'> | undefined): boolean {
+  return loss?.reasonCode === ReasonCode.idle
+}
+
+/** Whether a loss concerns the lease with this epoch, and not an earlier one of the same provider. */
+export function isLossOf(loss: Loss, epoch: number | undefined): boolean {
+  return loss.epoch === undefined || loss.epoch === epoch
+}
+
+/** Adds members. One that joins again takes the place of its earlier entry. */
+export function withMembers<M extends RosterEntry>(members: readonly M[], added: readonly M[]): M[] {
+  return [...new Map([...members, ...added].map((member) => [member.peer, member])).values()]
 }
 
 export function isOriginal({ replaces }: RosterEntry): boolean {
@@ -23,7 +43,7 @@ export function isReplacement(list: { members: readonly RosterEntry[] } | undefi
 
 /** The latest member of each rank, lost or not. */
 export function byRank<M extends RosterEntry>(members: readonly M[]): M[] {
-  return members.filter(isOriginal).map((first, rank) => members.findLast(({ replaces }) => replaces === rank) ?? first)
+  return [...new Map(members.map((member, position) => [member.replaces ?? position, member])).values()]
 }
 
 /**
@@ -36,4 +56,9 @@ export function canSpare(present: readonly RosterEntry[], peer: PeerId, minNodes
 
 export function revisionOf(commit: Commit | undefined): number {
   return commit?.amendment?.revision ?? 0
+}
+
+/** The members of an amendment that are new, or have joined again. */
+export function addedMembers(previous: Commit, next: Commit): Member[] {
+  return next.members.filter(({ index }, position) => index !== previous.members[position]?.index)
 }

@@ -37,6 +37,10 @@ export interface Heartbeat extends LeaseRef {
    * it.
    */
   stopping?: true
+  /** To the requester, with `Terms.outageMs`: the lead's node has died, or this member's process has failed. */
+  givesUp?: true
+  /** From the lead to the requester: how many members Ray's pending demand needs in all. */
+  nodesWanted?: number
 }
 
 /**
@@ -86,10 +90,12 @@ export interface Progress extends LeaseRef, ProgramReport {
 export interface Loss extends Reason {
   peer: PeerId
   cause: EndCause
+  /** With `Commit.maxNodes`: the epoch of the lost lease, because its provider may join again. */
+  epoch?: number
 }
 
 /**
- * With `minNodes`: the lead's list of lost members. `number` is its length and serves as its version. The requester and
+ * With `minNodes`: the lead's list of lost members. `number` counts the losses and is its version. The requester and
  * the members acknowledge it by echoing it. Lost members get it too, and end their leases.
  */
 export interface Members extends AttemptRef {

@@ -4,10 +4,11 @@ import type { DurableRecord, ProviderRecord } from './record.ts'
 import { applyErased } from './redact.ts'
 import type { LeaseRow, ProviderLive, ProviderState, ProviderTable, Copy, Gang } from './state.ts'
 import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
-import { type Blob, EndCause, type LeaseEnd } from '../messages/messages.ts'
+import { type Blob, EndCause, type LeaseEnd, type Loss } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
 import { withAccount, withEarnings } from './channels.ts'
 import { reasonFrom } from '../messages/make.ts'
+import { addedMembers, isLossOf } from '../messages/roster.ts'
 
 /**
  * Applies a record. Durable records change `table`, and `live` holds the volatile state. When a lease is forgotten, its
@@ -77,7 +78,7 @@ function applyRow(row: LeaseRow, record: DurableRecord): LeaseRow | undefined {
     case 'provider/leaseResilient':
       return { ...row, resilient: true }
     case 'provider/leaseAmended':
-      return { ...row, commit: record.commit, resilient: true }
+      return { ...row, commit: record.commit, ...(record.commit.maxNodes === undefined && { resilient: true }) }
     case 'provider/leaseRenewed': {
       const numbers = { ...row.renewals.numbers, [record.by]: record.number }
       const unitMs = Math.max(row.renewals.unitMs, record.unitMs)
@@ -204,13 +205,12 @@ function applyGangRecord(gang: Gang, record: DurableRecord): Gang | undefined {
     }
     case 'provider/gangHeld':
       return gang.held === undefined ? { ...gang, held: { outcome: record.outcome, mono: record.mono } } : gang
-    case 'provider/gangMemberLost': {
-      const loss = { peer: record.peer, cause: record.cause, ...reasonFrom(record) }
-      const lost = gang.lost ?? []
-      return lost.some(({ peer }) => peer === loss.peer) ? gang : { ...gang, lost: [...lost, loss] }
+    case 'provider/gangMemberLost':
+      return withLoss(gang, { peer: record.peer, cause: record.cause, ...reasonFrom(record) })
+    case 'provider/leaseAmended': {
+      const ends = addedMembers(gang.commit, record.commit).reduce((rest, { peer }) => without(rest, peer), gang.ends)
+      return { ...gang, commit: record.commit, ends }
     }
-    case 'provider/leaseAmended':
-      return { ...gang, commit: record.commit }
     case 'provider/gangResigned':
       return undefined
     case 'provider/gangKeeping':
@@ -226,6 +226,13 @@ function applyGangRecord(gang: Gang, record: DurableRecord): Gang | undefined {
     default:
       return gang
   }
+}
+
+function withLoss(gang: Gang, loss: Loss): Gang {
+  const { lost = [], commit } = gang
+  const epoch = commit.maxNodes && commit.members.find(({ peer }) => peer === loss.peer)?.grant.body.epoch
+  if (lost.some((each) => each.peer === loss.peer && isLossOf(each, epoch))) return gang
+  return { ...gang, lost: [...lost, epoch ? { ...loss, epoch } : loss] }
 }
 
 type MemberEnd = Pick<LeaseEnd, 'cause'> & { detail?: string; output?: Blob | undefined }

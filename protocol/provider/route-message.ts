@@ -28,6 +28,8 @@ import { onFreeRefused } from './bidding/reservations.ts'
 import { refusal } from '../messages/make.ts'
 import { onSyncStatus } from './lease/sync.ts'
 import { onAmendment } from './gang/amendment.ts'
+import { noteGone } from './gang/outage.ts'
+import { hasRevision, Revision } from '../revision.ts'
 
 /** Passes a message to its handler. Messages that are not for a provider are ignored. */
 export function onMessage(transition: Transition, message: Signed<Message>, via: 'gossip' | 'direct'): void {
@@ -115,6 +117,7 @@ function routeResultAck(transition: Transition, { from, body }: MessageOf<'resul
  * refuses a Withdraw, it does not know the attempt and has started nothing, so the lease ends.
  */
 function onRefusal(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'refusal'>): void {
+  if (body.of === 'heartbeat') noteGone(transition, row, from)
   if (body.of === 'renewAsk') onAskRefused(transition, row, from)
   if (body.of !== 'withdraw' || row.phase !== LeasePhase.withdrawing || from !== row.commit?.driver) return
   endLease(transition, row, EndCause.notStarted, `the driver’s member refused the Withdraw: ${body.code}`)
@@ -122,8 +125,9 @@ function onRefusal(transition: Transition, row: LeaseRow, { from, body }: Messag
 
 function dropUnknown(transition: Transition, { from, body }: Signed<Message>): void {
   if (!('job' in body)) return
-  if (body.type === 'withdraw') {
-    transition.send(from, refusal('withdraw', body, { code: RefusalCode.unknown, field: 'job' }))
-  }
+  // The sender of a heartbeat would take silence for an outage, and wait.
+  const isAwaited = body.type === 'heartbeat' && body.count > 0 && hasRevision(transition.options, Revision.current)
+  if (body.type === 'withdraw' || isAwaited)
+    transition.send(from, refusal(body.type, body, { code: RefusalCode.unknown, field: 'job' }))
   transition.drop(from, body, 'no such lease here', { attempt: body.attempt })
 }

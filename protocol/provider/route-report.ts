@@ -22,6 +22,9 @@ import type { Transition } from './transition.ts'
 import { onSyncReported } from './lease/sync.ts'
 import { noteChainAccess, onChannelRead } from './lease/deposit.ts'
 import { onGraceOver } from './lease/paid-grace.ts'
+import { rows } from './units.ts'
+import { noteGone } from './gang/outage.ts'
+import { onMemberDrained } from './gang/losses.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(transition: Transition, report: Report): LeaseKey[] {
@@ -41,7 +44,11 @@ export function onReport(transition: Transition, report: Report): LeaseKey[] {
   if (report.type === 'paymentPolicy') transition.updateLive({ isPrivate: report.isPrivate })
   if (report.type === 'pool') onPoolReport(transition, report.input)
   if (report.type === 'peerSlow') noteSlow(transition, report.peer)
-  if (!('lease' in report)) return []
+  if (report.type === 'peerGone') for (const each of rows(transition)) noteGone(transition, each, report.peer)
+  return 'lease' in report ? onLeaseReport(transition, report) : []
+}
+
+function onLeaseReport(transition: Transition, report: LeaseReport): LeaseKey[] {
   const row = transition.row(report.lease)
   if (row === undefined || row.epoch !== report.epoch) {
     transition.emitDropped(report.type, 'stale', { lease: report.lease, epoch: report.epoch })
@@ -83,6 +90,8 @@ const REPORT_HANDLERS: {
     transition.updateMember(lease, { preparing: { line, mono: transition.at.monoMs } }),
   stored: (transition, { lease }, { changes }) => transition.updateMember(lease, { stored: changes }),
   checkpointed: (transition, { lease }, { checkpointAttempt }) => transition.updateMember(lease, { checkpointAttempt }),
+  nodesWanted: (transition, { lease }, { nodes }) => transition.updateMember(lease, { nodesWanted: nodes }),
+  memberDrained: onMemberDrained,
   rankSaid: onRankLogLines,
   graceOver: onGraceOver,
   stopped: onStopped

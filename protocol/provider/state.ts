@@ -244,6 +244,10 @@ export interface MemberState extends InitialMember {
   othersPreparing?: Preparing
   /** When each silent member was last confirmed to be slow rather than dead. */
   slowMono?: Record<PeerId, number>
+  /** When each member's node was last found dead, or without the attempt. */
+  goneMono?: Record<PeerId, number>
+  /** At the lead: how many members Ray's pending demand needs in all. */
+  nodesWanted?: number
   /** The status that each member's training process has reported. Only the lead has entries for other members. */
   syncs?: Record<PeerId, SyncState>
   /** At the lead: when training processes began to exclude a member that has not been declared lost. */

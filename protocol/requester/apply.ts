@@ -4,12 +4,13 @@ import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
 import { type Gang, type Job, applyFallback } from './job.ts'
 import { endKey } from './job.ts'
-import { withLosses } from './losses.ts'
+import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
 import type { Accounted, Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
 import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
 import { asSplit, asUnsplit, isSplit } from './split.ts'
+import { withMembers } from '../messages/roster.ts'
 
 /**
  * The timeout of a deferred job, which is one that waits for other jobs. The timeout is renewed when it fires, because
@@ -294,8 +295,15 @@ function applyAmended(
   { attempt, commit, added }: Extract<RequesterRecord, { type: 'requester/amended' }>
 ): Job {
   const { head, driver, delegates } = commit
+  const cleared = added.reduce((next, { peer }) => withFormerStay(next, attempt, peer), job)
   return {
-    ...withGang(job, attempt, ({ members }) => ({ commit, head, driver, delegates, members: [...members, ...added] })),
+    ...withGang(cleared, attempt, ({ members }) => ({
+      commit,
+      head,
+      driver,
+      delegates,
+      members: withMembers(members, added)
+    })),
     nextIndex: job.nextIndex + added.length
   }
 }

@@ -8,7 +8,7 @@ import type { Digest, JobId, AttemptRef, Outcome, Output, PeerId, Result } from 
 import { EndCause } from '../messages/messages.ts'
 import type { PoolDemand } from '../messages/pool.ts'
 import { withGiveUpReason } from './headway.ts'
-import { type Exclusion, gangOf, type Job, memberOf } from './job.ts'
+import { type Exclusion, gangOf, type Job, memberOf, endKey, hasJoined } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
 import { outcomeOf, reasonFrom } from '../messages/make.ts'
@@ -59,6 +59,7 @@ export function endJob(
   const missing = extras.missing ?? []
   for (const pool of transition.live(id).demanded?.pools ?? []) transition.send(pool, demandOf(transition, job, 0))
   leaveQueues(transition, job)
+  releaseNewcomers(transition, job)
   transition.record({
     type: 'requester/ended',
     job: id,
@@ -202,4 +203,18 @@ function exclude(job: Job, { soft, hard }: Failure): Record<PeerId, Exclusion> {
 function resultDigest(transition: Transition, result: Result): Digest {
   const parts = [result.log.sha256, ...result.outputs.map((output) => `${output.peer} ${output.blob.sha256}`).sort()]
   return toString(transition.context.hash(fromString(parts.join('\n'))), 'hex')
+}
+
+/** Releases the members that were still joining at the end. The lead may never have learned of them. */
+function releaseNewcomers(transition: Transition, job: Job): void {
+  const peers =
+    gangOf(job)
+      ?.members.filter((member) => !hasJoined(member))
+      .map(({ peer }) => peer) ?? []
+  release(
+    transition,
+    job,
+    peers.filter((peer) => !(endKey(job.attempt, peer) in job.ends)),
+    EndCause.released
+  )
 }

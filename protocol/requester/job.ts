@@ -120,7 +120,7 @@ export interface GangMember {
   introduced?: { by: PeerId; unitMs: number }
   /** Its units' speed relative to the reference GPU (`reputation/worth.ts`). Absent in jobs from older versions. */
   speed?: number
-  /** For a replacement: its rank, the time from Started to its Commit, and whether it has joined the training. */
+  /** For an added member: its rank, the time from Started to its Commit, and whether it has joined the program. */
   replaces?: number
   addedMs?: number
   hasJoined?: true
@@ -170,7 +170,9 @@ export interface Gang {
    * Members lost after the start, with the cause and the local wall-clock time. `replaced` marks a live member that was
    * deliberately replaced.
    */
-  lost?: Record<PeerId, Reason & { cause: EndCause; at: number; replaced?: true }>
+  lost?: Record<PeerId, MemberLoss>
+  /** The earlier stays of Ray workers that have joined again. */
+  former?: FormerStay[]
   /** The member to replace at the next checkpoint. */
   replacing?: Replacing | undefined
   /** With `needs.sync`: whether training has started, and the lines for the job's summary. */
@@ -181,6 +183,15 @@ export interface Gang {
   recruits?: PeerId[]
   /** The number of model layers per rank, if the attempt splits a model. */
   layers?: number[]
+}
+
+type MemberLoss = Reason & { cause: EndCause; at: number; replaced?: true }
+
+/** A lease that is over. `unitMs` is its signed usage, and `formerEndKey` finds its end. */
+export interface FormerStay {
+  member: GangMember
+  loss: MemberLoss
+  unitMs: number
 }
 
 /** A pending replacement of the member `peer`. It happens once the run's storage has more than `stored` changes. */
@@ -291,6 +302,21 @@ export interface Job {
   missing: Output[]
   /** The job has ended, and its providers still have the missing files. */
   awaitsFiles?: true | undefined
+}
+
+/** Whether the member has taken part in the program: from the start, or since it was added. */
+export function hasJoined(member: GangMember): boolean {
+  return member.replaces === undefined || member.hasJoined === true
+}
+
+/** Whether the member's output and reports count. Those of a rank's replacement do not. */
+export function isFullMember(gang: Gang | undefined, member: GangMember): boolean {
+  return member.replaces === undefined || gang?.commit?.maxNodes !== undefined
+}
+
+/** The key of a former stay in `Job.ends`. */
+export function formerEndKey(attempt: number, { peer, epoch }: GangMember): string {
+  return `${endKey(attempt, peer)}/${epoch}`
 }
 
 /** The key of a peer's lease in `Job.ends`. */

@@ -2,7 +2,7 @@
  * Tracks lost members and attempts, and which peers may hold the run's storage, where the program saves checkpoints.
  */
 import { type Loss, type Outcome, type PeerId, ReasonCode, type Reason } from '../messages/messages.ts'
-import { type Gang, type Job, memberOf } from './job.ts'
+import { type Gang, type Job, memberOf, endKey, formerEndKey } from './job.ts'
 import { reasonFrom } from '../messages/make.ts'
 import { reasonCodeOf } from '../older-texts.ts'
 
@@ -66,6 +66,24 @@ export function withLosses(
     .filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
     .map(({ peer, cause, ...why }) => [peer, { cause, ...reasonFrom(why), at, ...replaced }] as const)
   return { lost: { ...gang.lost, ...Object.fromEntries(added) } }
+}
+
+/** Sets aside the earlier lease of a member that joins again, so that all that is kept by peer concerns the new one. */
+export function withFormerStay(job: Job, attempt: number, peer: PeerId): Job {
+  const gang = job.gangs[attempt]
+  const member = memberOf(gang, peer)
+  const { [peer]: loss, ...lost } = gang?.lost ?? {}
+  if (gang === undefined || member === undefined || loss === undefined) return job
+  const { [peer]: signedUnitMs = 0, ...unitMs } = gang.unitMs
+  const { [peer]: _digest, ...leased } = gang.leased
+  const { [peer]: _unitMs, ...unitMsBeforeGrace } = gang.unitMsBeforeGrace ?? {}
+  const { [endKey(attempt, peer)]: ended, ...ends } = job.ends
+  const former = [...(gang.former ?? []), { member, loss, unitMs: signedUnitMs }]
+  return {
+    ...job,
+    gangs: { ...job.gangs, [attempt]: { ...gang, lost, unitMs, leased, unitMsBeforeGrace, former } },
+    ends: { ...ends, ...(ended && { [formerEndKey(attempt, member)]: ended }) }
+  }
 }
 
 /**

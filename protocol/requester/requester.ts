@@ -62,6 +62,7 @@ import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './ru
 import { repeatAmendment } from './running/amendment.ts'
 import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
+import { noteGoneLead } from './running/outage.ts'
 
 /** The returned object holds no state. Its timer keys begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {
@@ -213,6 +214,7 @@ function onReport(transition: Transition, report: Report): void {
   if (report.type === 'contacts') return onContacts(transition, report.contacts)
   if (report.type === 'jobRules') return onJobRules(transition, report.job, report.rules)
   if (report.type === 'peerSlow') return noteSlowLead(transition, report.peer)
+  if (report.type === 'peerGone') return noteGoneLead(transition, report.peer)
   const change = stateChangeFrom(report, transition.at)
   if (change !== undefined) return transition.record({ type: 'requester/viewChanged', volatile: true, change })
   if (report.type !== 'unreachable') return undefined

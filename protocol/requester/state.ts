@@ -82,6 +82,14 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   scalars?: { attempt: number; peer: PeerId; number: number; received: number; latest: LatestScalar[] }
   /** Set while the lead is silent: when it was last heard (wall clock). */
   unreachableSinceAt?: number | undefined
+  /** The other members that the lead or this peer cannot reach, and since when (wall clock). */
+  unreachableMembers?: Readonly<Record<PeerId, number>>
+  /** Since when each member has not confirmed that it hears the lead. */
+  unlinkedMonoMs?: Readonly<Record<PeerId, number>>
+  /** When there was last evidence that waiting for a silent lead is useless. */
+  givenUpMonoMs?: number
+  /** How many members Ray's pending demand needs in all, as the lead last reported it. */
+  nodesWanted?: number
   /** When an unreachable lead last became reachable again. */
   leadBackMonoMs?: number
   /** Since when other members have been reachable without hearing the lead. */

@@ -273,6 +273,7 @@ export class Interpreter<S, R extends JournalRecord> {
       case 'joinMesh':
       case 'openTunnel':
       case 'changeMembers':
+      case 'joinCluster':
       case 'closeTunnel':
       case 'startWork':
       case 'startProgram':

@@ -14,6 +14,7 @@ export type WorkEffect = Extract<
       | 'prepareWork'
       | 'joinMesh'
       | 'changeMembers'
+      | 'joinCluster'
       | 'openTunnel'
       | 'closeTunnel'
       | 'startWork'

@@ -1,19 +1,20 @@
 /**
- * The requester changes the members or the lead of a running attempt with a later Commit message (README, section 9.6).
+ * The requester changes the members or the lead of a running attempt with a later Commit message (README, 9.6 and 9.7).
  * In a Commit, `driver` is the lead, `head` runs Ray's head node, and `delegates` may sign renewals for the requester.
  * A gang is the lead's state for an attempt.
  */
-import { type Commit, EndCause, type MessageOf } from '../../messages/messages.ts'
-import { revisionOf, survivesLosses } from '../../messages/roster.ts'
+import { type Commit, EndCause, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { revisionOf, survivesLosses, addedMembers } from '../../messages/roster.ts'
 import { isLive, isRunning } from '../lease-phases.ts'
 import { commitProblem, leaseOf } from '../lease/commit.ts'
 import { endLease } from '../lease/ending.ts'
-import { addTunnels, meshMember } from '../lease/mesh.ts'
+import { addTunnels, meshMember, epochOf } from '../lease/mesh.ts'
 import { sendSyncStatus } from '../lease/sync.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { recordExit, sendExited } from './exits.ts'
-import { isLost, noteLosses, repeatMemberList } from './losses.ts'
+import { isLost, noteLosses, repeatMemberList, closeTunnelTo } from './losses.ts'
+import { without } from '../apply.ts'
 
 export function onAmendment(transition: Transition, row: LeaseRow, message: MessageOf<'commit'>): void {
   const { from, body } = message
@@ -27,6 +28,8 @@ export function onAmendment(transition: Transition, row: LeaseRow, message: Mess
   const commit = { ...previous, members, head, driver, delegates, amendment }
   if (!isValidAmendment(transition, row, previous, commit)) return transition.drop(from, body, 'not a valid amendment')
   transition.record({ type: 'provider/leaseAmended', lease, epoch, commit })
+  for (const { peer } of addedMembers(previous, commit))
+    if (epochOf(previous, peer) !== undefined) forgetMember(transition, lease, peer)
   noteLosses(transition, lease, amendment.lost)
   changeMesh(transition, row, previous, message)
   if (driver === transition.options.self) actAsLead(transition, row, commit)
@@ -35,13 +38,31 @@ export function onAmendment(transition: Transition, row: LeaseRow, message: Mess
 }
 
 function isValidAmendment(transition: Transition, row: LeaseRow, previous: Commit, commit: Commit): boolean {
-  const keepsMembers = previous.members.every(({ peer, index, replaces }, at) => {
+  const hasWorkers = previous.maxNodes !== undefined
+  const keepsMembers = previous.members.every(({ peer, index, replaces, grant }, at) => {
     const member = commit.members[at]
-    return member?.peer === peer && member.index === index && member.replaces === replaces
+    if (member?.peer !== peer) return false
+    const isBack = hasWorkers && member.grant.body.epoch > grant.body.epoch && member.index > index
+    return isBack || (member.index === index && member.replaces === replaces)
   })
   const fitsRole =
     commit.driver === transition.options.self ? isRunning(row.phase) : transition.gang(row.lease) === undefined
-  return survivesLosses(row.needs) && keepsMembers && fitsRole && commitProblem(transition, row, commit) === undefined
+  const mayChange = hasWorkers
+    ? commit.driver === previous.driver && commit.head === previous.head
+    : survivesLosses(row.needs)
+  return mayChange && keepsMembers && fitsRole && commitProblem(transition, row, commit) === undefined
+}
+
+/** Drops what is known about the earlier lease of a member that joins again. */
+function forgetMember(transition: Transition, lease: string, peer: PeerId): void {
+  closeTunnelTo(transition, lease, peer)
+  const { lost, confirmed, listed, syncs = {} } = transition.member(lease)
+  transition.updateMember(lease, {
+    lost: lost.filter((each) => each !== peer),
+    confirmed: confirmed.filter((each) => each !== peer),
+    listed: without(listed, peer),
+    syncs: without(syncs, peer)
+  })
 }
 
 function changeMesh(
@@ -52,14 +73,14 @@ function changeMesh(
 ): void {
   const { members, head, driver, relayCommit } = message.body
   const { heard, joinedMono } = transition.member(lease)
-  const added = members.slice(previous.members.length)
+  const added = addedMembers(previous, message.body)
   // Heartbeats pass only between the lead and the other members, so a new lead restarts all heartbeat timeouts.
   const resetTimes = (driver === previous.driver ? added : members).map(
     ({ peer }) => [peer, transition.at.monoMs] as const
   )
   transition.updateMember(lease, { heard: { ...heard, ...Object.fromEntries(resetTimes) } })
-  if (joinedMono === undefined) return
   const { bytes: commit } = relayCommit ?? message
+  if (joinedMono === undefined) return commit && transition.updateMember(lease, { commitBytes: commit })
   transition.effects.push({
     type: 'changeMembers',
     lease,

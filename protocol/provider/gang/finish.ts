@@ -23,7 +23,7 @@ import { isLive, isRunning, LeasePhase } from '../lease-phases.ts'
 import { distinct, timerKey, type Transition } from '../transition.ts'
 import { lastLinesOf, recordExit, truncateOutput } from './exits.ts'
 import { decideOutcome, failBeforeStart } from './gang.ts'
-import { canContinueWithout, isLost, recordLoss } from './losses.ts'
+import { canContinueWithout, isLost, recordLoss, isJoining, lossOf } from './losses.ts'
 import { inspectOrDecide } from './inspection.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { isAnyMemberPacking } from './preparing.ts'
@@ -31,6 +31,8 @@ import { rankField } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { unbilledUsage } from '../units.ts'
 import { othersContinueWithoutSelf } from '../lease/drop-out.ts'
+import { isReturned } from '../../messages/roster.ts'
+import { outageLimitMs } from './outage.ts'
 
 /** At a member: the attempt is over. If its lease has already ended, LeaseEnd is sent again. */
 export function onFinish(transition: Transition, row: LeaseRow, { from, body }: MessageOf<'finish'>): void {
@@ -78,6 +80,8 @@ export function onMemberLost(
 ): void {
   const reason = reasonFrom(why)
   if (gang.started === undefined) return failBeforeStart(transition, gang, { cause, ...reason, apart }, peer)
+  if (gang.phase === GangPhase.running && isJoining(transition, gang, peer))
+    return recordLoss(transition, gang, peer, EndCause.notStarted, reason)
   if (canContinueWithout(transition, gang, peer, cause)) return recordLoss(transition, gang, peer, cause, reason)
   const specificCauses: EndCause[] = [
     EndCause.runtimeFailed,
@@ -167,7 +171,7 @@ function outputsOf(gang: Gang): Output[] {
     const blob = gang.ends[peer]?.output
     // A lost rank's output is outdated, and could be mistaken for the result.
     const isStale = gang.sync !== undefined && gang.outcome?.cause === EndCause.succeeded && isLost(gang, peer)
-    return blob === undefined || isStale ? [] : [{ peer, name, blob }]
+    return blob === undefined || isStale || isReturned(lossOf(gang, peer)) ? [] : [{ peer, name, blob }]
   })
 }
 
@@ -288,7 +292,16 @@ export function onGangTimer(transition: Transition, gang: Gang): void {
  */
 function giveUpStragglers(transition: Transition, gang: Gang): void {
   if (transition.member(gang.lease).stragglersOver) return closeGang(transition, gang)
-  if (isAnyMemberPacking(transition, gang)) return transition.setTimer(timerKey('gang', gang.lease), LOST_MS)
+  if (isAnyMemberPacking(transition, gang) || awaitsLink(transition, gang))
+    return transition.setTimer(timerKey('gang', gang.lease), LOST_MS)
   transition.updateMember(gang.lease, { stragglersOver: true })
   transition.setTimer(timerKey('gang', gang.lease), gang.commit.terms.retentionMs)
+}
+
+/** Whether the program has succeeded, and the files of a member may still arrive once its link is back. */
+function awaitsLink(transition: Transition, gang: Gang): boolean {
+  const waitedMs = Math.abs(transition.at.wallMs - (gang.outcomeAt ?? 0))
+  const mayReturn = (peer: PeerId): boolean =>
+    isAwaited(transition, gang, peer) && waitedMs < outageLimitMs(transition, gang, peer)
+  return gang.outcome?.cause === EndCause.succeeded && gang.commit.members.some(({ peer }) => mayReturn(peer))
 }

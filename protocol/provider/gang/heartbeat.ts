@@ -14,13 +14,14 @@ import { sendLatest } from './gang.ts'
 import { inspectionField } from './inspection.ts'
 import { leavingField } from '../hours.ts'
 import { shouldKillImmediately } from '../lease/drop-out.ts'
-import { canContinueWithout, isLost, sendMemberList } from './losses.ts'
+import { canContinueWithout, isLost, sendMemberList, isJoining } from './losses.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { notePreparing, preparingField } from './preparing.ts'
 import { isSlow } from './slow.ts'
 import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { sendSyncStatus } from '../lease/sync.ts'
+import { givesUpField, outageLimitMs } from './outage.ts'
 
 const SYNC_EVERY_BEATS = 5
 
@@ -67,7 +68,7 @@ function heartbeatTargets(transition: Transition, row: LeaseRow, toRequester: bo
 /** A `count` of 0 means that this member has not started yet. Only a higher one confirms Started. */
 function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void {
   const { job, attempt, epoch } = row
-  const { beats: count, stored, checkpointAttempt } = transition.member(row.lease)
+  const { beats: count, stored, checkpointAttempt, nodesWanted } = transition.member(row.lease)
   const statusFields = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
   const { settings } = transition.state.live
   const requesterFields =
@@ -77,6 +78,8 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
           ...(checkpointAttempt !== undefined && { checkpointAttempt }),
           ...inspectionField(transition, row),
           ...hearsLeadField(transition, row),
+          ...givesUpField(transition, row),
+          ...(nodesWanted ? { nodesWanted } : {}),
           ...(settings && leavingField(settings, transition.at.wallMs))
         }
   const leadFields = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
@@ -137,10 +140,7 @@ function checkHeartbeatTimeouts(transition: Transition, gang: Gang): void {
     .filter((peer) => peer !== self && ends[peer] === undefined && !isLost(gang, peer))
   const { heard, cutOff } = transition.member(lease)
   const sinceLastMessageMs = (peer: PeerId): number => transition.at.monoMs - (heard[peer] ?? transition.at.monoMs)
-  const limitMs = gang.started === undefined ? LOST_FORMING_MS : LOST_MS
-  const silent = others.filter(
-    (peer) => sinceLastMessageMs(peer) >= (isSlow(transition, lease, peer) ? LOST_ALL_MS : limitMs)
-  )
+  const silent = others.filter((peer) => sinceLastMessageMs(peer) >= silenceLimitMs(transition, gang, peer))
   const allSilent = others.length > 1 && silent.length === others.length
   if (allSilent !== cutOff) transition.updateMember(lease, { cutOff: allSilent })
   if (cutOff && !allSilent) return resetHeartbeatTimeouts(transition, lease)
@@ -163,6 +163,11 @@ function checkHeartbeatTimeouts(transition: Transition, gang: Gang): void {
       reasonCode: ReasonCode.silent
     })
   }
+}
+
+function silenceLimitMs(transition: Transition, gang: Gang, peer: PeerId): number {
+  const usualMs = gang.started === undefined || isJoining(transition, gang, peer) ? LOST_FORMING_MS : LOST_MS
+  return Math.max(isSlow(transition, gang.lease, peer) ? LOST_ALL_MS : usualMs, outageLimitMs(transition, gang, peer))
 }
 
 /** Restarts all heartbeat timeouts, because this peer itself was cut off or stalled. */
@@ -189,6 +194,8 @@ export function noteHeard(transition: Transition, row: LeaseRow, from: PeerId, t
   const gang = transition.gang(lease)
   // After the start, a Ready may be a delayed duplicate, so it does not prove liveness. Heartbeats do that instead.
   if (type === 'ready' && gang?.started !== undefined) return
+  // A node that is back without the attempt refuses its messages.
+  if (type === 'refusal' && commit?.terms.outageMs !== undefined) return
   const { heard, confirmed, answered } = transition.member(lease)
   transition.updateMember(lease, { heard: { ...heard, [from]: transition.at.monoMs } })
   if (from !== requester || gang === undefined) return
@@ -215,6 +222,10 @@ export function onHeartbeat(transition: Transition, row: LeaseRow, { from, body 
     return transition.drop(from, body, 'another epoch')
   if (epoch === undefined && from !== row.requester) return transition.drop(from, body, 'not of this attempt')
   if (from !== transition.options.self && epoch !== undefined) notePreparing(transition, row, body)
+  // After an outage, the lead may still be waiting for a lease that ended long ago.
+  const hasMissedEnd =
+    from === row.commit?.driver && row.commit.terms.outageMs !== undefined && !row.acked.includes(from)
+  if (hasMissedEnd && gang === undefined && row.end !== undefined) transition.send(from, row.end)
   if (gang === undefined) return
   const { confirmed } = transition.member(row.lease)
   const confirms = body.count > 0 && gang.started !== undefined && !confirmed.includes(from)

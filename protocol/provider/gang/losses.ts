@@ -5,7 +5,7 @@
  * lead's state for the attempt.
  */
 import { BACKOFF_END_CAP_MS, MAX_LOSS_CHARS } from '../../limits.ts'
-import { EndCause, type Loss, type MessageOf, type PeerId, type Reason } from '../../messages/messages.ts'
+import { EndCause, type Loss, type MessageOf, type PeerId, type Reason, ReasonCode } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isLive } from '../lease-phases.ts'
@@ -13,8 +13,10 @@ import { distinct, timerKey, type Transition } from '../transition.ts'
 import { epochOf } from '../lease/mesh.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { signedUsage } from '../units.ts'
-import { canSpare, isReplacement } from '../../messages/roster.ts'
+import { canSpare, isReplacement, isLossOf, isReturned, withMembers } from '../../messages/roster.ts'
 import { presentMembers } from '../lease/drop-out.ts'
+import type { Report } from '../../inputs.ts'
+import { syncOf } from '../lease/sync.ts'
 
 /**
  * Causes that end the whole attempt rather than one member: the end of its term, the requester's decision, or a broken
@@ -36,7 +38,28 @@ export function lossesOf(gang: Gang): readonly Loss[] {
 
 /** Whether the lead counts this member as lost. */
 export function isLost(gang: Gang, peer: PeerId): boolean {
-  return lossesOf(gang).some((loss) => loss.peer === peer)
+  return lossOf(gang, peer) !== undefined
+}
+
+export function lossOf(gang: Gang, peer: PeerId): Loss | undefined {
+  return lossesOf(gang).find((loss) => loss.peer === peer && isLossOf(loss, epochOf(gang.commit, peer)))
+}
+
+/** Whether this is an added Ray worker on which no task can have run yet. */
+export function isJoining(transition: Transition, { lease, commit }: Gang, peer: PeerId): boolean {
+  return commit.maxNodes !== undefined && isReplacement(commit, peer) && !syncOf(transition, lease, peer).started
+}
+
+/** Returns an idle worker that Ray has drained. */
+export function onMemberDrained(
+  transition: Transition,
+  row: LeaseRow,
+  { peer, index }: Report & { type: 'memberDrained' }
+): void {
+  const gang = transition.gang(row.lease)
+  if (gang?.phase !== GangPhase.running || peer === transition.options.self || isLost(gang, peer)) return
+  if (gang.commit.members.some((member) => member.peer === peer && member.index === index))
+    recordLoss(transition, gang, peer, EndCause.released, { detail: 'it was idle', reasonCode: ReasonCode.idle })
 }
 
 /** Members that are neither lost nor ended, including the lead. */
@@ -66,9 +89,12 @@ export function canContinueWithout(transition: Transition, gang: Gang, peer: Pee
       cause === EndCause.released || !ATTEMPT_ENDING_CAUSES.has(cause) || isReplacement(gang.commit, peer)
     return affectsOnlyMember && canSpare(presentMembers(transition, row), peer, minNodes)
   }
-  if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || ATTEMPT_ENDING_CAUSES.has(cause)) return false
+  const endsAttempt = ATTEMPT_ENDING_CAUSES.has(cause) && !isReplacement(gang.commit, peer)
+  if (minNodes < 1 || perNode || gang.phase !== GangPhase.running || endsAttempt) return false
   if (peer === head || peer === transition.options.self) return false
-  return remainingMembers(gang).filter((other) => other !== peer).length >= minNodes
+  return (
+    remainingMembers(gang).filter((other) => other !== peer && !isJoining(transition, gang, other)).length >= minNodes
+  )
 }
 
 /** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
@@ -104,8 +130,9 @@ export function repeatMemberList(transition: Transition, lease: string): void {
 /** Sends the current member list. */
 export function sendMemberList(transition: Transition, gang: Gang, to: PeerId): void {
   const { job, attempt } = gang
-  const lost = [...lossesOf(gang)]
-  transition.send(to, { type: 'members', job, attempt, number: lost.length, lost })
+  // A provider that has left several times is listed once, so that the message stays small.
+  const lost = withMembers([], lossesOf(gang))
+  transition.send(to, { type: 'members', job, attempt, number: lossesOf(gang).length, lost })
 }
 
 /** At the lead, Members is an acknowledgement. At other members, it is a new list from the lead. */
@@ -128,24 +155,27 @@ function applyMemberList(transition: Transition, row: LeaseRow, { from, body }: 
   const { lease, commit } = row
   if (from !== commit?.driver) return transition.drop(from, body, 'not from the lead')
   if (!isLive(row.phase)) return
-  if (body.lost.some(({ peer }) => peer === transition.options.self)) {
+  const ownLoss = body.lost.find((loss) => loss.peer === transition.options.self && isLossOf(loss, row.epoch))
+  if (ownLoss !== undefined) {
+    if (isReturned(ownLoss)) return endLease(transition, row, EndCause.released, ownLoss)
     const used = signedUsage(transition, row)
     return endLease(transition, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
   }
-  transition.send(from, body)
+  // The list may have overtaken the amendment that adds one of its members. The lead must then repeat it.
+  if (body.lost.every(({ peer, epoch = 0 }) => epoch <= (epochOf(commit, peer) ?? 0))) transition.send(from, body)
   noteLosses(transition, lease, body.lost)
 }
 
 /** Records newly lost members, and closes this member's tunnels to them. */
 export function noteLosses(transition: Transition, lease: string, losses: readonly Loss[]): void {
-  const lost = distinct([...transition.member(lease).lost, ...losses.map(({ peer }) => peer)])
+  const current = losses.filter((loss) => isLossOf(loss, epochOf(transition.row(lease)?.commit, loss.peer)))
+  const lost = distinct([...transition.member(lease).lost, ...current.map(({ peer }) => peer)])
   if (lost.length <= transition.member(lease).lost.length) return
   transition.updateMember(lease, { lost })
   for (const peer of lost) closeTunnelTo(transition, lease, peer)
 }
 
-/** Permanently closes this member's tunnel to `peer`. */
-function closeTunnelTo(transition: Transition, lease: string, peer: PeerId): void {
+export function closeTunnelTo(transition: Transition, lease: string, peer: PeerId): void {
   const row = transition.row(lease)
   const { [peer]: tunnel, ...tunnels } = transition.member(lease).tunnels
   if (row === undefined || tunnel === undefined) return

@@ -114,8 +114,7 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
   if (distinct(indices).length !== indices.length || indices.some((index) => !isValidIndex(index))) {
     return mismatch(RefusalCode.badRequest, 'members.index', indices.join(','), '1 to 65279, each once')
   }
-  const ranks = members.filter(isOriginal).length
-  if (members.slice(ranks).some(({ replaces = ranks }) => replaces >= ranks) || isReplacement(body, driver))
+  if (!hasValidRanks(body) || isReplacement(body, driver))
     return mismatch(RefusalCode.badRequest, 'members.replaces', 'another order', 'the lead and all ranks first')
   const forged = members.find((member) => !hasValidGrant(member, row))
   if (forged !== undefined)
@@ -129,6 +128,13 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
     termsProblem(row, terms) ??
     changedSinceAward(row, body, transition.options.self)
   )
+}
+
+/** An added Ray worker's rank is its position. Any other added member follows the originals, and replaces one. */
+function hasValidRanks({ members, maxNodes }: Commit): boolean {
+  if (maxNodes !== undefined) return members.every(({ replaces }, position) => (replaces ?? position) === position)
+  const ranks = members.filter(isOriginal).length
+  return members.slice(ranks).every(({ replaces = ranks }) => replaces < ranks)
 }
 
 function hasValidGrant({ peer, grant }: Member, row: LeaseRow): boolean {

@@ -42,7 +42,7 @@ export function shouldKillImmediately(
   afterLead: boolean
 ): boolean {
   return (
-    isReplacement(row.commit, transition.options.self) ||
+    (row.commit?.maxNodes === undefined && isReplacement(row.commit, transition.options.self)) ||
     (!afterLead && othersContinueWithoutSelf(transition, row, cause))
   )
 }

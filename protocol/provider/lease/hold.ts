@@ -38,8 +38,8 @@ export function onAward(transition: Transition, message: MessageOf<'award'>): vo
   const request = { requester: from, job: body.job, attempt: body.attempt, ...roundOf(body) }
   const row = transition.row(leaseKey(body.job, body.attempt))
   const { round = 0 } = body
-  // A spare provider, whose hold for this attempt was not used, can later be awarded as a replacement member in it.
-  const isNewRound = row?.requester === from && row.phase === LeasePhase.over && round > (row.round ?? 0)
+  const isNewRound =
+    row?.requester === from && mayJoinLater(row) && !transition.gang(row.lease) && round > (row.round ?? 0)
   const existing = isNewRound ? undefined : row
   if (existing !== undefined && existing.requester === from)
     return transition.send(from, existing.refusal ?? existing.grant)
@@ -50,6 +50,12 @@ export function onAward(transition: Transition, message: MessageOf<'award'>): vo
   const reason = existing === undefined ? awardProblem(transition, message) : JOB_ID_CONFLICT
   if (reason !== undefined) return refuse(transition, request, reason)
   grantOrRefuse(transition, message, request)
+}
+
+/** A spare, whose hold was not used, can still join the attempt. So can a Ray worker whose lease is settled. */
+function mayJoinLater({ phase, commit, acked, requester }: LeaseRow): boolean {
+  const hasLeft = phase === LeasePhase.ended && commit?.maxNodes !== undefined && acked.includes(requester)
+  return phase === LeasePhase.over || hasLeft
 }
 
 function roundOf({ round }: Pick<Award, 'round'>): Pick<Award, 'round'> {

@@ -100,7 +100,7 @@ export function onStarted(transition: Transition, row: LeaseRow, { from, body }:
   if (commit.perNode) {
     startRank(transition, row, commit)
     transition.emit('program:started', row, { members: commit.members.length, ...rankField(transition, commit) })
-  }
+  } else if (isJoining) transition.effects.push({ type: 'joinCluster', lease, epoch })
   startRunningTimers(transition, row)
   const running = transition.row(lease)
   if (running !== undefined) confirmStarted(transition, running)

@@ -1,6 +1,7 @@
 /**
  * With `needs.sync`, a job's training processes synchronize through Swarm and report their status. This module forwards
- * it to the requester and the lead (`commit.driver`). See README, section 9.6.
+ * it to the requester and the lead (`commit.driver`). See README, section 9.6. An added Ray worker reports
+ * in the same way that it has joined (9.7).
  */
 import type { MessageOf, PeerId } from '../../messages/messages.ts'
 import { mergeSync, NO_SYNC, type SyncEvent, type SyncState } from '../../messages/sync.ts'
@@ -19,8 +20,12 @@ export function noteSync(transition: Transition, lease: string, peer: PeerId, up
   transition.updateMember(lease, { syncs: { ...syncs, [peer]: mergeSync(syncOf(transition, lease, peer), update) } })
 }
 
+function reportsStatus({ needs, commit }: LeaseRow): boolean {
+  return needs.sync !== undefined || commit?.amendment !== undefined
+}
+
 export function onSyncReported(transition: Transition, row: LeaseRow, reported: SyncEvent): void {
-  if (row.needs.sync === undefined || !isRunning(row.phase)) return
+  if (!reportsStatus(row) || !isRunning(row.phase)) return
   if (reported.event === 'started' && survivesLosses(row.needs) && row.resilient !== true)
     transition.record({ type: 'provider/leaseResilient', lease: row.lease, epoch: row.epoch })
   const previous = syncOf(transition, row.lease)
@@ -46,11 +51,9 @@ function updateOf(transition: Transition, { lease, commit }: LeaseRow, reported:
   }
 }
 
-export function sendSyncStatus(
-  transition: Transition,
-  { lease, job, attempt, epoch, needs, commit, requester }: LeaseRow
-): void {
-  if (needs.sync === undefined || commit === undefined) return
+export function sendSyncStatus(transition: Transition, row: LeaseRow): void {
+  const { lease, job, attempt, epoch, commit, requester } = row
+  if (!reportsStatus(row) || commit === undefined) return
   const status = { job, attempt, epoch, sync: syncOf(transition, lease), revision: revisionOf(commit) }
   const lead = commit.driver === transition.options.self ? [] : [commit.driver]
   for (const peer of distinct([requester, ...lead])) transition.send(peer, { type: 'syncStatus', ...status })

@@ -25,8 +25,8 @@ import { speedOfUnits } from '../../reputation/worth.ts'
 import type { Introducing } from '../state.ts'
 import { leaveQueues } from '../queues.ts'
 import type { Transition } from '../transition.ts'
-import { survivesLosses } from '../../messages/roster.ts'
-import { absenceTerms, maxSilenceField } from './absence.ts'
+import { survivesLosses, addsWorkers } from '../../messages/roster.ts'
+import { absenceTerms, maxSilenceField, outageTerms } from './absence.ts'
 import { isSplit } from '../split.ts'
 import { gpuMib } from '../../fit/split.ts'
 import { limitMismatch, paymentMismatch } from '../payment/allowance.ts'
@@ -35,6 +35,7 @@ import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
+import { Feature } from '../../fit/features.ts'
 
 /**
  * Commits to these grants, which are ordered best first. The best provider becomes the Ray head. The second one becomes
@@ -172,8 +173,11 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   }))
   const peers = members.map((member) => member.peer)
   const head = peers[0] ?? ''
-  const { minNodes } = job.spec.needs
-  const driver = minNodes > 0 ? head : (peers[1] ?? head)
+  const bodies = grants.map(({ body }) => body)
+  const { minNodes, nodes, maxNodes = nodes } = job.spec.needs
+  const isElastic =
+    addsWorkers(job.spec.needs) && bodies.every(({ versions }) => versions.features?.includes(Feature.elasticRay))
+  const driver = minNodes > 0 || isElastic ? head : (peers[1] ?? head)
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparationMsOf(rows.get(peer))))
@@ -181,10 +185,6 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     ...transition.context.terms,
     ...absenceTerms(transition, job, peers)
   })
-  const advance = advanceFor(
-    job,
-    grants.map(({ body }) => body)
-  )
   const paysGrace = Boolean(terms.graceMs) && members.some(({ grant }) => sellsGrace(grant.body))
   return {
     type: 'commit',
@@ -195,7 +195,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     head,
     driver,
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
-    terms: { ...terms, ...(paysGrace && { paysGrace }), ...advance },
+    terms: { ...terms, ...(paysGrace && { paysGrace }), ...advanceFor(job, bodies), ...outageTerms(job, bodies) },
     command: job.spec.command,
     readsScalars: true,
     archive: job.spec.archive,
@@ -204,6 +204,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     perNode: job.spec.needs.perNode,
     egress: job.spec.needs.egress,
     minNodes,
+    ...(isElastic && { maxNodes }),
     data: job.spec.data ?? [],
     storage: storageOf(job, transition.context.self),
     ...(split && isSplit(job) && { split: { layers, data: split.data, firstHasData: split.firstHasData } }),
@@ -301,6 +302,6 @@ export function gangFrom(
     elapsedMs: 0,
     unitMs,
     ...(commit.split && { layers: commit.split.layers }),
-    ...(survivesLosses(needs) && { commit })
+    ...((survivesLosses(needs) || commit.maxNodes !== undefined) && { commit })
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Changes the members and the lead (`driver` in fields) of a fault-tolerant training run (README, section 9.6). The
+ * Changes the members or the lead (`driver` in fields) of a running attempt (README, sections 9.6 and 9.7). The
  * requester does so with an amendment: a new revision of the Commit, the message that lists an attempt's members.
  */
 import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { type Commit, EndCause, type Loss, type Member, type PeerId, ReasonCode } from '../../messages/messages.ts'
-import { canSpare, isOriginal, revisionOf } from '../../messages/roster.ts'
+import { canSpare, isOriginal, revisionOf, withMembers } from '../../messages/roster.ts'
 import { nameOf, release } from '../attempt.ts'
-import { endKey, type Gang, type GangMember, gangOf, type Job } from '../job.ts'
+import { endKey, type Gang, type GangMember, gangOf, type Job, hasJoined } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { elapsedMs } from '../phases.ts'
 import { redactForRelays, gangFrom } from '../placing/commit.ts'
@@ -17,12 +17,13 @@ import { reasonFrom } from '../../messages/make.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
-/** Returns the gang (the attempt's members) if its training is running and can be amended. */
+/** Returns the gang (the attempt's members) if its training or Ray cluster is running and can be amended. */
 export function amendable(transition: Transition, job: Job): Amendable | undefined {
   const gang = gangOf(job)
   const isRunning =
     job.state === JobState.running && !job.stopAsked && transition.live(job.job).inspection === undefined
-  if (!isRunning || gang?.commit === undefined || gang.sync?.started !== true || hasSeenEnd(job, gang)) return undefined
+  if (!isRunning || gang?.commit === undefined || hasSeenEnd(job, gang)) return undefined
+  if (gang.commit.maxNodes === undefined && gang.sync?.started !== true) return undefined
   return { ...gang, commit: gang.commit }
 }
 
@@ -42,7 +43,7 @@ function recentlyHeardMembers(transition: Transition, job: Job, gang: Gang): Gan
 export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
   const gang = gangOf(job)
   if (gang?.commit === undefined || gang.sync?.started !== true || gang.members[0]?.peer === peer) return false
-  const trainingMembers = presentMembers(job, gang).filter((member) => isOriginal(member) || member.hasJoined)
+  const trainingMembers = presentMembers(job, gang).filter(hasJoined)
   return canSpare(trainingMembers, peer, job.spec.needs.minNodes)
 }
 
@@ -52,7 +53,8 @@ export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
  */
 export function failOver(transition: Transition, job: Job, silenceDetail: string | undefined): boolean {
   const gang = amendable(transition, job)
-  if (gang === undefined) return false
+  // A Ray cluster does not outlive its head.
+  if (gang === undefined || gang.commit.maxNodes !== undefined) return false
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
@@ -92,7 +94,7 @@ export function amend(
     transition.at.wallMs - (gang.startedAt ?? Infinity)
   )
   const members = gangFrom(transition, commit, job.spec.needs, undefined)
-    .members.slice(gang.members.length)
+    .members.filter(({ peer }) => peer === added?.peer)
     .map((member) => ({ ...member, replaces: added?.replaces ?? 0, addedMs }))
   transition.record({ type: 'requester/amended', job: job.job, attempt: job.attempt, commit, added: members })
   if (added !== undefined) openChannels(transition, [added])
@@ -106,10 +108,12 @@ function nextCommit(transition: Transition, job: Job, gang: Amendable, added: Me
   const nextLead = recentlyHeardMembers(transition, job, gang).find(isOriginal) ?? originals[0]
   const driver = gang.lost?.[gang.driver] === undefined || nextLead === undefined ? gang.driver : nextLead.peer
   // No reason codes: members of all versions must agree on a Commit.
-  const lost = Object.entries(gang.lost ?? {}).map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
+  const lost = Object.entries(gang.lost ?? {})
+    .filter(([peer]) => added.every((member) => member.peer !== peer))
+    .map(([peer, { cause, detail }]) => ({ peer, cause, detail }))
   const commit: Commit = {
     ...gang.commit,
-    members: [...gang.commit.members, ...added],
+    members: withMembers(gang.commit.members, added),
     head: driver,
     driver,
     delegates: [...new Set([driver, ...originals.map(({ peer }) => peer)])],

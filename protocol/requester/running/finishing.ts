@@ -21,7 +21,7 @@ import { endJob, failAttempt, outcomeFields, participants, release, retryAttempt
 import type { Judged } from '../records.ts'
 import { restartWhenEnded, loseAttempt } from './recovery.ts'
 import { judgeLoss } from '../headway.ts'
-import { endKey, type Gang, gangOf, type Job } from '../job.ts'
+import { endKey, type Gang, gangOf, type Job, isFullMember } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
 import { endsAttemptOnly, isFinalFault, isHardFailure, neverStarted, withUnpaidReason } from '../outcome.ts'
 import { outcomeOf } from '../../messages/make.ts'
@@ -29,7 +29,7 @@ import { takeLastReport } from './progress.ts'
 import { noteStart } from './receipts.ts'
 import type { Transition } from '../transition.ts'
 import { checkedOutcome, takeResultSync } from './sync.ts'
-import { isOriginal } from '../../messages/roster.ts'
+import { isReturned } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
 import { awaitsDownload, poolOfSilentLead } from './unreachable.ts'
 import { takeScalarSummary } from './scalars.ts'
@@ -304,10 +304,8 @@ function takeResult(transition: Transition, job: Job, result: Result, judged: Ju
 
 /** Keeps one output per member, and only members as holders, so that a Result cannot cause any other download. */
 function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result, 'outputs' | 'holders'> {
-  const members =
-    gangOf(job)
-      ?.members.filter(isOriginal)
-      .map((member) => member.peer) ?? []
+  const gang = gangOf(job)
+  const members = gang?.members.filter((member) => isFullMember(gang, member)).map(({ peer }) => peer) ?? []
   return {
     outputs: members.flatMap((peer) => outputs.find((output) => output.peer === peer) ?? []),
     holders: [...new Set(holders)].filter((peer) => members.includes(peer))
@@ -334,7 +332,7 @@ function trustsCopy(transition: Transition, job: Job, gang: Gang, { cause }: Out
 
 /** Whether all other members ended because the lead was lost. In that case none of them has received a Finish. */
 function allEndedForLeadLoss(job: Job, gang: Gang): boolean {
-  const others = gang.members.filter(({ peer }) => peer !== gang.driver)
+  const others = gang.members.filter(({ peer }) => peer !== gang.driver && !isReturned(gang.lost?.[peer]))
   return others.every(({ peer }) => job.ends[endKey(gang.attempt, peer)]?.end.cause === EndCause.driverLost)
 }
 

@@ -1,11 +1,10 @@
 /** Progress that the program reports. */
 import type { PeerId, ProgramReport, Progress, Result, Signed } from '../../messages/messages.ts'
-import { gangOf, type Job, memberOf } from '../job.ts'
+import { gangOf, type Job, memberOf, isFullMember } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { notePace } from '../pace.ts'
 import { reportSlowMember } from './slow-member.ts'
 import type { Transition } from '../transition.ts'
-import { isOriginal } from '../../messages/roster.ts'
 
 /** States in which the program may run or may just have ended. */
 export const PROGRESS_STATES: ReadonlySet<JobState> = new Set([
@@ -29,7 +28,7 @@ export function onProgress(transition: Transition, message: Signed<Progress>): v
     job === undefined ||
     job.attempt !== body.attempt ||
     member?.epoch !== body.epoch ||
-    !isOriginal(member) ||
+    !isFullMember(gangOf(job), member) ||
     !PROGRESS_STATES.has(job.state)
   )
     return

@@ -16,7 +16,7 @@ import { JobState, nextJobState } from '../job-states.ts'
 import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
 import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
-import { isOriginal } from '../../messages/roster.ts'
+import { isOriginal, isLossOf, isReturned } from '../../messages/roster.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { reasonFrom } from '../../messages/make.ts'
 import { reasonCodeOf } from '../../older-texts.ts'
@@ -72,7 +72,7 @@ export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = 
   const mustWait = awaitsMember(transition, job, gang) || mayHaveEnded(job, gang)
   if (mustWait && !timeIsOver) return
   const excluded = { ...job.excluded }
-  for (const peer of lostPeers(gang)) {
+  for (const peer of lostPeers(gang).filter((each) => !isReturned(gang.lost?.[each]))) {
     const previous = excluded[peer] ?? { failures: 0, hard: false }
     excluded[peer] = { ...previous, failures: previous.failures + 1 }
   }
@@ -141,7 +141,10 @@ export function recordLosses(
   losses: Loss[],
   replaced: { replaced?: true } = {}
 ): void {
-  const lost = losses.filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
+  const lost = losses.filter((loss) => {
+    const member = memberOf(gang, loss.peer)
+    return member !== undefined && gang.lost?.[loss.peer] === undefined && isLossOf(loss, member.epoch)
+  })
   if (lost.length === 0) return
   transition.record({
     type: 'requester/membersLost',
@@ -151,12 +154,12 @@ export function recordLosses(
     at: transition.at.wallMs,
     ...replaced
   })
-  const nodes = gang.members.filter(isOriginal).length
+  const nodes = gang.commit?.maxNodes ?? gang.members.filter(isOriginal).length
   const updatedGang = transition.job(job.job).gangs[gang.attempt] ?? gang
   const left = gang.members.length - lostPeers(updatedGang).length
   for (const { peer, cause, ...why } of lost) {
     const name = memberOf(gang, peer)?.name
-    transition.emit(job, 'job:member-lost', {
+    transition.emit(job, isReturned(why) ? 'job:member-returned' : 'job:member-lost', {
       attempt: gang.attempt,
       peer,
       name,

@@ -1,13 +1,13 @@
-/** Leases replacements for the lost or slow members of a running attempt, one at a time (README, section 9.6). */
+/** Leases more members for a running attempt: replacements of ranks (README, section 9.6), or Ray workers (9.7). */
 import { haveCommonTransport } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
 import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
-import { byRank, isOriginal } from '../../messages/roster.ts'
+import { byRank } from '../../messages/roster.ts'
 import { classify } from '../audience.ts'
-import { type Job, memberOf } from '../job.ts'
+import { type Job, memberOf, hasJoined, type Gang } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
@@ -19,6 +19,8 @@ import { unprovenLast } from '../../payment/trust.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
+import { lacksWorker, mayRejoin } from './workers.ts'
+import { Feature, needsOtherRay } from '../../fit/features.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
@@ -54,8 +56,9 @@ export function recruit(transition: Transition, job: Job): void {
 
 /** Whether a replacement is still joining. One that takes too long is declared lost. */
 function waitForJoin(transition: Transition, job: Job, gang: Amendable): boolean {
-  const joining = presentMembers(job, gang).find((member) => !isOriginal(member) && member.hasJoined !== true)
-  if (joining === undefined) return false
+  const joining = presentMembers(job, gang).find((member) => !hasJoined(member))
+  // Ray workers join side by side, and their lead declares them lost.
+  if (joining === undefined || gang.commit.maxNodes !== undefined) return false
   const { peer, addedMs = 0 } = joining
   if (elapsedMs(transition.state, job.job, transition.at.monoMs) - addedMs > longestStartMs(job.spec))
     amend(transition, job, gang, {
@@ -64,9 +67,9 @@ function waitForJoin(transition: Transition, job: Job, gang: Amendable): boolean
   return true
 }
 
-export function hasGivenUp({ recruits = [], members }: Pick<Amendable, 'recruits' | 'members'>): boolean {
-  const failed = recruits.length - members.filter(({ hasJoined }) => hasJoined).length
-  return failed >= MAX_FAILED_RECRUITS || members.length >= MAX_MEMBERS
+export function hasGivenUp({ recruits = [], members, commit }: Pick<Gang, 'recruits' | 'members' | 'commit'>): boolean {
+  const failed = recruits.length - members.filter((member) => member.hasJoined).length
+  return (commit?.maxNodes === undefined && failed >= MAX_FAILED_RECRUITS) || members.length >= MAX_MEMBERS
 }
 
 /** The rank that a newcomer would take, and the member that would have to leave for it. */
@@ -77,6 +80,10 @@ function vacancy(
   newcomer?: ReceivedBid
 ): { rank: number; loss?: Loss } | undefined {
   const peers = byRank(gang.members).map(({ peer }) => peer)
+  if (gang.commit.maxNodes !== undefined) {
+    const earlierRank = peers.indexOf(newcomer?.peer ?? '')
+    return lacksWorker(transition, job, gang) ? { rank: earlierRank < 0 ? peers.length : earlierRank } : undefined
+  }
   const rank = peers.findIndex((peer) => gang.lost?.[peer] !== undefined)
   if (rank >= 0) return { rank }
   const scheduledPeer = peers.find((peer) => peer === gang.replacing?.peer)
@@ -86,10 +93,15 @@ function vacancy(
   return { rank: peers.indexOf(peer), loss: { peer, cause: EndCause.providerLost, ...REPLACED, detail } }
 }
 
-/** Pins the job to the Python version for which the members' packages were locked. */
-function withPinnedPython(job: Job, { commit }: Amendable): Job {
-  const python = minorVersion(commit.members[0]?.grant.body.versions.python ?? '')
-  return { ...job, spec: { ...job.spec, needs: { ...job.spec.needs, python } } }
+/** The job as a newcomer must run it: with the Python for which the packages were locked, and with the cluster's Ray. */
+function forNewcomer(job: Job, { commit }: Amendable): Job {
+  const { python = '', ray = '' } = commit.members[0]?.grant.body.versions ?? {}
+  const needs = { ...job.spec.needs, python: minorVersion(python) }
+  if (commit.maxNodes !== undefined) {
+    needs.features = [...new Set([...(needs.features ?? []), Feature.elasticRay])]
+    if (!needsOtherRay(needs)) needs.ray ||= ray
+  }
+  return { ...job, spec: { ...job.spec, needs } }
 }
 
 function search(transition: Transition, job: Job, gang: Amendable): void {
@@ -97,7 +109,7 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
   const audience = transition.audience(job)
   sendOffers(transition, job, gang, audience ?? job.plan.map(({ peer }) => peer))
   if (audience !== undefined) return
-  const needs = payingNeeds(transition, withPinnedPython(job, gang))
+  const needs = payingNeeds(transition, forNewcomer(job, gang))
   transition.effects.push({
     type: 'lookup',
     job: job.job,
@@ -112,12 +124,14 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
  * old bid.
  */
 function sendOffers(transition: Transition, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
-  const offer = offerOf(transition, { ...withPinnedPython(job, gang), attempt: job.attempt + 1 })
+  // A busy provider must not queue this offer, and keep units for it.
+  const { waits: _, ...offer } = offerOf(transition, { ...forNewcomer(job, gang), attempt: job.attempt + 1 })
   for (const peer of peers) if (mayJoin(transition, job, gang, peer)) transition.send(peer, offer)
 }
 
 function mayJoin(transition: Transition, job: Job, gang: Amendable, peer: PeerId): boolean {
-  return memberOf(gang, peer) === undefined && !isRuledOut(job, peer) && transition.allows(job, peer)
+  const isOutside = memberOf(gang, peer) === undefined || mayRejoin(job, gang, peer)
+  return isOutside && !isRuledOut(job, peer) && transition.allows(job, peer)
 }
 
 function activeSearch(transition: Transition, id: string, attempt: number) {
@@ -140,7 +154,7 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
   const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
   if (!present.every(({ grant }) => haveCommonTransport(grant.body, bid))) return
-  if (!hasArch || bidFault(withPinnedPython(job, gang).spec.needs, bid) !== undefined) return
+  if (!hasArch || bidFault(forNewcomer(job, gang).spec.needs, bid) !== undefined) return
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
   transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_DIRECT_OFFERS) } })
 }
@@ -148,7 +162,7 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
 function sendAward(transition: Transition, job: Job, gang: Amendable, peer: PeerId): void {
   const row = job.plan.find((each) => each.peer === peer)
   const round = job.gangs[job.attempt]?.recruits?.length ?? 0
-  if (row !== undefined) transition.send(peer, { ...awardOf(transition, withPinnedPython(job, gang), row), round })
+  if (row !== undefined) transition.send(peer, { ...awardOf(transition, forNewcomer(job, gang), row), round })
 }
 
 /**
@@ -161,16 +175,19 @@ export function onRecruitGrant(transition: Transition, grant: MessageOf<'leaseGr
   const bid = found?.search.awarded?.bid
   if (found === undefined || bid?.peer !== peer || body.requester !== transition.context.self) return
   const { job, gang } = found
+  if (body.epoch <= (memberOf(gang, peer)?.epoch ?? 0)) return
   const slot = vacancy(transition, job, gang, bid)
   if (
     slot === undefined ||
     !mayJoin(transition, job, gang, peer) ||
-    grantFault(transition, withPinnedPython(job, gang), body, peer) !== undefined
+    grantFault(transition, forNewcomer(job, gang), body, peer) !== undefined
   )
     return
   const { rank, loss } = slot
   const { name } = bid.bid
-  transition.updateLive(job.job, { search: undefined })
+  // The remaining bids serve for the next Ray worker.
+  const { awarded: _, ...rest } = found.search
+  transition.updateLive(job.job, { search: gang.commit.maxNodes === undefined ? undefined : rest })
   const added = { peer, index: job.nextIndex, name, addrs: body.addrs, grant, replaces: rank }
   amend(transition, job, gang, { loss, replaced: true, added })
   transition.emit(job, 'job:member-added', { peer, name, rank })

@@ -18,6 +18,8 @@ import { accountOf, isActive, isPaid, openLeases } from '../payment/accounts.ts'
 import { payRenewal } from './paying.ts'
 import { isOriginal } from '../../messages/roster.ts'
 import { renewGrace } from './paid-grace.ts'
+import { noteLink } from './outage.ts'
+import { noteDemand } from './workers.ts'
 
 /** States in which the current attempt's leases may be running, so RenewAsks are answered. */
 const WORKING_STATES: readonly JobState[] = [
@@ -114,6 +116,8 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
   noteLeaving(transition, job, message)
   noteCheckpoint(transition, job, beat.checkpointAttempt)
   if (gang === undefined || releaseIfLost(transition, job, gang, from)) return
+  noteLink(transition, job, gang, message)
+  noteDemand(transition, job, gang, message)
   if (gang.replacing !== undefined) return replaceIfStored(transition, job, gang)
   if (headwayOf(transition, job).stored > storedBefore) seekFasterProvider(transition, job, gang)
 }
@@ -284,7 +288,7 @@ function refuseRenewal(transition: Transition, { from, body }: Signed<RenewAsk>)
 
 function hasAllLeases(gang: Gang, started: Started): boolean {
   const leaseByPeer = new Map(started.leases.map((lease) => [lease.from, lease.body]))
-  return gang.members.every(({ peer, epoch }) => {
+  return gang.members.filter(isOriginal).every(({ peer, epoch }) => {
     const lease = leaseByPeer.get(peer)
     return lease?.epoch === epoch && lease.attempt === gang.attempt && lease.job === started.job
   })

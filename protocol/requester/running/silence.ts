@@ -10,6 +10,7 @@ import { JobState } from '../job-states.ts'
 import type { Transition } from '../transition.ts'
 import { failOver } from './amendment.ts'
 import { awaitsLead, toleratedSilenceMs, noteIfUnreachable } from './unreachable.ts'
+import { leadOutageMs, watchLinks } from './outage.ts'
 
 /**
  * The lead is declared lost after 10 s of silence if reachable members do not hear from it either, and otherwise after
@@ -43,7 +44,13 @@ export function watchMembers(transition: Transition, job: Job): void {
     countedMs > (hearsOtherPeers && !isLeadSeen ? LOST_MS : LOST_ALL_MS) ||
     silentMs > (mayBeOffline ? CUT_OFF_MS : LOST_ALL_MS)
   noteIfUnreachable(transition, job, gang)
-  const isLost = isLeadLost(transition, job, gang, { silentMs, isOverdue, isMissed: hearsOtherPeers && !isLeadSeen })
+  watchLinks(transition, job, gang)
+  const isLost = isLeadLost(transition, job, gang, {
+    silentMs,
+    missingMs: Math.min(countedMs, monoMs - leadSeenMonoMs),
+    isOverdue,
+    isMissed: hearsOtherPeers && !isLeadSeen
+  })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
   if (!failOver(transition, job, silence) && silence !== undefined)
     return loseLead(transition, job.job, EndCause.driverLost, silence, true)
@@ -63,6 +70,8 @@ const RETRY_AFTER_MS = 300_000
 
 interface Silence {
   silentMs: number
+  /** How long nobody has heard from the lead while this peer was online. */
+  missingMs: number
   /** The usual timeouts have passed. */
   isOverdue: boolean
   /** Other members are reachable, and none of them hears from the lead. */
@@ -70,16 +79,19 @@ interface Silence {
 }
 
 /** Whether the lead is lost. */
-function isLeadLost(transition: Transition, job: Job, gang: Gang, { silentMs, isOverdue, isMissed }: Silence): boolean {
+function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silence): boolean {
+  const { silentMs, missingMs, isOverdue, isMissed } = silence
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
   if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = transition.at
   const { leadMissedMonoMs = monoMs } = transition.live(job.job)
   transition.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
+  const outageMs = leadOutageMs(transition, job, gang)
   // After an outage, a member's first message may arrive before the heartbeat in which it confirms that the lead is
   // alive.
-  return isOverdue && (silentMs > toleratedSilenceMs(job, gang) || (isMissed && monoMs - leadMissedMonoMs > HEARD_MS))
+  const isMissing = isMissed && monoMs - leadMissedMonoMs > HEARD_MS && missingMs >= outageMs
+  return isOverdue && (isMissing || silentMs > Math.max(toleratedSilenceMs(job, gang), outageMs))
 }
 
 /**

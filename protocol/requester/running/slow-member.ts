@@ -23,6 +23,7 @@ import type { Transition } from '../transition.ts'
 import { canReplaceInPlace } from './amendment.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
+import { survivesLosses } from '../../messages/roster.ts'
 
 /** The limit on replacements per job. If that many do not help, the program itself is the cause. */
 const MAX_REPLACED = 3
@@ -47,7 +48,7 @@ export function reportSlowMember(transition: Transition, job: Job): void {
   transition.updateLive(job.job, { slow: slow.peer })
   const restarts = job.spec.needs.minNodes >= 1 && restartLimit(transition, job) > 0
   const replaces = mayReplace(transition, job, slow.peer)
-  const restartField = gang.commit !== undefined && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
+  const restartField = survivesLosses(job.spec.needs) && !canReplaceInPlace(job, slow.peer) && { onlyByRestart: true }
   transition.emit(job, 'job:held-up', {
     ...slow,
     name: memberOf(gang, slow.peer)?.name ?? '',

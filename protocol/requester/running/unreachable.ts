@@ -10,9 +10,12 @@ import type { Transition } from '../transition.ts'
  * How long the lead may be silent before the job ends. 0 if a paid lease has no advance payment, since it ends without
  * renewals.
  */
-export function toleratedSilenceMs({ stopAsked }: Job, gang: Gang): number {
-  const needsRenewals = gang.members.some((member) => isPaid(member) && !hasAdvance(gang, member))
-  return stopAsked || needsRenewals ? 0 : (gang.maxSilenceMs ?? 0)
+export function toleratedSilenceMs(job: Job, gang: Gang): number {
+  return job.stopAsked || needsRenewals(gang) ? 0 : (gang.maxSilenceMs ?? 0)
+}
+
+export function needsRenewals(gang: Gang): boolean {
+  return gang.members.some((member) => isPaid(member) && !hasAdvance(gang, member) && !gang.lost?.[member.peer])
 }
 
 function leadSilentMs(transition: Transition, { job }: Job, { driver }: Gang): number {

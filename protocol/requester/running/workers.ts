@@ -1,0 +1,31 @@
+/** Decides whether a running Ray job needs another worker, and who may be it (README, section 9.7). */
+import type { PeerId, Heartbeat, Signed } from '../../messages/messages.ts'
+import { endKey, type Gang, hasJoined, type Job, memberOf } from '../job.ts'
+import { isPaid } from '../payment/accounts.ts'
+import type { Transition } from '../transition.ts'
+import { type Amendable, presentMembers } from './amendment.ts'
+
+/** A provider that has failed to join this often in a row is not asked again. */
+const MAX_FAILED_JOINS = 3
+
+export function noteDemand(transition: Transition, job: Job, gang: Gang, { from, body }: Signed<Heartbeat>): void {
+  if (from === gang.driver && job.spec.needs.maxNodes !== undefined)
+    transition.updateLive(job.job, { nodesWanted: body.nodesWanted ?? 0 })
+}
+
+export function lacksWorker(transition: Transition, job: Job, gang: Amendable): boolean {
+  const { nodesWanted = 0, unreachableSinceAt, unreachableMembers = {} } = transition.live(job.job)
+  // A newcomer needs a tunnel to every member.
+  if (unreachableSinceAt !== undefined || Object.keys(unreachableMembers).length > 0) return false
+  const target = Math.min(Math.max(job.spec.needs.nodes, nodesWanted), gang.commit.maxNodes ?? 0)
+  return presentMembers(job, gang).length < target
+}
+
+/** Whether a member that has left may join again. Its earlier lease must be settled first. */
+export function mayRejoin(job: Job, gang: Gang, peer: PeerId): boolean {
+  const member = memberOf(gang, peer)
+  if (gang.commit?.maxNodes === undefined || member === undefined || gang.lost?.[peer] === undefined) return false
+  const isSettled = !isPaid(member) || job.ends[endKey(gang.attempt, peer)]?.pending === false
+  const stays = [...(gang.former ?? []).map((stay) => stay.member).filter((each) => each.peer === peer), member]
+  return isSettled && (stays.length < MAX_FAILED_JOINS || stays.slice(-MAX_FAILED_JOINS).some(hasJoined))
+}
