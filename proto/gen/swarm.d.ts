@@ -959,6 +959,9 @@ export namespace swarm {
         /** Requirements rayOnDemand. */
         rayOnDemand?: (boolean|null);
 
+        /** Requirements maxNodes. */
+        maxNodes?: (number|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -1095,6 +1098,9 @@ export namespace swarm {
 
             /** Requirements rayOnDemand */
             rayOnDemand?: (boolean|null);
+
+            /** Requirements maxNodes */
+            maxNodes?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3264,6 +3270,9 @@ export namespace swarm {
         /** Terms unattended. */
         unattended?: (boolean|null);
 
+        /** Terms outageMs. */
+        outageMs?: (number|null);
+
         /**
          * Encodes the specified Terms message. Does not implicitly {@link swarm.Terms.verify|verify} messages.
          * @param message Terms message or plain object to encode
@@ -3337,6 +3346,9 @@ export namespace swarm {
 
             /** Terms unattended */
             unattended?: (boolean|null);
+
+            /** Terms outageMs */
+            outageMs?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3692,6 +3704,9 @@ export namespace swarm {
         /** Commit split. */
         split?: (swarm.CommitSplit.$Properties|null);
 
+        /** Commit maxNodes. */
+        maxNodes?: (number|null);
+
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
          * @param message Commit message or plain object to encode
@@ -3795,6 +3810,9 @@ export namespace swarm {
 
             /** Commit split */
             split?: (swarm.CommitSplit.$Properties|null);
+
+            /** Commit maxNodes */
+            maxNodes?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4794,6 +4812,12 @@ export namespace swarm {
         /** Heartbeat checkpointAttempt. */
         checkpointAttempt?: (number|null);
 
+        /** Heartbeat givesUp. */
+        givesUp?: (boolean|null);
+
+        /** Heartbeat nodesWanted. */
+        nodesWanted?: (number|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -4864,6 +4888,12 @@ export namespace swarm {
 
             /** Heartbeat checkpointAttempt */
             checkpointAttempt?: (number|null);
+
+            /** Heartbeat givesUp */
+            givesUp?: (boolean|null);
+
+            /** Heartbeat nodesWanted */
+            nodesWanted?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6020,6 +6050,9 @@ export namespace swarm {
         /** Loss reasonCode. */
         reasonCode?: (string|null);
 
+        /** Loss epoch. */
+        epoch?: (number|null);
+
         /**
          * Encodes the specified Loss message. Does not implicitly {@link swarm.Loss.verify|verify} messages.
          * @param message Loss message or plain object to encode
@@ -6069,6 +6102,9 @@ export namespace swarm {
 
             /** Loss reasonCode */
             reasonCode?: (string|null);
+
+            /** Loss epoch */
+            epoch?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1566,6 +1566,7 @@ Requirements.prototype.archiveSketch = null;
 Requirements.prototype.pays = null;
 Requirements.prototype.limitUnit = null;
 Requirements.prototype.rayOnDemand = null;
+Requirements.prototype.maxNodes = null;
 
 let $oneOfFields;
 
@@ -1626,6 +1627,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_rayOnDemand", {
 get: $util.oneOfGetter($oneOfFields = ["rayOnDemand"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_maxNodes", {
+get: $util.oneOfGetter($oneOfFields = ["maxNodes"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1692,6 +1699,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 writer.uint32(208).bool(message.packed);
 if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDemand"))
 writer.uint32(216).bool(message.rayOnDemand);
+if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
+writer.uint32(224).uint32(message.maxNodes);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -2006,6 +2015,13 @@ message.rayOnDemand = reader.bool();
 message._rayOnDemand = "rayOnDemand";
 continue;
 }
+case 28: {
+if (wireType !== 0)
+break;
+message.maxNodes = reader.uint32();
+message._maxNodes = "maxNodes";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2172,6 +2188,8 @@ if (message.packed != null && $Object.hasOwnProperty.call(message, "packed"))
 object.packed = message.packed;
 if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDemand"))
 object.rayOnDemand = message.rayOnDemand;
+if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
+object.maxNodes = message.maxNodes;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -6460,6 +6478,7 @@ Terms.prototype.resultBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Terms.prototype.paysGrace = null;
 Terms.prototype.advanceMs = null;
 Terms.prototype.unattended = null;
+Terms.prototype.outageMs = null;
 
 let $oneOfFields;
 
@@ -6478,6 +6497,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_unattended", {
 get: $util.oneOfGetter($oneOfFields = ["unattended"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Terms.prototype, "_outageMs", {
+get: $util.oneOfGetter($oneOfFields = ["outageMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -6506,6 +6531,8 @@ if (message.holdMs != null && $Object.hasOwnProperty.call(message, "holdMs") && 
 writer.uint32(64).uint64(message.holdMs);
 if (message.resultBytes != null && $Object.hasOwnProperty.call(message, "resultBytes") && (typeof message.resultBytes === "object" ? message.resultBytes.low || message.resultBytes.high : message.resultBytes !== 0))
 writer.uint32(72).uint64(message.resultBytes);
+if (message.outageMs != null && $Object.hasOwnProperty.call(message, "outageMs"))
+writer.uint32(80).uint64(message.outageMs);
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 writer.uint32(1040).bool(message.paysGrace);
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
@@ -6647,6 +6674,13 @@ message.unattended = reader.bool();
 message._unattended = "unattended";
 continue;
 }
+case 10: {
+if (wireType !== 0)
+break;
+message.outageMs = reader.uint64();
+message._outageMs = "outageMs";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -6782,6 +6816,13 @@ else if (typeof message.resultBytes === "number")
 object.resultBytes = options.longs === $String ? $String(message.resultBytes) : message.resultBytes;
 else
 object.resultBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.resultBytes) : options.longs === $Number ? new $util.LongBits(message.resultBytes.low >>> 0, message.resultBytes.high >>> 0).toNumber(true) : message.resultBytes;
+if (message.outageMs != null && $Object.hasOwnProperty.call(message, "outageMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.outageMs = typeof message.outageMs === "number" ? $BigInt(message.outageMs) : $util.Long.fromBits(message.outageMs.low >>> 0, message.outageMs.high >>> 0, true).toBigInt();
+else if (typeof message.outageMs === "number")
+object.outageMs = options.longs === $String ? $String(message.outageMs) : message.outageMs;
+else
+object.outageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.outageMs) : options.longs === $Number ? new $util.LongBits(message.outageMs.low >>> 0, message.outageMs.high >>> 0).toNumber(true) : message.outageMs;
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 object.paysGrace = message.paysGrace;
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
@@ -7295,6 +7336,7 @@ Commit.prototype.relayCommit = null;
 Commit.prototype.amendment = null;
 Commit.prototype.readsScalars = null;
 Commit.prototype.split = null;
+Commit.prototype.maxNodes = null;
 
 let $oneOfFields;
 
@@ -7319,6 +7361,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_split", {
 get: $util.oneOfGetter($oneOfFields = ["split"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_maxNodes", {
+get: $util.oneOfGetter($oneOfFields = ["maxNodes"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -7372,6 +7420,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 $root.swarm.Dataset.encode(message.image, writer.uint32(146).fork(), _depth + 1).ldelim();
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 writer.uint32(154).bytes(message.relayCommit);
+if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
+writer.uint32(160).uint32(message.maxNodes);
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 $root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
@@ -7584,6 +7634,13 @@ message.split = $root.swarm.CommitSplit.decode(reader, reader.size(), $undefined
 message._split = "split";
 continue;
 }
+case 20: {
+if (wireType !== 0)
+break;
+message.maxNodes = reader.uint32();
+message._maxNodes = "maxNodes";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -7684,6 +7741,8 @@ if (message.image != null && $Object.hasOwnProperty.call(message, "image"))
 object.image = $root.swarm.Dataset.toObject(message.image, options, _depth + 1);
 if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCommit"))
 object.relayCommit = options.bytes === $String ? $util.base64.encode(message.relayCommit, 0, message.relayCommit.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.relayCommit) : message.relayCommit;
+if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
+object.maxNodes = message.maxNodes;
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
@@ -9470,6 +9529,8 @@ Heartbeat.prototype.leavingMs = null;
 Heartbeat.prototype.hearsLead = null;
 Heartbeat.prototype.stopping = null;
 Heartbeat.prototype.checkpointAttempt = null;
+Heartbeat.prototype.givesUp = null;
+Heartbeat.prototype.nodesWanted = null;
 
 let $oneOfFields;
 
@@ -9503,6 +9564,18 @@ get: $util.oneOfGetter($oneOfFields = ["checkpointAttempt"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_givesUp", {
+get: $util.oneOfGetter($oneOfFields = ["givesUp"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_nodesWanted", {
+get: $util.oneOfGetter($oneOfFields = ["nodesWanted"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Heartbeat.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -9530,6 +9603,10 @@ if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead
 writer.uint32(72).bool(message.hearsLead);
 if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
 writer.uint32(80).bool(message.stopping);
+if (message.givesUp != null && $Object.hasOwnProperty.call(message, "givesUp"))
+writer.uint32(160).bool(message.givesUp);
+if (message.nodesWanted != null && $Object.hasOwnProperty.call(message, "nodesWanted"))
+writer.uint32(168).uint32(message.nodesWanted);
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 writer.uint32(1360).uint32(message.checkpointAttempt);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -9651,6 +9728,20 @@ message.checkpointAttempt = reader.uint32();
 message._checkpointAttempt = "checkpointAttempt";
 continue;
 }
+case 20: {
+if (wireType !== 0)
+break;
+message.givesUp = reader.bool();
+message._givesUp = "givesUp";
+continue;
+}
+case 21: {
+if (wireType !== 0)
+break;
+message.nodesWanted = reader.uint32();
+message._nodesWanted = "nodesWanted";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9736,6 +9827,10 @@ if (message.hearsLead != null && $Object.hasOwnProperty.call(message, "hearsLead
 object.hearsLead = message.hearsLead;
 if (message.stopping != null && $Object.hasOwnProperty.call(message, "stopping"))
 object.stopping = message.stopping;
+if (message.givesUp != null && $Object.hasOwnProperty.call(message, "givesUp"))
+object.givesUp = message.givesUp;
+if (message.nodesWanted != null && $Object.hasOwnProperty.call(message, "nodesWanted"))
+object.nodesWanted = message.nodesWanted;
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 object.checkpointAttempt = message.checkpointAttempt;
 return object;
@@ -11923,12 +12018,19 @@ Loss.prototype.peer = "";
 Loss.prototype.cause = "";
 Loss.prototype.detail = "";
 Loss.prototype.reasonCode = null;
+Loss.prototype.epoch = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Loss.prototype, "_reasonCode", {
 get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Loss.prototype, "_epoch", {
+get: $util.oneOfGetter($oneOfFields = ["epoch"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -11947,6 +12049,8 @@ if (message.detail != null && $Object.hasOwnProperty.call(message, "detail") && 
 writer.uint32(26).string(message.detail);
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 writer.uint32(34).string(message.reasonCode);
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+writer.uint32(40).uint64(message.epoch);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -12014,6 +12118,13 @@ message.reasonCode = reader.stringVerify();
 message._reasonCode = "reasonCode";
 continue;
 }
+case 5: {
+if (wireType !== 0)
+break;
+message.epoch = reader.uint64();
+message._epoch = "epoch";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -12052,6 +12163,13 @@ if (message.detail != null && $Object.hasOwnProperty.call(message, "detail"))
 object.detail = message.detail;
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 object.reasonCode = message.reasonCode;
+if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
+else if (typeof message.epoch === "number")
+object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+else
+object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
 return object;
 };
 
