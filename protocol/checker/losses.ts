@@ -1,5 +1,5 @@
 /** Checks of attempts that lose members (`minNodes`). */
-import { EndCause } from '../messages/messages.ts'
+import { EndCause, ReasonCode } from '../messages/messages.ts'
 import { leaseOf, type LogLine, type NumberedLine, recordsOf, type Report, type Rule, getOrCreate } from './rule.ts'
 
 /** End causes that come from the program or its requester. They are never followed by another attempt. */
@@ -75,14 +75,18 @@ function checkLoss({ isLead, lost, decided }: Attempt, { line, at }: NumberedLin
   const { node, peer = '' } = line
   const remaining = Number(line['left'] ?? 0)
   const minNodes = Number(line['fewest'] ?? 0)
-  const earlierLossLine = lost.get(peer)
-  lost.set(peer, at)
+  // A Ray worker can join again, under a new epoch.
+  const stay = `${peer} ${Number(line['lostEpoch'] ?? 0)}`
+  const wasUnused =
+    'lostEpoch' in line && (line.cause === EndCause.notStarted || line['reasonCode'] === ReasonCode.idle)
+  const earlierLossLine = lost.get(stay)
+  lost.set(stay, at)
   const lease = leaseOf(line)
   if (!isLead) report('I7', `${node} lost ${peer} of ${lease}, whose start it had not journalled`, at)
   if (earlierLossLine !== undefined) report('I7', `${lease} lost ${peer} twice`, earlierLossLine, at)
   if (peer === node) report('I7', `${node} lost itself in ${lease}`, at)
   if (decided) report('I7', `${lease} lost ${peer} after its outcome`, at)
-  if (minNodes < 1 || remaining < minNodes)
+  if (!wasUnused && (minNodes < 1 || remaining < minNodes))
     report('I7', `${lease} goes on with ${remaining} members, fewer than ${minNodes}`, at)
 }
 

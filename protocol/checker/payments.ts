@@ -6,7 +6,7 @@ import type { LogLine } from './rule.ts'
 
 /** A lease that is paid in a currency, as its LeaseGrant message describes it. */
 export type PaidLease = {
-  /** `job/attempt@provider` */
+  /** `job/attempt@provider#epoch` */
   lease: string
   requester: string
   units: number

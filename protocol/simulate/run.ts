@@ -14,6 +14,7 @@ import { drawScenario, type NodePlan, type Scenario, TERM_MS } from './scenario.
 import { SyncPrograms } from './sync-programs.ts'
 import { gangOf, type Job } from '../requester/job.ts'
 import { Revision } from '../revision.ts'
+import { runRayHead } from './ray-cluster.ts'
 
 /**
  * How long jobs may take after all faults have ended: their term, the loss of a lead (60 s), the collection of outputs
@@ -63,6 +64,8 @@ export interface RunReport {
   outcomes: Record<string, EndCause | undefined>
   /** How many attempts each job had, including those that never started. */
   attempts: Record<string, number>
+  /** How many members' files each job's result lists. */
+  outputs: Record<string, number>
   events: number
   virtualMs: number
   crashes: number
@@ -226,7 +229,14 @@ class Run {
   #scheduleFault(fault: Scenario['faults'][number]): void {
     switch (fault.type) {
       case 'crash':
-        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).crash(fault.downMs))
+        this.#kernel.after(fault.atMs, () => {
+          const witnesses = this.#nodes.filter(({ self }) => fault.isNoticed && this.#network.reaches(self, fault.peer))
+          this.#node(fault.peer).crash(fault.downMs)
+          for (const node of witnesses)
+            this.#kernel.after(1_000, () =>
+              node.input({ type: 'report', report: { type: 'peerGone', peer: fault.peer } })
+            )
+        })
         return undefined
       case 'restore':
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).restore(fault))
@@ -372,6 +382,17 @@ class Run {
     this.#sync.start(this.#node(node), `${job}/${attempt}`)
     const gang = this.#node(node).state.provider.table.gangs[`${job}/${attempt}`]
     if (gang === undefined) return
+    const plan = this.#scenario.jobs.find((each) => each.job === job)
+    if (plan !== undefined && gang.commit.maxNodes !== undefined) {
+      const head = {
+        kernel: this.#kernel,
+        lead: this.#node(node),
+        lease: gang.lease,
+        plan,
+        fail: this.#fail.bind(this)
+      }
+      this.#kernel.after(0, () => runRayHead(head))
+    }
     const peers = gang.commit.members.map(({ peer }) => peer)
     for (const pair of this.#scenario.apart ?? [])
       if (pair.every((peer) => peers.includes(peer)))
@@ -407,6 +428,9 @@ class Run {
       problems: this.#problems,
       outcomes: Object.fromEntries(this.#scenario.jobs.map((plan) => [plan.job, this.#jobOf(plan)?.outcome?.cause])),
       attempts: Object.fromEntries(this.#scenario.jobs.map((plan) => [plan.job, this.#jobOf(plan)?.attempt ?? 0])),
+      outputs: Object.fromEntries(
+        this.#scenario.jobs.map((plan) => [plan.job, this.#jobOf(plan)?.result?.outputs.length ?? 0])
+      ),
       events: this.#kernel.events,
       virtualMs: this.#kernel.now,
       crashes: this.#nodes.reduce((sum, node) => sum + node.crashes, 0),

@@ -73,6 +73,8 @@ export interface JobPlan {
    * @default false
    */
   mayEndEarly?: boolean
+  /** How many members Ray's tasks could keep busy, from each of these times on. */
+  demand?: Array<{ atMs: number; nodes: number }> | undefined
 }
 
 /**
@@ -83,7 +85,8 @@ export type ProgramFault = 'kill' | 'hang' | 'raise' | 'slow' | 'unsaved'
 
 /** A fault. Times are in ms from the beginning of the run. */
 export type FaultPlan =
-  | { type: 'crash'; atMs: number; peer: PeerId; downMs: number }
+  /** With `isNoticed`, only the process dies, so other nodes see its connections close. */
+  | { type: 'crash'; atMs: number; peer: PeerId; downMs: number; isNoticed?: boolean }
   | { type: 'crashAtEffect'; peer: PeerId; effect: number; downMs: number }
   /** A crash followed by a restore from an older backup, with the wall clock shifted by `clockMs`. */
   | { type: 'restore'; atMs: number; peer: PeerId; downMs: number; lostPerMille: number; clockMs: number }

@@ -76,6 +76,8 @@ export class World {
         return this.#start(effect)
       case 'startProgram':
         return this.#program(effect)
+      case 'joinCluster':
+        return this.#joinCluster(effect)
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs':
@@ -141,6 +143,11 @@ export class World {
     if (role === 'head') this.#reportLater(50, 300, { type: 'headListening', lease, epoch })
     this.#reportLater(300, 1_500, { type: 'workReady', lease, epoch })
     if (this.#options.faulty() && this.#chance(30)) this.#failLater(lease, epoch, EndCause.runtimeFailed, 20_000)
+  }
+
+  #joinCluster({ lease, epoch }: Extract<Effect, { type: 'joinCluster' }>): void {
+    if (this.#options.faulty() && this.#chance(50)) return this.#failLater(lease, epoch, EndCause.runtimeFailed)
+    this.#reportLater(300, 1_500, { type: 'syncReported', lease, epoch, reported: { event: 'started' } })
   }
 
   /**

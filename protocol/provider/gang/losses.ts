@@ -106,8 +106,9 @@ export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cau
   const updatedGang = transition.gang(lease) ?? gang
   const left = remainingMembers(updatedGang).length
   const nodes = commit.members.length
+  const lostEpoch = lossOf(updatedGang, peer)?.epoch
   const fewest = commit.minNodes
-  transition.emit('member:lost', gang, { ...loss, left, nodes, fewest })
+  transition.emit('member:lost', gang, { ...loss, left, nodes, fewest, ...(lostEpoch && { lostEpoch }) })
   transition.clearTimers(lease, 'members')
   sendMemberList(transition, updatedGang, peer)
   repeatMemberList(transition, lease)

@@ -257,7 +257,7 @@ export function onLeaseEndAck(transition: Transition, row: LeaseRow, message: Me
   }
   if (signature) recordSpeedNotes(transition, extractSpeedNote(message))
   if (signature) transition.emit('receipt:countersigned', row, { unitMs: signature.body.receipt.body.unitMs })
-  if (body.dispute !== '') transition.emit('receipt:disputed', row, { reason: body.dispute })
+  if (from === row.requester && body.dispute !== '') transition.emit('receipt:disputed', row, { reason: body.dispute })
   if (from === row.requester) transition.setTimer(timerKey('phase', row.lease), ackedRetentionMs(row))
   const waiting = endTargets(transition, row).some((peer) => peer !== from && !row.acked.includes(peer))
   if (!waiting) transition.clearTimers(row.lease, 'leaseEnd')

@@ -8,6 +8,7 @@ import { type Channel, channelKey } from '../../payment/channel.ts'
 import type { PeerRecord, PeerState } from '../../peer.ts'
 import { isValid, type SimChain } from './chain.ts'
 import type { PaidScenario } from './plan.ts'
+import type { LeaseRef } from '../../messages/common.ts'
 
 export function addressOf(name: string): Address {
   const digits = name.replaceAll(/./g, (character) => character.charCodeAt(0).toString(16))
@@ -44,14 +45,14 @@ export class PaymentObserver {
     const events = input.type === 'message' ? this.#eventsForReceived(self, input.message.from, input.message.body) : []
     for (const record of records) {
       if (record.type !== 'provider/leaseStarted' && record.type !== 'provider/gangStarted') continue
-      const granted = this.#grants.get(`${record.lease}@${self}`)
+      const granted = this.#grants.get(`${record.lease}@${self}#${record.epoch}`)
       if (granted) events.push({ event: 'sim:work-began', ...granted.paid })
     }
     for (const effect of effects) {
       if (effect.type === 'send') events.push(...this.#eventsForSent(self, effect.to, effect.body))
       // After a restart, the work has already ended.
       if (effect.type !== 'stopWork' || input.type === 'restarted') continue
-      const granted = this.#grants.get(`${effect.lease}@${self}`)
+      const granted = this.#grants.get(`${effect.lease}@${self}#${effect.epoch}`)
       const graceMs = Math.min(effect.graceMs ?? 0, effect.withinMs ?? Infinity)
       if (granted) events.push({ event: 'sim:work-ended', ...granted.paid, graceMs })
     }
@@ -97,7 +98,8 @@ export class PaymentObserver {
   }
 
   #noteAdvance(provider: PeerId, commit: Commit): void {
-    const { paid, channel } = this.#grants.get(leaseIdOf(commit, provider)) ?? {}
+    const grant = commit.members.find(({ peer }) => peer === provider)?.grant.body
+    const { paid, channel } = (grant && this.#grants.get(leaseIdOf(grant, provider))) ?? {}
     const { advanceMs } = commit.terms
     if (paid && !channel && advanceMs !== undefined && !commit.amendment) paid.advanceMs = advanceMs
   }
@@ -120,6 +122,6 @@ export class PaymentObserver {
   }
 }
 
-function leaseIdOf({ job, attempt }: { job: string; attempt: number }, provider: PeerId): string {
-  return `${job}/${attempt}@${provider}`
+function leaseIdOf({ job, attempt, epoch }: LeaseRef, provider: PeerId): string {
+  return `${job}/${attempt}@${provider}#${epoch}`
 }

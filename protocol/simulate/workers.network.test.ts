@@ -1,0 +1,125 @@
+/** Ray jobs that replace lost workers, grow and shrink. */
+import test from 'ava'
+import { createRng } from '../rng.ts'
+import { FEATURES, outage, PEERS, runLongJob, upgraded } from './_long-jobs.ts'
+import { hash, ONE_SEED, SEEDS, Totals } from './_seeds.ts'
+import { simulatePaid } from './payment/run.ts'
+import { drawPaidScenario } from './payment/scenario.ts'
+import { simulate } from './run.ts'
+import { drawScenario, type JobPlan, pick, type Scenario } from './scenario.ts'
+
+const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
+const CONTINUED = { cause: 'succeeded', starts: 1 }
+/** The demand changes every 100 s. */
+const demandOf = (...counts: number[]) => counts.map((nodes, at) => ({ atMs: at * 100_000, nodes }))
+
+test('a lost worker is replaced without a restart, and the newcomer returns its files', (t) => {
+  const needs = { minNodes: 1 }
+  const { worker, lead } = runLongJob(t, { needs })
+  const faults = outage(worker, PEERS, 20_000, 800_000)
+  const run = runLongJob(t, { needs, faults })
+  t.like(run, { ...CONTINUED, outputs: 2 })
+  t.true(run.timeOf('job:member-joined') < 45)
+  const others = PEERS.filter((peer) => peer !== lead && peer !== worker)
+  for (const older of [[lead], others]) t.like(runLongJob(t, { needs, faults, older }), { ...CONTINUED, outputs: 1 })
+})
+
+test('a lost worker joins again once its link is back', (t) => {
+  const needs = { nodes: 4, minNodes: 1 }
+  const { worker } = runLongJob(t, { needs })
+  const faults = [20_000, 200_000].flatMap((atMs) => outage(worker, PEERS, atMs, 30_000))
+  const run = runLongJob(t, { needs, faults })
+  t.like(run, { ...CONTINUED, outputs: 4 })
+  t.deepEqual(run.peersOf('job:member-joined'), [worker, worker])
+})
+
+test('a range grows only with demand, and only to its maximum', (t) => {
+  for (const [nodes, outputs] of new Map([
+    [0, 1],
+    [2, 2],
+    [9, 3]
+  ]))
+    t.like(runLongJob(t, { needs: RANGE, demand: demandOf(nodes) }), { ...CONTINUED, outputs })
+})
+
+test('a range returns idle workers, and gets the same providers back', (t) => {
+  const run = runLongJob(t, { needs: { ...RANGE, maxNodes: 4 }, demand: demandOf(4, 1, 4, 2) })
+  t.like(run, { ...CONTINUED, outputs: 2 })
+  t.is(run.peersOf('job:member-joined').length, 6)
+  t.is(run.peersOf('job:member-returned').length, 5)
+  t.deepEqual(run.peersOf('job:member-lost'), [])
+})
+
+test('a range grows only within its audience', (t) => {
+  const spec = { only: [{ label: '--only', names: [], peers: ['p1', 'p2'] }] }
+  const run = runLongJob(t, { needs: RANGE, spec, demand: demandOf(3) })
+  t.deepEqual([run.lead, ...run.peersOf('job:member-added')].sort(), ['p1', 'p2'])
+})
+
+test('a range waits for an added worker, ends with its loss, and ignores one that never joined', (t) => {
+  const job = { needs: RANGE, demand: demandOf(2) }
+  const { peersOf, timeOf } = runLongJob(t, job)
+  const cut = (atMs: number, forMs: number) =>
+    runLongJob(t, { ...job, faults: outage(String(peersOf('job:member-added')[0]), PEERS, atMs, forMs) })
+  t.like(cut(30_000, 300_000), { ...CONTINUED, outputs: 2 })
+  t.is(cut(30_000, 800_000).cause, 'provider-lost')
+  t.like(cut(timeOf('job:member-added') * 1000 + 100, 800_000), { ...CONTINUED, outputs: 2 })
+})
+
+/** Makes a random scenario's first job a long one with changing demand, and adds outages. */
+function withGrowth<S extends Scenario>(base: S): S {
+  const rng = createRng(base.seed).fork('growth')
+  const peers = base.nodes.map(({ self }) => self)
+  const grow = (job: JobPlan): JobPlan => {
+    const size = pick(rng, [RANGE, RANGE, { ...RANGE, minNodes: 1 }, { ...RANGE, nodes: 2 }, { nodes: 2, minNodes: 1 }])
+    const needs = { ...job.spec.needs, perNode: false, sync: undefined, minNodes: 0, ...size }
+    const limit = rng.below(4) === 0 && { maxCostMicro: 20_000 + rng.below(60_000) }
+    return {
+      ...job,
+      spec: { ...job.spec, ...limit, needs, waitMs: 600_000, command: [String(60_000 + rng.below(140_000)), '0'] },
+      demand: Array.from({ length: 12 }, (_, at) => ({ atMs: at * 25_000, nodes: rng.below(5) }))
+    }
+  }
+  const outages = Array.from({ length: 1 + rng.below(2) }, () =>
+    outage(pick(rng, peers), peers, rng.below(150_000), 5_000 + rng.below(120_000))
+  )
+  return {
+    ...base,
+    nodes: base.nodes.map((node) => (rng.below(10) === 0 ? node : upgraded(node))),
+    jobs: base.jobs
+      .slice(0, 2)
+      .map((job, at) => (at === 0 ? grow(job) : job))
+      .map((job) => ({ ...job, spec: { ...job.spec, outlastsSilence: true } })),
+    faults: [
+      ...base.faults.map((fault) => (fault.type === 'crash' ? { ...fault, isNoticed: rng.below(2) === 0 } : fault)),
+      ...outages.flat()
+    ],
+    healAtMs: Math.max(base.healAtMs, 200_000)
+  }
+}
+
+const OPTIONS = { hash, faulty: true, keepLog: true }
+const RUNS = {
+  free: (seed: number) =>
+    simulate(seed, {
+      ...OPTIONS,
+      scenario: withGrowth(drawScenario(seed, createRng(seed).fork('scenario'), true, hash))
+    }),
+  paid: (seed: number) => simulatePaid(withGrowth(drawPaidScenario(seed, true, hash)), OPTIONS)
+}
+
+for (const [kind, run] of Object.entries(RUNS))
+  test.serial(`all invariants hold for ${kind} jobs with growth, shrinking and outages`, (t) => {
+    const totals = new Totals()
+    const seen = new Map(['joined', 'returned', 'lost', 'reachable'].map((what) => [`job:member-${what}`, 0]))
+    const problems: string[] = []
+    for (const seed of ONE_SEED === undefined ? Array.from({ length: SEEDS / 10 }, (_, at) => at) : [ONE_SEED]) {
+      const report = run(seed)
+      problems.push(...[...report.problems, ...report.convicted].map((problem) => `SWARM_SEED=${seed}: ${problem}`))
+      totals.add(report)
+      for (const { event } of report.log) if (seen.has(event)) seen.set(event, (seen.get(event) ?? 0) + 1)
+    }
+    t.log(`${String(totals)}; ${[...seen].join(' ')}`)
+    t.deepEqual(problems, [])
+    if (ONE_SEED === undefined) t.false([...seen.values()].includes(0))
+  })
