@@ -153,6 +153,43 @@ it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of
   t.true(largestDifference(whole.metrics, resumed.metrics) < 1e-4)
 })
 
+for (const [kind, hub] of Object.entries({ whole: HUBS.medium, split: HUBS.wide }))
+  it(`${NEEDS} a ${kind} training whose lead is gone returns the adapter of its last backup`, async (t) => {
+    t.timeout(DOWNLOAD_MS)
+    const { requester, providers, testnet } = stage
+    const flags = ['--base-bits', '16', '--epochs', '50', '--batch-size', '1', '--restarts', '0', '--json']
+    const running = finetune(hub, ...flags, '--env', 'CHECKPOINT_SECONDS=6')
+    let hasEnded = false
+    void running.ended.then(() => (hasEnded = true))
+    const jobOf = (): string => /j-\w{16}/.exec(running.stderr)?.[0] ?? ''
+    // Six files, their index and its folder. The next copy has the index that lists them all.
+    const isCopied = (): boolean =>
+      stage
+        .history(requester)
+        .filter(
+          (line) =>
+            line.job === jobOf() &&
+            line.event === 'storage:copied' &&
+            line['room'] === 'saved' &&
+            Number(line['files']) >= 8
+        ).length > 1
+    await until('the backup', async () => hasEnded || isCopied() || undefined, DOWNLOAD_MS)
+    const { members } = await stage.view(requester, jobOf())
+    const lead = providers.find(({ name }) => name === members[0]?.name)!
+    await testnet.kill(lead)
+    // One lead comes back without the job, and the other stays away.
+    if (kind === 'whole') await testnet.start(lead)
+    const { code, stdout, stderr } = await running.ended
+    if (kind === 'split') await testnet.start(lead)
+    t.is(code, 123, stderr)
+    t.regex(stderr, /last backup/)
+    const [loss] = await lab.validate([JSON.parse(stdout).unfinished.adapter])
+    t.true(Number(loss) > 0, 'plain PEFT loads it')
+    const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` }
+    const resumed = await stage.start(requester, ['finetune', '--resume', jobOf(), '--dry-run'], lab.data, env).ended
+    t.is(resumed.code, 0, resumed.stderr)
+  })
+
 it(`${NEEDS} a split has the losses of the unsplit run, also with another partition after a loss`, async (t) => {
   t.timeout(DOWNLOAD_MS)
   const { requester, providers, testnet } = stage

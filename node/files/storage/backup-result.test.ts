@@ -33,6 +33,7 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   }
   await put('index/9/0', JSON.stringify({ files: { 'work/old': other } }))
   await put('index/10/0', JSON.stringify({ files }))
+  await put('index/12/1', JSON.stringify({ lead: false, files: {} }))
   t.like(await unpack(6), { missing: true })
   t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 7 })
   t.deepEqual(readdirSync(out, { recursive: true }), ['anna', 'anna/a', 'anna/a/model'])

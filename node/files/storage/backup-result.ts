@@ -20,7 +20,11 @@ const FilesSchema = z.record(z.string(), z.object({ key: z.string().optional() }
  * The backup's index, written by `_swarm_saving/index.py`. It maps each path to the storage key of its content. Links
  * have no key.
  */
-const IndexSchema = z.object({ files: FilesSchema, experiments: FilesSchema.default({}) })
+const IndexSchema = z.object({
+  lead: z.boolean().default(true),
+  files: FilesSchema,
+  experiments: FilesSchema.default({})
+})
 /**
  * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
  * $SWARM_OUTPUT overrides one with the same path in the working directory.
@@ -29,7 +33,7 @@ const SOURCE_PREFIXES = ['work/', 'output/']
 const ENDED_REASON = 'the job ended before it could restart'
 
 /**
- * Restores the backed-up files of a single-provider job into a new folder in `parent`. Returns undefined if the backup
+ * Restores the backed-up files of a job's lead into a new folder in `parent`. Returns undefined if the backup
  * has no files.
  */
 export async function unpackBackup(
@@ -61,18 +65,24 @@ export async function unpackBackup(
   }
 }
 
-/** The regular files of the latest attempt, keyed by their path in the result. */
-async function listFiles(store: DiskStore, maxBytes: number): Promise<Map<string, StorageEntry>> {
+async function latestLeadIndex(store: DiskStore): Promise<z.infer<typeof IndexSchema> | undefined> {
   const attemptOf = (key: string): number => Number(key.split('/')[1])
-  const [latest = ''] = store
+  const keys = store
     .below('index/')
     .filter((key) => !key.endsWith('/'))
     .toSorted((a, b) => attemptOf(b) - attemptOf(a))
-  const index = store.get(latest)
+  for (const index of keys.flatMap((key) => store.get(key) ?? [])) {
+    if (index.sizeBytes > MAX_INDEX_BYTES) throw new Error('it lists too many files')
+    const parsed = IndexSchema.parse(JSON.parse(await readFile(store.path(index.sha256), 'utf8')))
+    if (parsed.lead) return parsed
+  }
+  return undefined
+}
+
+/** The regular files of the latest attempt, keyed by their path in the result. */
+async function listFiles(store: DiskStore, maxBytes: number): Promise<Map<string, StorageEntry>> {
+  const { files = {}, experiments = {} } = (await latestLeadIndex(store)) ?? {}
   const filesByPath = new Map<string, StorageEntry>()
-  if (index === undefined) return filesByPath
-  if (index.sizeBytes > MAX_INDEX_BYTES) throw new Error('it lists too many files')
-  const { files, experiments } = IndexSchema.parse(JSON.parse(await readFile(store.path(index.sha256), 'utf8')))
   for (const prefix of SOURCE_PREFIXES)
     for (const [savedPath, { key }] of Object.entries(files)) {
       const path = savedPath.slice(prefix.length)

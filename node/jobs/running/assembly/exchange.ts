@@ -1,10 +1,11 @@
 /** Assembles the transfers between nodes: files, logs, results, checkpoints, and connections into running jobs. */
 import { join } from 'node:path'
 import { relationOf } from '../../../../protocol/requester/audience.ts'
-import type { JobId, PeerId } from '../../../../protocol/messages/messages.ts'
+import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
 import { lastStarted } from '../../../../protocol/requester/losses.ts'
+import { isSplit } from '../../../../protocol/requester/split.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
@@ -154,29 +155,45 @@ export function openExchange(
     const job = stateOf().requester.jobs[id]
     return job?.spec.needs.nodes === 1 && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : undefined
   }
+  // The lead of a split writes the whole result.
+  const onlyWriter = (id: string): string | undefined => {
+    const job = stateOf().requester.jobs[id]
+    return job !== undefined && isSplit(job) && job.spec.needs.minNodes > 0 ? gangOf(job)?.driver : onlyProvider(id)
+  }
   const copyOptions = { self, events, onlyProvider }
   const copyEveryMs = COPY_SAVED_EVERY_MS
   stopOnClose(new RequesterCopies({ ...copyOptions, storages }))
   const onEnded = async (id: JobId): Promise<void> => {
     const job = stateOf().requester.jobs[id]
-    if (job === undefined || job.result !== undefined) return
+    if (job === undefined || (job.result !== undefined && job.outcome?.cause !== EndCause.driverLost)) return
     const gang = job.gangs[lastStarted(job)]
     if (gang === undefined) return
     // The job ended without a result, which would have included the log, so copy the log now. The checkpoint backup
     // matters more, so it is restored even if this fails.
-    await collector.copyLog(id, gang.members).catch(() => {})
+    if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
-    const [member, ...others] = gang.members
-    if (job.lostAt === undefined || record === undefined || member === undefined || others.length > 0) return
+    const member = gang.members.find(({ peer }) => peer === gang.driver)
+    const isOnlyWriter = gang.members.length === 1 || job.spec.split !== undefined
+    if (record === undefined || member === undefined || !isOnlyWriter) return
+    if (job.awaitsFiles === true || record.unpacked.some(({ peer, missing }) => peer === member.peer && !missing))
+      return
+    const others = record.unpacked.filter(({ peer }) => peer !== member.peer)
     const restoredOutput = await saved.stores.withStore(
       id,
       async (store) => await unpackBackup(store, member, record.output, maxBytes())
     )
     if (restoredOutput !== undefined)
-      await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [restoredOutput] })
+      await parts.files.save({ ...(parts.files.get(id) ?? record), unpacked: [restoredOutput, ...others] })
   }
   const backups = stopOnClose(
-    new RequesterCopies({ ...copyOptions, storages: saved, room: BACKUP_STORAGE, copyEveryMs, onEnded })
+    new RequesterCopies({
+      ...copyOptions,
+      onlyProvider: onlyWriter,
+      storages: saved,
+      room: BACKUP_STORAGE,
+      copyEveryMs,
+      onEnded
+    })
   )
   return {
     local,

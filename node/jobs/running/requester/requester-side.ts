@@ -312,7 +312,8 @@ export class RequesterSide {
 
   async result(job: JobId, options: Job.ResultOptions = {}): Promise<Job.JobResult> {
     const found = await this.#find(job)
-    if (found.view.phase === 'ended' && found.record?.unpacked.length === 0) {
+    const mayUseBackup = found.record?.unpacked.length === 0 || found.view.outcome?.cause === 'driver-lost'
+    if (found.view.phase === 'ended' && mayUseBackup) {
       // The job's end event triggers the restore of its backup, so wait for both.
       await this.parts.interpreter.written()
       await this.parts.backups.settled(job)

@@ -52,7 +52,6 @@ test('only a program that has run before is said to have no saved files', async 
       resultFolders: () => undefined,
       info: () => ({ isElastic: true, members: ['me'], driver: 'me', storage: { holders } }),
       ray: { startSaver: async () => ({ stdin: new PassThrough(), stdout, exited: new Promise(() => {}) }) },
-      onCheckpoint() {},
       onRestored: (text: string) => texts.push(text)
     } as unknown as LeaseSavingOptions).restore()
     return texts.join()
@@ -87,7 +86,6 @@ function open(lines: object[], info: object = {}, attempt = 2) {
     ray: { startSaver: async () => saver },
     resultFolders: () => undefined,
     onPreparing: () => {},
-    onCheckpoint() {},
     onRestored: (text: string) => seen.log.push(text),
     onProblem: async (text: string) => seen.log.push(text)
   } as unknown as LeaseSavingOptions)

@@ -8,7 +8,8 @@ It writes  $SWARM_OUTPUT/adapter       the adapter, in PEFT's format
            $SWARM_OUTPUT/result.json   the hyperparameters, the numbers of examples, and the loss of each step
            $SWARM_OUTPUT/merged, gguf  if $EXPORT asks for them (`tuning/export.py`)
 It reports its step and loss with `swarm.report`, and resumes from its last checkpoint if a provider is lost.
-If it is stopped, it writes an unfinished adapter and a checkpoint (`tuning/output.py`), which it accepts as the dataset `resume`.
+At each checkpoint and stop, it writes an unfinished adapter and its state (`tuning/output.py`), which it accepts as the
+dataset `resume`.
 
 With $SWARM_SPLIT_LAYERS, such as 37,25,18, each member trains that many layers, and rank 0 reports and writes.
 """
@@ -124,7 +125,7 @@ def train(
             swarm.report(total_steps=steps, epoch=epoch + 1, **progress.metrics[-1], **time_limit.check(step, steps))
         # If the export fails, the last checkpoint lets a job repeat it without training.
         if any(due) if step < steps else is_exported:
-            checkpoints.save(progress)
+            checkpoints.save(progress, stop)
     return progress
 
 

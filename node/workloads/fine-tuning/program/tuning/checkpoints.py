@@ -11,6 +11,7 @@ from __future__ import annotations
 import io
 import os
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -21,6 +22,7 @@ import swarm
 from .adapter import Adapter, whole_config
 from .group import Group, Tensors
 from .output import Output
+from .stop import Stop
 
 CHECKPOINT = "fine-tuning/checkpoint"
 PARTS = "fine-tuning/parts"
@@ -51,14 +53,19 @@ class Checkpoints:
         interval_s = os.environ.get("CHECKPOINT_SECONDS") or max(MIN_INTERVAL_S, self._save_s / MAX_TIME_SHARE)
         return time.monotonic() - self._saved_at > float(interval_s)
 
-    def save(self, progress: Progress) -> None:
-        """All members must call this after the same step."""
+    def save(self, progress: Progress, stop: Stop | None = None) -> None:
+        """All members must call this after the same step. With `stop`, rank 0 also writes the adapter to the output."""
         start = time.monotonic()
         counters, tensors = self._state(progress)
         if self._group.is_split:
             self._save_parts(counters, tensors)
         else:
             _put(CHECKPOINT, {**counters, **tensors})
+        if stop is not None and self._group.is_first:
+            # The requester's backup of the output is the result if no provider takes over.
+            whole = _joined(_latest()) if self._group.is_split else {**counters, **tensors}
+            with stop.postponed(), suppress(Exception):  # Training goes on without it, for example on a full disk.
+                Output().write_unfinished(whole, is_quiet=True)
         self._saved_at = time.monotonic()
         self._save_s = self._saved_at - start
 

@@ -38,7 +38,7 @@ class Output:
     def clear(self) -> None:
         self.publish(self.draft("empty"))
 
-    def write_unfinished(self, checkpoint: dict[str, Any]) -> None:
+    def write_unfinished(self, checkpoint: dict[str, Any], is_quiet: bool = False) -> None:
         """Writes the adapter of a whole checkpoint, and what `swarm finetune --resume` needs. Needs no model."""
         run = checkpoint["run"]
         unfinished = {"step": checkpoint["done"], "total_steps": run["total_steps"]}
@@ -55,7 +55,8 @@ class Output:
         save_file(checkpoint["weights"], draft / "adapter/adapter_model.safetensors", metadata={"format": "pt"})
         torch.save(checkpoint, draft / "resume/checkpoint.pt")
         self.publish(draft)
-        print(f"saved the adapter of step {checkpoint['done']} of {run['total_steps']}", flush=True)
+        if not is_quiet:
+            print(f"saved the adapter of step {checkpoint['done']} of {run['total_steps']}", flush=True)
 
 
 def result_of(run: dict[str, Any], tokens: int, metrics: list[dict[str, Any]]) -> dict[str, Any]:
