@@ -20,6 +20,11 @@ import {
 import { CostField } from './costs/schema.ts'
 import { PRICE_FIELDS } from './prices/schema.ts'
 
+const CachedModelsField = z
+  .array(z.object({ repository: z.string(), commit: z.string(), warning: z.string() }))
+  .optional()
+  .describe("models that came from a provider's cache, because its hub was unreachable")
+
 /**
  * One provider of a job. In `roles`, `head` runs Ray's head node and `driver` is the job's lead. `epoch` is the
  * provider's sequence number for the lease.
@@ -120,6 +125,7 @@ export const JobSchema = z.object({
     .optional()
     .describe("how its environment differs from the project's, such as `python 3.11 instead of 3.12`"),
   unshared: UnsharedField,
+  cachedModels: CachedModelsField,
   restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers, such as `--only mine`'),
   noLongerAllowed: z
     .array(z.string())
@@ -270,6 +276,7 @@ export const ResultSchema = z.object({
   outcome: OutcomeSchema,
   packageChanges: z.array(z.string()).optional().describe("how the installed packages differ from the project's"),
   unshared: UnsharedField,
+  cachedModels: CachedModelsField,
   providers: z.array(ProviderResultSchema),
   dropped: z
     .array(ProviderResultSchema)

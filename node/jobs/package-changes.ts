@@ -53,7 +53,13 @@ export async function packageWarnings(node: JobLogReader, jobs: Iterable<JobId>)
 /** The warnings about how one job differed from a local run. Never rejects. */
 export async function jobWarnings(node: JobLogReader, job: JobId): Promise<string[]> {
   const view = await node.findJob(job).catch(() => undefined)
-  return (await packageWarnings(node, [job])).concat(view?.unshared?.warning ?? [])
+  return (await packageWarnings(node, [job])).concat(view?.unshared?.warning ?? [], await modelWarnings(node, [job]))
+}
+
+/** The warnings about models that came from a cache. Never rejects. */
+export async function modelWarnings(node: JobLogReader, jobs: Iterable<JobId>): Promise<string[]> {
+  const views = await Promise.all([...jobs].map(async (job) => await node.findJob(job).catch(() => undefined)))
+  return views.flatMap((view) => view?.cachedModels ?? []).map(({ warning }) => warning)
 }
 
 /**

@@ -13,7 +13,7 @@ const job = { needs: { ...needs, nodes: 1 }, command: ['cat'] }
 
 /** The commit that a job gets while its hub has `commit`. */
 async function load(dataDir: string, { origin = {} }: JobSubmission, commit: string): Promise<unknown> {
-  const files = { get: () => ({ origin }), pinsFile: () => `${dataDir}/${commit}` }
+  const files = { get: () => ({ origin }), async addCachedModel() {}, pinsFile: () => `${dataDir}/${commit}` }
   const hub = new RequesterHub({ config: { dataDir }, files, models: undefined as never })
   return await hub.answer('j-1', { ask: 'pin', repository: 'a/b', revision: 'main', commit })
 }

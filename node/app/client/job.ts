@@ -5,7 +5,7 @@ import { SwarmError } from '../../../protocol/errors.ts'
 import { refused } from '../../files/buckets/errors.ts'
 import { listFiles } from '../../files/result-files.ts'
 import { outcomeText } from '../job-text/outcome.ts'
-import { missingOutputs, resultNotices, unsharedWarnings } from '../job-text/summary.ts'
+import { missingOutputs, resultNotices, runWarnings } from '../job-text/summary.ts'
 import { responseJson, type ApiClient, responseBytes } from '../http/client.ts'
 import { JobFailedError } from './job-failed.ts'
 import { changeWarnings } from '../job-text/package-changes.ts'
@@ -25,7 +25,7 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
     logs: () => linesOf(streamLog(client, id)),
     async wait() {
       const state = await acrossRestarts(waitForEnd)
-      warn([...changeWarnings(state.packageChanges), ...unsharedWarnings(state)])
+      warn([...changeWarnings(state.packageChanges), ...runWarnings(state)])
       const { outcome } = state
       if (outcome === undefined) throw new SwarmError('Error', 'ERR_INTERNAL', `${id} ended without an outcome`)
       if (outcome.cause !== EndCause.succeeded) throw new JobFailedError(outcomeText(state, outcome), state)

@@ -654,6 +654,14 @@ export interface JobState {
         warning: string
       }
     | undefined
+  /** models that came from a provider's cache, because its hub was unreachable */
+  cachedModels?:
+    | Array<{
+        repository: string
+        commit: string
+        warning: string
+      }>
+    | undefined
   /** the rules that restrict its providers, such as `--only mine` */
   restrictedBy?: Array<string> | undefined
   /** providers that still run it, although a later ban or change of friends excludes them */
@@ -3709,6 +3717,14 @@ export interface Operations {
             /** one line with the flag to add */
             warning: string
           }
+        | undefined
+      /** models that came from a provider's cache, because its hub was unreachable */
+      cachedModels?:
+        | Array<{
+            repository: string
+            commit: string
+            warning: string
+          }>
         | undefined
       providers: Array<{
         peer: string

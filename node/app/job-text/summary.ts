@@ -54,11 +54,19 @@ export function resultNotices(job: string, result: JobResult | undefined): strin
   return [
     ...missingOutputs(result).map((line) => `the result of ${job} is incomplete: ${line}`),
     ...droppedLines(result).map((line) => `${job} lost the provider ${line}`),
-    ...unsharedWarnings(result)
+    ...runWarnings(result)
   ]
 }
 
-export function unsharedWarnings(job: Pick<JobView, 'unshared'> | undefined): string[] {
+export function runWarnings(job: Pick<JobView, 'unshared' | 'cachedModels'> | undefined): string[] {
+  return [...cachedModelWarnings(job), ...unsharedWarnings(job)]
+}
+
+export function cachedModelWarnings(job: Pick<JobView, 'cachedModels'> | undefined): string[] {
+  return job?.cachedModels?.map(({ warning }) => plain(warning)) ?? []
+}
+
+function unsharedWarnings(job: Pick<JobView, 'unshared'> | undefined): string[] {
   return job?.unshared === undefined ? [] : [plain(job.unshared.warning)]
 }
 
@@ -102,7 +110,7 @@ export function printDifferences(err: Sink, { job, logParts, sync }: JobView, re
   if (logParts?.some(({ offset }) => offset > 0) === true)
     warn(err, `the program was restarted, so the output includes every attempt; see \`swarm job show ${job}\``)
   printLeftBehind(err, result)
-  for (const warning of unsharedWarnings(result)) warn(err, warning)
+  for (const warning of runWarnings(result)) warn(err, warning)
 }
 
 /** The directories and the log of a result, one per line. */

@@ -76,7 +76,7 @@ export const STATE: readonly StateRow[] = [
   rows('fine-tuning batches', 'list', ['backup']),
 
   // A backup has a dump of the database, and not its files.
-  rows('store blob-cache upload-cache', 'verify', ['private']),
+  rows('store blob-cache hub-cache upload-cache', 'verify', ['private']),
   rows('blobs storage saved', 'verify', ['private', 'backup']),
   rows('wallet.key identity-\\w+.key last-good', 'verify', ['private', 'backup', 'early']),
   rows('[a-z0-9-]+-\\d+.network', 'verify', ['backup', 'early']),

@@ -7,7 +7,9 @@ import { parsePinned } from '../models/address.ts'
 import type { Repository } from '../models/hub-client.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import type { RequesterHubRequest } from '../transfer/wire.ts'
+import { cachedModelText } from '../../core/text/cached-model.ts'
 import { Semaphore } from '../../core/semaphore.ts'
+import type { HubAnswers } from './answers.ts'
 import { HubFailure, type HubRetryOptions, retrying } from './failure.ts'
 import { GIT_DIGEST, parseSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
 
@@ -30,6 +32,7 @@ export type NamedSet = Pick<ArrivingSet, 'manifest' | 'whenComplete' | 'path'>
 export interface CatalogOptions extends HubRetryOptions {
   /** Opens a repository on the hub that the provider's owner configured, without a token. */
   repository: (name: string) => Repository
+  answers: HubAnswers
   /** Sends a request to the job's requester. Its `ask` field is the request type. */
   askRequester: (request: RequesterHubRequest) => Promise<unknown>
   /** The datasets from the job's `--data`. */
@@ -59,12 +62,18 @@ export class Catalog {
       const found =
         (await this.#listAtRequester(repository, revision)) ?? (await this.publicSnapshot(repository, revision))
       const isPinned = found.commit === revision || (await this.#commitFromData(repository, revision)) !== undefined
-      const commit = isPinned ? found.commit : await this.#pin(repository, revision, found.commit)
+      const commit = isPinned ? found.commit : await this.#pin(repository, revision, found)
       if (commit !== found.commit) {
+        const advice = found.isCached ? '' : `. For the hub's current commit, pass revision="${found.commit}"`
         await this.#options.onNote(
-          `hf:${repository}@${revision} stays at ${commit}, which this job or its workload loaded first. For the hub's current commit, pass revision="${found.commit}"`
+          `hf:${repository}@${revision} stays at ${commit}, which this job or its workload loaded first${advice}`
         )
         return await this.resolve(repository, commit)
+      }
+      if (found.isCached) {
+        await this.#options.onNote(cachedModelText({ repository, commit }))
+        // This is only for the summary: a full commit hash must load without the requester.
+        if (isPinned) await this.#options.askRequester(pinRequest(repository, commit, found)).catch(() => {})
       }
       this.#entries.set(keyOf('job', repository, commit), { snapshot: Promise.resolve(found) })
       return found
@@ -74,7 +83,12 @@ export class Catalog {
   /** The public snapshot from the provider's hub. Only its digests may be used to look up files in the shared cache. */
   async publicSnapshot(repository: string, revision: string): Promise<Snapshot> {
     return await this.#memoize(keyOf('hub', repository, revision), async () => {
-      const found = await retrying(this.#options, async () => await this.#listAtHub(repository, revision))
+      const { answers } = this.#options
+      const list = async (): Promise<Buffer> => Buffer.from(JSON.stringify(await this.#listAtHub(repository, revision)))
+      const { bytes, isCached } = await answers.ask(repository, `list ${revision}`, list)
+      const found = { ...(JSON.parse(bytes.toString()) as Snapshot), isCached }
+      if (isCached) this.#totalChars += bytes.length
+      else await answers.remember(repository, `list ${found.commit}`, bytes)
       this.#entries.set(keyOf('hub', repository, found.commit), { snapshot: Promise.resolve(found) })
       return found
     })
@@ -125,8 +139,8 @@ export class Catalog {
    * Proposes a commit for a revision to the requester. Returns the pinned commit, which differs if another one was
    * proposed first.
    */
-  async #pin(repository: string, revision: string, commit: string): Promise<string> {
-    const request = { ask: 'pin', repository, revision, commit } as const
+  async #pin(repository: string, revision: string, found: Snapshot): Promise<string> {
+    const request = pinRequest(repository, revision, found)
     return await this.#retryRequester(async () => GIT_DIGEST.parse(await this.#options.askRequester(request)))
   }
 
@@ -173,6 +187,10 @@ export class Catalog {
       throw error
     }
   }
+}
+
+function pinRequest(repository: string, revision: string, { commit, isCached }: Snapshot): RequesterHubRequest {
+  return { ask: 'pin', repository, revision, commit, ...(isCached && { isCached }) }
 }
 
 function keyOf(view: 'job' | 'hub', repository: string, revision: string): string {

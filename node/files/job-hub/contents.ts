@@ -100,13 +100,18 @@ export class HubFileContents {
   }
 
   async #serveSmall(wanted: WantedFile, isDataCommit: boolean, send: Send): Promise<void> {
-    const { file } = wanted
+    const { repository, commit, file } = wanted
     const { sizeBytes = 0 } = file
     if (!(await this.#memory.acquire(sizeBytes, MEMORY_WAIT_MS, this.#options.signal)))
       throw new Error('other downloads took too long')
     try {
       const read = async (): Promise<Buffer> => verifyHubFile(await this.#readSmall(wanted, isDataCommit), file)
-      const bytes = this.#recent.get(file) ?? (await retrying(this.#options, read))
+      // A file of `--data` may be private.
+      const bytes =
+        this.#recent.get(file) ??
+        (isDataCommit
+          ? await retrying(this.#options, read)
+          : (await this.#options.answers.ask(repository, `file ${commit}/${file.path}`, read)).bytes)
       this.#recent.set(file, bytes)
       await send(({ start, end }) => Readable.from(bytes.subarray(start, end)))
     } finally {
@@ -128,11 +133,20 @@ export class HubFileContents {
   }
 
   async #withSha256({ repository, commit, file }: WantedFile): Promise<ListedFile> {
-    const read = async (): Promise<ListedFile> => {
+    const read = async (): Promise<Buffer> => {
       if (file.sha256 === undefined) checkTraffic(file.sizeBytes ?? 1, this.#options.trafficLeftBytes())
-      return await listFile(this.#options.repository(repository), commit, file)
+      const { sizeBytes, sha256 } = await listFile(this.#options.repository(repository), commit, file)
+      return Buffer.from(`${sizeBytes} ${Buffer.from(sha256).toString('hex')}`)
     }
-    const hashing = this.#hashes.get(file) ?? retrying(this.#options, read)
+    const list = async (): Promise<ListedFile> => {
+      const isListed = file.sha256 !== undefined && file.sizeBytes !== undefined
+      const bytes = isListed
+        ? await read()
+        : (await this.#options.answers.ask(repository, `hash ${commit}/${file.path}`, read)).bytes
+      const [size, sha256 = ''] = bytes.toString().split(' ')
+      return { path: file.path, sizeBytes: Number(size), sha256: new Uint8Array(Buffer.from(sha256, 'hex')) }
+    }
+    const hashing = this.#hashes.get(file) ?? list()
     this.#hashes.set(file, hashing)
     return await hashing
   }

@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
+import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { BlobCache } from '../blob/cache.ts'
 import { LocalSource } from '../blob/source.ts'
 import { noise, scratch } from '../data/_sets.ts'
+import { HubCache } from '../hub-cache.ts'
 import { openJobApi } from '../job-api/_listener.ts'
 import { testHub, type TestModel } from '../models/_hub.ts'
 import { Models } from '../models/models.ts'
@@ -29,8 +30,10 @@ async function setUp(t: ExecutionContext) {
   models.useToken('hf_mine')
   const dir = await scratch(t)
   const data: Array<{ root: string; hub: string }> = []
+  const cachedModels: object[] = []
+  const addCachedModel = async (_: string, model: object): Promise<void> => void cachedModels.push(model)
   const askAs = (job: string, pins?: string): JobHubOptions['askRequester'] => {
-    const files = { get: () => ({ data, origin: { pins } }), pinsFile: () => join(dir, job) }
+    const files = { get: () => ({ data, origin: { pins } }), pinsFile: () => join(dir, job), addCachedModel }
     // A new one for each question, as after a restart.
     return async (question) => await new RequesterHub({ config: { dataDir: dir }, models, files }).answer(job, question)
   }
@@ -49,6 +52,8 @@ async function setUp(t: ExecutionContext) {
     const route = new JobHub({
       cache,
       askRequester,
+      requester: 'anna',
+      hubCache: new HubCache(await scratch(t)),
       client: models.providerHub,
       signal: ended.signal,
       patienceMs: 0,
@@ -86,7 +91,7 @@ async function setUp(t: ExecutionContext) {
       sets: () => [{ manifest: async () => manifest, async whenComplete() {}, path: () => join(dir, 'weights') }]
     }
   }
-  return { hub, member, name, askRequester, askAs }
+  return { hub, member, name, askRequester, askAs, cachedModels }
 }
 
 for (const telling of ['revision', 'tree', 'headers', 'nowhere'] as const)
@@ -237,4 +242,56 @@ test("the owner's limits hold, and shards take turns in a small cache", async (t
   const { get } = await member({}, 6 * MIB)
   const shards = [LARGE, '/a/b/resolve/main/deep/a%20b.bin'].map(async (path) => await digestOf(await get(path)))
   t.deepEqual(await Promise.all(shards), [hash('sha256', WEIGHTS), hash('sha256', OTHER)])
+})
+
+const SMALL = '/a/b/resolve/main/README.md'
+
+/** A provider at which anna has loaded the model. `later` starts another job there, after a restart. */
+async function loadedBefore(t: ExecutionContext, telling: 'revision' | 'nowhere' = 'revision') {
+  const { hub, member, askAs, cachedModels } = await setUp(t)
+  hub.telling = telling
+  const dir = await scratch(t)
+  const { get, cache } = await member({ hubCache: new HubCache(dir) })
+  for (const path of [SMALL, LARGE]) await digestOf(await get(path))
+  const later = async (requester = 'anna') =>
+    await member({ cache, hubCache: new HubCache(dir), requester, askRequester: askAs('j-2') })
+  return { hub, dir, later, cachedModels }
+}
+
+for (const telling of ['revision', 'nowhere'] as const)
+  test(`without the hub, only its requester gets a model again, and is told (digests in: ${telling})`, async (t) => {
+    const { hub, later, cachedModels } = await loadedBefore(t, telling)
+    hub.close()
+    const { get, notes, failureOf } = await later()
+    t.is(await (await get(SMALL)).text(), 'card')
+    t.is(await digestOf(await get(LARGE)), hash('sha256', WEIGHTS))
+    t.regex(notes.join(), /unreachable.*c0c0/)
+    t.deepEqual(cachedModels, [{ repository: 'a/b', commit: COMMIT }])
+    t.regex(await failureOf('/a/b/resolve/main/deep/a%20b.bin'), /the hub failed/)
+    t.is((await (await later()).get(SMALL.replace('main', COMMIT))).status, 200)
+    t.is((await (await later('ben')).get(SMALL)).status, 424)
+  })
+
+for (const status of [401, 403, 404, 451])
+  test(`a refusal with ${status} never falls back, not even in a later outage`, async (t) => {
+    const { hub, later } = await loadedBefore(t)
+    const loads: boolean[] = []
+    for (const each of [503, status, 503]) {
+      hub.status = each
+      loads.push((await (await later()).get(SMALL)).ok)
+    }
+    t.deepEqual(loads, [true, false, false])
+  })
+
+test('cached answers are evicted, deleted for one requester, and ignored if damaged', async (t) => {
+  const dir = await scratch(t)
+  const cache = new HubCache(dir, 2.5 * MIB)
+  const keys = ['anna', 'ben', 'cleo'].map((requester) => ({ requester, repository: 'a/b', question: 'list main' }))
+  const sizes = async () => await Promise.all(keys.map(async (key) => (await cache.get(key))?.length))
+  for (const key of keys) await cache.put(key, Buffer.alloc(MIB))
+  t.deepEqual(await sizes(), [undefined, MIB, MIB])
+  await cache.forget({ requester: 'ben' })
+  t.deepEqual(await sizes(), [undefined, undefined, MIB])
+  for (const name of await readdir(dir)) await writeFile(join(dir, name), 'x', { flag: 'a' })
+  t.deepEqual(await sizes(), [undefined, undefined, undefined])
 })

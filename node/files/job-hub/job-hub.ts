@@ -4,7 +4,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 import { parseRange } from '../job-api/range.ts'
 import { bodyOf, type JobApiRoute, queryOf, reply, replyRows, sendPart } from '../job-api/route.ts'
-import { type HubClient, Repository } from '../models/hub-client.ts'
+import { Repository } from '../models/hub-client.ts'
+import { HubAnswers, type HubAnswersOptions } from './answers.ts'
 import { Catalog, type CatalogOptions } from './catalog.ts'
 import { HubFileContents, type WantedFile } from './contents.ts'
 import { explainHubError, HubFailure, refusalCode } from './failure.ts'
@@ -24,9 +25,9 @@ const STATUS_FAILED_DEPENDENCY = 424
 const READ_ONLY_MESSAGE =
   'this job can only download models and datasets: add `--egress internet` for uploads, logins and other requests to the hub'
 
-export interface JobHubOptions extends Omit<CatalogOptions & LargeFilesOptions, 'repository'> {
-  /** A client without a token for the hub that the provider's owner configured. Undefined if the owner allows none. */
-  client: HubClient | undefined
+export interface JobHubOptions
+  extends Omit<CatalogOptions & LargeFilesOptions, 'repository' | 'answers'>,
+    HubAnswersOptions {
   /** Called when a download fails. It must end the job's attempt. */
   onFailed: (error: Error) => void
 }
@@ -42,7 +43,11 @@ export class JobHub implements JobApiRoute {
   readonly #notes = new Set<string>()
 
   constructor(options: JobHubOptions) {
-    const sharedOptions = { ...options, repository: (name: string) => this.#repository(name) }
+    const sharedOptions = {
+      ...options,
+      answers: new HubAnswers(options),
+      repository: (name: string) => this.#repository(name)
+    }
     this.#options = options
     this.#catalog = new Catalog({ ...sharedOptions, onNote: async (text) => await this.#logOnce(text) })
     this.large = new LargeFiles(sharedOptions)

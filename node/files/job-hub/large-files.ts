@@ -11,6 +11,7 @@ import type { Manifest } from '../blob/manifest.ts'
 import type { BlobSource, ServedBlob } from '../blob/source.ts'
 import type { Repository } from '../models/hub-client.ts'
 import { type ListedFile, manifestForListedFiles } from '../web/web-source.ts'
+import type { HubAnswers } from './answers.ts'
 import { HubFailure, type HubRetryOptions, retrying } from './failure.ts'
 
 const SPACE_POLL_MS = 500
@@ -18,6 +19,7 @@ const SPACE_POLL_MS = 500
 export interface LargeFilesOptions extends HubRetryOptions {
   cache: BlobCache
   repository: (name: string) => Repository
+  answers: HubAnswers
   members: () => readonly BlobSource[]
   /** The remaining bytes of the provider's monthly traffic limit. */
   trafficLeftBytes: () => number
@@ -47,13 +49,16 @@ export class LargeFiles {
 
   /** Calls `send` with the path of the complete, verified file. */
   async use(name: string, commit: string, file: ListedFile, send: (path: string) => Promise<void>): Promise<void> {
-    const { cache, repository, onUse } = this.#options
+    const { cache, repository, answers, onUse } = this.#options
     // The manifest omits all names, so that every repository and commit with this content shares one cache entry.
     const manifest = manifestForListedFiles([{ ...file, path: 'content' }], '', '')
     const url = repository(name).fileUrl(commit, file.path)
     if (!this.#publicFiles.has(manifest.digest)) {
       // Hubs list the digests of gated files too, and those must not enter the shared cache.
-      await retrying(this.#options, async () => await repository(name).checkAccess(url))
+      await answers.ask(name, `access ${commit}/${file.path}`, async () => {
+        await repository(name).checkAccess(url)
+        return Buffer.alloc(0)
+      })
       this.#publicFiles.add(manifest.digest)
       onUse(manifest.digest)
     }

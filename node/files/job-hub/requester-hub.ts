@@ -8,6 +8,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { unlessMissing } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { Queue } from '../../core/queues.ts'
+import type { CachedModel } from '../../core/text/cached-model.ts'
 import type { JobOrigin } from '../data/dataset-use.ts'
 import type { JobData } from '../data/own-sets.ts'
 import { isHubAddress, isRevision, parseHubAddress } from '../models/address.ts'
@@ -27,6 +28,7 @@ export interface RequesterHubOptions {
   files: {
     get(job: JobId): { data?: ReadonlyArray<Pick<JobData, 'root' | 'hub'>>; origin?: JobOrigin } | undefined
     pinsFile(job: JobId): string
+    addCachedModel(job: JobId, model: CachedModel): Promise<void>
   }
 }
 
@@ -51,13 +53,19 @@ export class RequesterHub {
   }
 
   /** Pins a revision to a commit. The first commit proposed by any job of a workload wins. */
-  async #pin(job: JobId, { repository, revision, commit }: RequesterHubRequest & { ask: 'pin' }): Promise<string> {
+  async #pin(
+    job: JobId,
+    { repository, revision, commit, isCached }: RequesterHubRequest & { ask: 'pin' }
+  ): Promise<string> {
     const { config, files } = this.#options
     const workloadPinsFile = files.get(job)?.origin?.pins
     const file = workloadPinsFile === undefined ? files.pinsFile(job) : join(config.dataDir, workloadPinsFile)
     const pins = JSON.parse((await readFile(file, 'utf8').catch(unlessMissing)) ?? '{}') as Record<string, string>
     const name = `${repository.toLowerCase()}@${revision}`
     const pinned = pins[name]
+    // The name is a peer's text, and ends up in a warning.
+    if (isCached === true && (pinned ?? commit) === commit && /^[\w./-]+$/.test(repository))
+      await files.addCachedModel(job, { repository, commit })
     if (pinned !== undefined) return pinned
     if (Object.keys(pins).length >= MAX_PINS)
       throw new TransferError(TransferErrorCode.tooLarge, `a job or workload can load at most ${MAX_PINS} repositories`)

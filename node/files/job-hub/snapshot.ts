@@ -16,6 +16,8 @@ export interface Snapshot {
   /** The hub's other fields, such as `pipeline_tag` and `cardData`. */
   info: Record<string, unknown>
   files: readonly HubFile[]
+  /** Whether it is from an earlier job, because the hub is unreachable. */
+  isCached?: boolean
 }
 
 export const GIT_DIGEST = z.string().regex(/^[0-9a-f]{40}$/)

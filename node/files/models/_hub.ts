@@ -43,6 +43,8 @@ export interface TestHub {
   /** Refuses the next request to the hub with 429 and these headers. */
   busy: Record<string, string> | undefined
   trouble: Trouble | undefined
+  /** Answers every request with this status. */
+  status?: number
   /** Signs the addresses of large files. Those with an earlier one are refused. */
   signature: number
   close(): void
@@ -80,6 +82,7 @@ export async function testHub(models: Record<string, TestModel>, port = 0): Prom
   })
   const api = await listen((request, response) => {
     note(request)
+    if (hub.status !== undefined) return void response.writeHead(hub.status).end()
     if (hub.busy !== undefined) {
       response.writeHead(429, hub.busy).end()
       hub.busy = undefined

@@ -14,3 +14,16 @@ export type ModelErrorCode = (typeof ModelErrorCode)[keyof typeof ModelErrorCode
 
 /** A model that cannot be found on a hub. The message names it, and says what to do. */
 export class ModelError extends errorsNamed<ModelErrorCode>('ModelError') {}
+
+/** A request got no response, or one with an unexpected `status`. */
+export class HubRequestError extends ModelError {
+  readonly isOutage: boolean
+  readonly isRefusal: boolean
+
+  constructor(message: string, { status, ...options }: ErrorOptions & { status?: number }) {
+    super(ModelErrorCode.hub, message, options)
+    this.isOutage = status === undefined || status >= 500
+    // "Gone" and "Unavailable For Legal Reasons".
+    this.isRefusal = status === 410 || status === 451
+  }
+}

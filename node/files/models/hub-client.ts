@@ -13,7 +13,7 @@ import {
 } from '../web/web-client.ts'
 import { WebSource } from '../web/web-source.ts'
 import { parsePinned } from './address.ts'
-import { ModelError, ModelErrorCode } from './errors.ts'
+import { HubRequestError, ModelError, ModelErrorCode } from './errors.ts'
 
 /** Connection options for a hub. */
 export interface HubOptions extends Omit<WebOptions, 'chosen'> {
@@ -170,8 +170,9 @@ export class Repository {
       )
     if (code === 'GatedRepo') return this.gatedError()
     if (status === 401 || status === 403) return this.#noAccessError('does not exist, or is private: check its name at')
-    return this.hubError(
-      `returned HTTP ${status} for ${this.wanted}: ${waitsFor === undefined ? '' : `${waitsFor}; `}try again later`
+    return new HubRequestError(
+      `${name} returned HTTP ${status} for ${this.wanted}: ${waitsFor === undefined ? '' : `${waitsFor}; `}try again later`,
+      { status }
     )
   }
 
@@ -181,8 +182,7 @@ export class Repository {
     } catch (cause) {
       if (cause instanceof ModelError) throw cause
       const { message } = cause as Error
-      throw new ModelError(
-        ModelErrorCode.hub,
+      throw new HubRequestError(
         `${this.#client.name} does not answer for ${this.wanted}: ${message}; set SWARM_MODEL_HUB to a mirror, or use a directory with the model's files`,
         { cause }
       )

@@ -18,6 +18,7 @@ import { unmarkedSize } from './log-marks.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
+import type { CachedModel } from '../../core/text/cached-model.ts'
 import type { UnsharedFiles } from '../../core/text/unshared.ts'
 import type { ListedFile } from './unshared/listing.ts'
 
@@ -150,6 +151,7 @@ export interface JobRecord {
   comparison?: { usesOutput: boolean }
   /** What that comparison has found. */
   unshared?: UnsharedFiles | undefined
+  cachedModels?: CachedModel[]
   /** Resource usage of the last attempt's providers. Absent if none reported it. */
   usage?: MemberUsage[]
 }
@@ -166,6 +168,7 @@ const ENV_FILE = 'env.json'
 const NOTIFY_FILE = 'notify.json'
 /** The directory with the submission of a job that waits for other jobs. */
 const DEFERRED_DIR = 'deferred'
+const MAX_CACHED_MODELS = 20
 const LISTINGS_DIR = 'listings'
 const PLANS_ACCEPTED_FILE = 'plans-accepted'
 
@@ -264,6 +267,14 @@ export class JobFiles {
 
   deferredDir(job: JobId): string {
     return this.#file(job, DEFERRED_DIR)
+  }
+
+  async addCachedModel(job: JobId, model: CachedModel): Promise<void> {
+    const record = this.get(job)
+    const known = record?.cachedModels ?? []
+    const isKnown = known.some(({ repository, commit }) => repository === model.repository && commit === model.commit)
+    if (record !== undefined && !isKnown && known.length < MAX_CACHED_MODELS)
+      await this.save({ ...record, cachedModels: [...known, model] })
   }
 
   /** The file that pins the commits of the models that the job has loaded by name. */

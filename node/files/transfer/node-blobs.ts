@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { Stream } from '@libp2p/interface'
 import type { Blob, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import { BlobCache } from '../blob/cache.ts'
+import { HubCache } from '../hub-cache.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { type BlobSource, type ServedBlob, LocalSource } from '../blob/source.ts'
 import { WholeFile } from '../blob/chunker.ts'
@@ -43,6 +44,7 @@ export interface NodeBlobsOptions {
 export class NodeBlobs {
   /** Datasets that leases fetched. Call `openCache` first. */
   readonly cache: BlobCache
+  readonly hubCache: HubCache
   #options: NodeBlobsOptions
   #server: BlobServer
   #hashedFiles = new RecentMap<Digest, { file: WholeFile; sentBytes: number }>(MAX_HASHED_FILES)
@@ -53,6 +55,7 @@ export class NodeBlobs {
     const { dataDir, blobCacheMib, emit, metrics } = options
     this.#options = options
     this.cache = new BlobCache({ dir: join(dataDir, 'blob-cache'), maxBytes: blobCacheMib * MIB })
+    this.hubCache = new HubCache(join(dataDir, 'hub-cache'), blobCacheMib * MIB)
     this.#server = new BlobServer({
       find: async (from, request) => await this.#find(from, request),
       onSent: ({ kind, address }, bytes) => {

@@ -22,7 +22,12 @@ const REPOSITORY_FIELDS = { repository: z.string().max(256), revision: SHORT_TEX
  * small file.
  */
 const HUB_REQUEST = z.discriminatedUnion('ask', [
-  z.object({ ask: z.literal('pin'), ...REPOSITORY_FIELDS, commit: z.string().regex(/^[0-9a-f]{40}$/) }),
+  z.object({
+    ask: z.literal('pin'),
+    ...REPOSITORY_FIELDS,
+    commit: z.string().regex(/^[0-9a-f]{40}$/),
+    isCached: z.boolean().optional()
+  }),
   z.object({ ask: z.literal('list'), ...REPOSITORY_FIELDS }),
   z.object({ ask: z.literal('file'), ...REPOSITORY_FIELDS, path: z.string() })
 ])

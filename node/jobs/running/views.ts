@@ -39,6 +39,7 @@ import { priceFields } from '../../../protocol/requester/payment/prices.ts'
 import { limitUnitOf } from '../../../protocol/requester/payment/obstacles.ts'
 import { obstacleText } from '../../core/text/price-detail.ts'
 import { unitsField } from '../prices/units.ts'
+import { cachedModelText } from '../../core/text/cached-model.ts'
 import { unsharedText } from '../../core/text/unshared.ts'
 import { withReasonCode } from '../../../protocol/older-texts.ts'
 
@@ -73,6 +74,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       readyAt: job.readyAt,
       refusal: job.state === JobState.ended ? record?.refusal : undefined,
       leftOut: record?.leftOut,
+      cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),
       unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       typedCommand: record?.recipe?.typedCommand,

@@ -13,7 +13,7 @@ import {
   printLeftBehind,
   printMissingOutputs,
   resultLines,
-  unsharedWarnings
+  runWarnings
 } from '../../job-text/summary.ts'
 import { printUnfinished, unfinishedAdapter } from '../../job-text/unfinished-adapter.ts'
 import { watchJob } from '../run/progress/watch.ts'
@@ -121,7 +121,7 @@ export async function showResult(invocation: Invocation<{ output?: string }>): P
   output.err.line(outcomeText(view, result.outcome))
   printMissingOutputs(output.err, missing)
   printLeftBehind(output.err, result)
-  for (const warning of unsharedWarnings(result)) warn(output.err, warning)
+  for (const warning of runWarnings(result)) warn(output.err, warning)
   output.out.line(resultLines(result))
   printUnfinished(output.err, job, unfinished)
   return exitCode

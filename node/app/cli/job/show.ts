@@ -22,7 +22,7 @@ import { outcomeText } from '../../job-text/outcome.ts'
 import { nameOf, roleNames } from '../../job-text/text.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import { funnelLine } from '../../job-text/refusals.ts'
-import { failureLines, receiptLines, syncLines, unsharedSummary } from '../../job-text/summary.ts'
+import { cachedModelWarnings, failureLines, receiptLines, syncLines, unsharedSummary } from '../../job-text/summary.ts'
 import { coloredJobState } from './list.ts'
 import { connectToOneJob } from './named-job.ts'
 import { dataTable } from './show-data.ts'
@@ -143,6 +143,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
     straggler: stragglerText(sink, view, events),
     search: funnelLine(view.funnel),
     output: view.output,
+    models: cachedModelWarnings(view).join('\n'),
     'not shared': unsharedSummary(view).join(),
     price: priceField(view),
     cost: costText(view),

@@ -14,7 +14,7 @@ import { plain, shellWord } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { hasRun } from '../../job-text/outcome.ts'
-import { missingOutputs, printLeftBehind, printMissingOutputs, unsharedWarnings } from '../../job-text/summary.ts'
+import { missingOutputs, printLeftBehind, printMissingOutputs, runWarnings } from '../../job-text/summary.ts'
 import { printJson, warn } from '../../terminal/output.ts'
 import { activeJobs } from './list.ts'
 import { listWorkloads, notAJobError, stopBatchWorkload, type Workload, workloadCommand } from './workloads.ts'
@@ -190,7 +190,7 @@ async function stopJob({ client, flags, output: { err } }: StopContext, initialV
   err.line(`${job} is stopped; ${filesText}`)
   printMissingOutputs(err, missingOutputs(result))
   printLeftBehind(err, result)
-  for (const warning of unsharedWarnings(result)) warn(err, warning)
+  for (const warning of runWarnings(result)) warn(err, warning)
   return view
 }
 

@@ -8,7 +8,12 @@ import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { type Output, printJson, warn } from '../../terminal/output.ts'
-import { missingOutputs, printMissingOutputs, printPackageChanges } from '../../job-text/summary.ts'
+import {
+  cachedModelWarnings,
+  missingOutputs,
+  printMissingOutputs,
+  printPackageChanges
+} from '../../job-text/summary.ts'
 import { studySummary } from './table.ts'
 import { costColumn } from '../../format/cost.ts'
 
@@ -73,10 +78,13 @@ export async function printStudy(client: ApiClient, output: Output, view: StudyV
   if (result === undefined) return
   // Each trial installs its own packages, so the other trials can have different package changes.
   const changes = new Set(result.packageChanges)
+  const warnings = new Set<string>()
   for (const job of new Set(view.trials.flatMap((trial) => trial.job ?? []))) {
     const trialJob = await responseJson(client.jobs[':job'].$get({ param: { job } })).catch(() => undefined)
     for (const change of trialJob?.packageChanges ?? []) changes.add(change)
+    for (const warning of cachedModelWarnings(trialJob)) warnings.add(warning)
   }
+  for (const warning of warnings) warn(output.err, warning)
   printPackageChanges(output.err, [...changes])
   printMissingOutputs(
     output.err,

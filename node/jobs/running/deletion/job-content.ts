@@ -36,6 +36,7 @@ export async function deleteFiles(
     await blobs.erase(lease)
   }
   await parts.uploadCache.forget(requester)
+  await parts.bulk.hubCache.forget({ requester })
   for (const { stores } of [parts.storages, parts.saved])
     if (!(await stores.erase(job, requester))) throw deletionPendingError('its checkpoints are in use')
 }
@@ -85,6 +86,7 @@ export async function confirmOnDisk(dataDir: string): Promise<void> {
     'blobs',
     'blob-cache',
     'upload-cache',
+    'hub-cache',
     'storage',
     'saved',
     'store',

@@ -31,6 +31,8 @@ export function addHub(
     patienceMs: RETRY_WINDOW_MS,
     client: models?.providerHub,
     cache: bulk.cache,
+    hubCache: bulk.hubCache,
+    requester,
     sets: () => data.sets,
     members: () => (members ??= network.members.filter(({ peer }) => peer !== self).map(sourceOf)),
     askRequester: async (question) => await client.askHub(requester, { kind: 'hub', job, attempt, question }, signal),

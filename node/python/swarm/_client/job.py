@@ -85,7 +85,7 @@ class Job(Generic[T]):
             except TimeoutError:
                 raise TimeoutError(f"{self.id} did not finish within {timeout} s and is still running") from None
             notices.say(notices.of_packages(self._ended))
-            notices.say(notices.of_unshared(self._ended))
+            notices.say(notices.of_run(self._ended))
         return self
 
     def result(self, timeout: float | None = None) -> T:

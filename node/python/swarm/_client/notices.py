@@ -94,7 +94,8 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
         yield f"packages differ from those of the project: {'; '.join(changes)}"
 
 
-def of_unshared(view: Mapping[str, Any]) -> Iterator[str]:
+def of_run(view: Mapping[str, Any]) -> Iterator[str]:
+    yield from (model["warning"] for model in view.get("cachedModels", ()))
     if "unshared" in view:
         yield "".join(filter(str.isprintable, view["unshared"]["warning"]))
 

@@ -4,7 +4,7 @@ import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { WorkloadFolder } from '../../base/workload-folder.ts'
 import { withSlurm } from '../../../../protocol/fit/features.ts'
-import { packageWarnings } from '../../../jobs/package-changes.ts'
+import { modelWarnings, packageWarnings } from '../../../jobs/package-changes.ts'
 import { markedAsWorker } from '../../../lease/image/map-worker.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { knownJob } from '../../base/program-job.ts'
@@ -201,8 +201,9 @@ export class Workers {
     await Promise.all([...this.#linked.values()].map(async ({ link }) => await link.endLoop()))
   }
 
-  async packageWarnings(): Promise<string[]> {
-    return await packageWarnings(this.#options.node, this.#started)
+  async warnings(): Promise<string[]> {
+    const { node } = this.#options
+    return [...(await packageWarnings(node, this.#started)), ...(await modelWarnings(node, this.#started))]
   }
 
   /** Stops managing the jobs, which keep running. */

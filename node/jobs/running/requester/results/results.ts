@@ -52,6 +52,7 @@ export async function jobResult(
     output: copyDir ?? output,
     log,
     providers: [...providers, ...lost],
+    ...(view.cachedModels && { cachedModels: view.cachedModels }),
     ...(view.unshared && { unshared: view.unshared }),
     ...(dropped.length > 0 && { dropped })
   }
