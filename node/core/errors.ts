@@ -18,6 +18,7 @@ export const NodeErrorCode = {
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
   limitRefused: 'ERR_LIMIT_REFUSED',
+  rangeRefused: 'ERR_RANGE_REFUSED',
   sharedRefused: 'ERR_SHARED_REFUSED',
   syncRefused: 'ERR_SYNC_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',

@@ -5,6 +5,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { JobSubmission } from './job.ts'
+import { mostNodes } from './fields/range.ts'
 
 const MAX_PATHS = 200
 const MAX_BYTES = 2 ** 20
@@ -42,10 +43,10 @@ export async function mentions(job: Job, pattern: RegExp): Promise<boolean> {
  */
 export function needsRayAtOnce(
   command: readonly string[],
-  needs: { nodes: number; perNode?: boolean | undefined }
+  needs: { nodes: number; maxNodes?: number | undefined; perNode?: boolean | undefined }
 ): boolean {
   const isPython = PYTHON_LAUNCHER.test(command[0] ?? '')
-  return needs.nodes > 1 && !(isPython && needs.perNode === true)
+  return mostNodes(needs) > 1 && !(isPython && needs.perNode === true)
 }
 
 async function filesMention(pattern: RegExp, dir: string, commands: string): Promise<boolean> {

@@ -38,11 +38,19 @@ const JOBS: Row[] = [
       with: ['tqdm'],
       setup: 'make',
       shared: ['out'],
+      maxNodes: 4,
       env: { LEVEL: 'a=b' },
       note: 'a note',
       strict: true
     },
-    submission: { strict: true, setup: 'make', shared: ['out'], env: { LEVEL: 'a=b' }, note: 'a note' },
+    submission: {
+      strict: true,
+      setup: 'make',
+      shared: ['out'],
+      env: { LEVEL: 'a=b' },
+      note: 'a note',
+      needs: { nodes: 1, maxNodes: 4 }
+    },
     warnings: ['/tmp/ck is neither uploaded nor downloaded']
   },
   {

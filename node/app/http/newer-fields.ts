@@ -5,32 +5,40 @@ import type { ErrorBody } from '../schema/errors.ts'
 import { unixRequest } from './unix-fetch.ts'
 import { VERSION_HEADER } from './version.ts'
 
-const SHARED_SINCE = '0.7'
-
 /** A job, a workload with a job, or a pipeline. */
 interface Submitted {
   shared?: string | string[]
+  maxNodes?: number
+  needs?: Submitted
   job?: Submitted
   steps?: Submitted[]
 }
 
-function hasShared(submitted: Submitted | undefined): boolean {
+const NEWER_FIELDS = [
+  { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
+  { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }
+] as const
+
+function hasField(submitted: Submitted | undefined, key: keyof Submitted): boolean {
   if (!submitted) return false
-  const { shared, job, steps } = submitted
-  return Boolean(shared?.length) || [job, steps].flat().some(hasShared)
+  const { needs, job, steps } = submitted
+  return [submitted[key]].flat().some(Boolean) || [needs, job, steps].flat().some((part) => hasField(part, key))
 }
 
 /** The error for a request with a field that the node at this socket would drop. */
 export async function droppedFieldError(socket: string, body: unknown): Promise<ErrorBody | undefined> {
-  if (typeof body !== 'string' || !body.includes('"shared"') || !hasShared(tryParseJsonObject(body))) return undefined
+  if (typeof body !== 'string') return undefined
+  const used = NEWER_FIELDS.filter(({ key }) => body.includes(`"${key}"`) && hasField(tryParseJsonObject(body), key))
+  if (used.length === 0) return undefined
   const status = await unixRequest(socket, 'http://localhost/v1/status', {})
   await status.text()
   const [release = '0.1.0'] = /^[\d.]+/.exec(status.headers.get(VERSION_HEADER) ?? '') ?? []
-  if (isAtLeast(release, SHARED_SINCE)) return undefined
+  const dropped = used.find(({ since }) => !isAtLeast(release, since))
+  if (dropped === undefined) return undefined
   return {
     name: 'NodeError',
-    code: 'ERR_SHARED_REFUSED',
-    message: `the node runs swarm ${release}, which has no --shared`,
+    code: dropped.code,
+    message: `the node runs swarm ${release}, which has no ${dropped.label}`,
     hint: "run this on the node's machine: swarm update"
   }
 }

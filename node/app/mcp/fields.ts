@@ -36,6 +36,7 @@ export const FieldShape = {
   ...fileShape(
     withDescriptions({
       nodes: 'number of providers, which become one Ray cluster (default: 1)',
+      maxNodes: 'autoscale the Ray cluster up to this many providers. The budget is reserved for all of them',
       minNodes: 'keep running after losing providers, as long as this many remain. The program is never restarted',
       image: "container image from a registry, like python:3.12 (default: the provider's own system)",
       requirements:

@@ -99,7 +99,7 @@ export async function run(session: Session, input: z.output<typeof RunShape>, si
   await waitForProviders(client, place, invocation.output.err)
   const exposure = await findExposure(client, [{ job: baseSubmission, variables: Object.keys(baseSubmission.env) }])
   const units = paidUnits(baseSubmission.needs)
-  const isElastic = fields.minNodes !== undefined
+  const isElastic = (fields.minNodes ?? fields.maxNodes) !== undefined
   const reservation = { kind: 'job', isElastic, units, forMs, requestedMicro: microOf(input.max_cost) } as const
   let maxPriceMicro = 0
   const { name: job, archive } = await spending.spend(reservation, async ({ priceMicro }) => {

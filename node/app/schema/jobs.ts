@@ -17,6 +17,7 @@ import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 import { isUrl, MAX_URL_CHARS } from '../../files/buckets/address.ts'
 import { all, Count } from '../../core/schema.ts'
 import { Port, Rank } from './forward.ts'
+import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -192,7 +193,9 @@ export const SubmitSchema = SubmitFields.extend({
 /** The job template of a study, map or service: a submission without the fields that differ per job. */
 export const ProgramJobSchema = SubmitFields.omit(
   Object.fromEntries(SINGLE_JOB_FIELDS.map((name) => [name, true])) as Record<SingleJobField, true>
-).refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
+)
+  .refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
+  .refine(({ needs }) => needs.maxNodes === undefined, { path: ['needs', 'maxNodes'], error: RANGE_ONLY_IN_JOBS })
 
 /** The job of a pipeline step. The step supplies its name, working directory and output. */
 export const StepJobSchema = SubmitFields.omit({
@@ -255,7 +258,7 @@ export const ResultAskSchema = z.object({
 })
 /** The `swarm run` flags that a re-run may override. None of them refers to a local file. */
 export const OVERRIDABLE_FLAGS = [
-  ...(['nodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),
+  ...(['nodes', 'maxNodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),
   ...(['maxTime', 'maxCost', 'duration', 'wait', 'prefer', 'name', 'note'] as const)
 ]
 /**

@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
+import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 
 /** `without` lists paths to exclude from a step's upload. A map's relative `inputs` are resolved against `from`. */
 export const StepsSubmitSchema = z.object({
@@ -29,6 +30,7 @@ export const StepsSubmitSchema = z.object({
           env: SubmitSchema.shape.env
         })
         .refine(({ job, map }) => map === undefined || job.needs.sync === undefined, SYNC_ONLY_IN_JOBS)
+        .refine(({ job, map }) => map === undefined || job.needs.maxNodes === undefined, RANGE_ONLY_IN_JOBS)
     )
     .min(1)
     .max(256)

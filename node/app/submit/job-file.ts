@@ -10,7 +10,7 @@ import { commandWords } from './command-words.ts'
 import { readEnvironment } from './job/environment.ts'
 import { readExtras } from './job/extras.ts'
 import { JobFileSchema } from './job-schema.ts'
-import { type LabelOf, flagLabel, readNeeds } from './job/needs.ts'
+import { type LabelOf, flagLabel, readNeeds, withoutReplacedRange } from './job/needs.ts'
 import type { RunFlags } from './job/submission.ts'
 import { jobWithoutUnset, type UnreadFiles } from './job/unset.ts'
 import type { Conversion } from './task-files/conversion.ts'
@@ -135,7 +135,12 @@ export function withFlags<F extends RunFlags>(
     return [...(file.flags[key] ?? []).filter((pair) => !replaced.has(nameOf(pair))), ...(cliFlags[key] ?? [])]
   }
   return {
-    flags: { ...file.flags, ...cliFlags, data: merged('data'), timeout: merged('timeout') },
+    flags: {
+      ...withoutReplacedRange(file.flags, cliFlags),
+      ...cliFlags,
+      data: merged('data'),
+      timeout: merged('timeout')
+    },
     label: (key) => (Object.hasOwn(cliFlags, key) || !Object.hasOwn(file.flags, key) ? flagLabel(key) : file.label(key))
   }
 }

@@ -17,6 +17,7 @@ import { homeResults, outputFolder } from './job/result-folder.ts'
 import type { RunFlags, Submission } from './job/submission.ts'
 import { describeMap } from './map.ts'
 import { type StudyBody, studyBody } from './study/study-file.ts'
+import { withoutReplacedRange } from './job/needs.ts'
 
 /** The body of `POST /v1/run/job`. */
 export interface RunRequest {
@@ -34,7 +35,8 @@ export type PreparedSubmission<Body> = Described<Body> & { onRefused: OnRefused 
 export type FieldChange = Readonly<Record<string, string | boolean | null>>
 
 export function changedFields(fields: RunFlags, change: FieldChange): RunFlags {
-  return Object.fromEntries(Object.entries({ ...fields, ...change }).filter(([, value]) => value !== null))
+  const changed = { ...withoutReplacedRange(fields, change), ...change }
+  return Object.fromEntries(Object.entries(changed).filter(([, value]) => value !== null))
 }
 
 /**

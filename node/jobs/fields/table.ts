@@ -256,6 +256,16 @@ export const JOB_FIELDS = {
     unset: 1,
     not: ['study']
   }),
+  maxNodes: field(
+    integer(1, 256),
+    'autoscale a Ray job up to this many providers; --nodes 1..8 sets both numbers (default: no autoscaling)',
+    {
+      topic: 'multiNode',
+      to: 'needs.maxNodes',
+      not: ['study', 'service'],
+      page: '../guides/ray-programs.md#autoscaling'
+    }
+  ),
   minNodes: field(
     integer(1, 256),
     'keep running after losing providers, as long as this many remain (default: all are required)',

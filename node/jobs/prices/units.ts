@@ -1,11 +1,12 @@
-/** How many GPUs or CPU machines one job pays for. */
+/** How many GPUs or CPU machines one job pays for at most. */
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
+import { mostNodes } from '../fields/range.ts'
 
-type JobSize = Pick<Requirements, 'nodes'> & Partial<Pick<Requirements, 'gpus'>>
+type JobSize = Pick<Requirements, 'nodes' | 'maxNodes'> & Partial<Pick<Requirements, 'gpus'>>
 
 export function paidUnits(needs: JobSize): number {
-  return needs.nodes * unitsPerNode(needs)
+  return mostNodes(needs) * unitsPerNode(needs)
 }
 
 export function unitsField(needs: JobSize): { unitsPerJob?: number } {

@@ -12,6 +12,7 @@ import {
   volumesProblem
 } from '../../lease/volumes/spec.ts'
 import type { JobSubmission } from '../job.ts'
+import { addsWorkers } from '../../../protocol/messages/roster.ts'
 
 /** @throws NodeError volumeRefused */
 export function jobVolumes(
@@ -20,8 +21,9 @@ export function jobVolumes(
     needs,
     source,
     origin,
+    only,
     datasets = []
-  }: Pick<JobSubmission, 'volume' | 'needs' | 'source' | 'origin' | 'datasets'>,
+  }: Pick<JobSubmission, 'volume' | 'needs' | 'source' | 'origin' | 'only' | 'datasets'>,
   data: readonly Dataset[]
 ): { volumes?: JobVolume[] } {
   const volumes = parseVolumes(volume)
@@ -30,9 +32,8 @@ export function jobVolumes(
   const overridesDefault = volumes.some(
     ({ name, path }) => name === DEFAULT_VOLUME.name || pathsOverlap(mountPath(path), mountPath(DEFAULT_VOLUME.path))
   )
-  // With `--sync local`, a possibly untrusted provider may join a multi-node job while it runs, so such a job gets no
-  // default volume.
-  const mayAddMembers = needs.nodes > 1 && needs.sync === 'local'
+  // A job that an untrusted provider may join while it runs gets no default volume.
+  const mayAddMembers = (needs.nodes > 1 && needs.sync === 'local') || (addsWorkers(needs) && only !== 'mine')
   if (!overridesDefault && !mayAddMembers && needs.forget !== true && ![volume].flat().includes(NO_DEFAULT_VOLUME)) {
     const inputs = data.map(({ name, manifest }) => [name, manifest.sha256])
     const dirs = 'dir' in source ? [source.dir] : (origin?.dirs ?? [source.archive])

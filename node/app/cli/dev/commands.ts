@@ -22,7 +22,7 @@ export function addDevCommands(program: Command, excludedFlags: ReadonlySet<stri
     .option('--idle <TIME>', 'stop after this long with no running program, typing or edit (default: 30m)')
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
-    if (excludedFlags.has(name) || name === 'nodes') continue
+    if (excludedFlags.has(name) || name === 'nodes' || name === 'maxNodes') continue
     option.description = HELP_OVERRIDES[name] ?? option.description
     dev.addOption(option)
   }

@@ -12,6 +12,7 @@ import { chooseEngine } from '../choose.ts'
 import { isSharded, MODEL_DATASET, ENGINE_SCRIPTS_DIR, type ServedModel, type Service } from '../engine.ts'
 import type { ServeFlags } from '../flags.ts'
 import { readGguf } from '../gguf.ts'
+import { refuseRange } from '../../submit/job/needs.ts'
 
 const GGUF_HEADERS_TIMEOUT_MS = 120_000
 
@@ -51,6 +52,7 @@ export async function fetchModelMetadata(
  * @throws UsageError
  */
 export function modelService(address: string, userFlags: ServeFlags, words: string[], model?: ServedModel): Service {
+  refuseRange(userFlags)
   const parsedAddress = parseAddress(address)
   const { repository } = parsedAddress
   const { patterns = '' } = model ?? {}

@@ -11,7 +11,7 @@ import { UsageError } from '../../command/errors.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { isYamlFile } from '../../submit/after-file.ts'
 import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
-import { flagLabel, type LabelOf, readPart, withBudgetUnit } from '../../submit/job/needs.ts'
+import { flagLabel, type LabelOf, readPart, withBudgetUnit, refuseRange } from '../../submit/job/needs.ts'
 import { jobWithoutUnset, refuseUnset, withoutUnset } from '../../submit/job/unset.ts'
 import { readAs } from '../../submit/job/values.ts'
 import { readSubmission, type Submission } from '../../submit/job/submission.ts'
@@ -89,6 +89,7 @@ export function readService(
       'specify a model: swarm serve hf:Qwen/Qwen3-0.6B --gpus 24GB..; or put a program after two dashes; or pass a service file'
     )
   const flags = { ...input.flags }
+  refuseRange(flags)
   // Most engines need no Ray on a single provider, and start sooner without it.
   if (Number(flags.nodes ?? 1) === 1) flags.ray ??= NO_RAY
   const submission = readSubmission(flags, command, env, false, input)

@@ -8,6 +8,8 @@ import { UsageError } from '../../command/errors.ts'
 import { withGuarantee } from '../../../../protocol/fit/isolation.ts'
 import { type CostLimits, limitUnitOf, writtenUnit } from '../../../jobs/fields/limit-unit.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
+import { RANGE_ONLY_IN_JOBS } from '../../../jobs/fields/range.ts'
+import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
 
 /** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
@@ -69,8 +71,35 @@ export function withBudgetUnit<Job extends { needs: CostLimits }>(
   return unit === CREDITS ? job : { ...job, needs: { ...job.needs, limitUnit: unit } }
 }
 
+type NodeFlags = Pick<FieldFlags, 'nodes' | 'maxNodes'>
+
+/** Splits `--nodes 1..8` into `nodes` and `maxNodes`. @throws UsageError */
+export function expandRange<Flags extends NodeFlags>(flags: Flags): Flags {
+  if (!String(flags.nodes).includes('..')) return flags
+  const [nodes, maxNodes, ...rest] = String(flags.nodes)
+    .split('..')
+    .map((end) => JOB_FIELDS.nodes.kind.read?.(end))
+  if (nodes === undefined || maxNodes === undefined || rest.length > 0)
+    throw new UsageError(`--nodes: '${flags.nodes}' is not accepted; use a range like 1..8, between 1 and 256`)
+  if (flags.maxNodes !== undefined)
+    throw new UsageError(`--nodes ${flags.nodes} already sets the maximum`, 'remove --max-nodes')
+  return { ...flags, nodes, maxNodes }
+}
+
+/** Prepares the flags of a file or an earlier job for overrides. A new `--nodes` replaces both ends of their range. */
+export function withoutReplacedRange<Flags extends NodeFlags>(flags: Flags, overrides: { nodes?: unknown }): Flags {
+  const { maxNodes: _, ...fixed } = flags
+  return overrides.nodes === undefined ? flags : (fixed as Flags)
+}
+
+/** For workloads that scale by their number of jobs. @throws UsageError */
+export function refuseRange(flags: NodeFlags, fix = 'autoscale a service with --replicas, like 1..8'): void {
+  if (expandRange(flags).maxNodes !== undefined) throw new UsageError(RANGE_ONLY_IN_JOBS, fix)
+}
+
 /** @throws UsageError */
-export function readNeeds(flags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
+export function readNeeds(rawFlags: FieldFlags, label: LabelOf = flagLabel): NeedsInput {
+  const flags = expandRange(rawFlags)
   const pricedNeeds = { ...readPart('needs', flags, label), ...priceUnit(flags.maxPrice) }
   const baseNeeds = withSync(withBudgetUnit({ needs: pricedNeeds }, costCurrency(flags, label), label('maxCost')).needs)
   // An explicit `--egress none` means that the user relies on it, so require network isolation.

@@ -7,7 +7,7 @@ import { parseTarget } from '../../../core/notify/target.ts'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { requirementsFiles } from './extras.ts'
-import { flagLabel } from './needs.ts'
+import { flagLabel, expandRange } from './needs.ts'
 import type { RunFlags, Submission } from './submission.ts'
 
 export interface RecipeOrigin {
@@ -44,8 +44,9 @@ export function recipeOf(
   submission: Submission,
   { jobFile, variableSources = {}, ownFlags }: RecipeOrigin = {}
 ): JobRecipe {
+  const expanded = expandRange(flags)
   const flagEntries = ALL_FIELDS.map(([name]) => {
-    const value = flags[name]
+    const value = expanded[name]
     return [name, typeof value === 'number' ? String(value) : value]
   })
   const { source, image, requirements, output, data = [], notify } = submission

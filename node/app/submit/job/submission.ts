@@ -24,6 +24,7 @@ import { toProviderCommand } from './typed-command.ts'
 import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
+import { rangeProblem } from '../../../jobs/fields/range.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags, UnsetFlag {
@@ -112,6 +113,7 @@ export function readSubmission(
   const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
   const volume = readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])
   const problem =
+    rangeProblem({ needs, command, env: programEnv, image }) ??
     syncProblem({ needs, command, env: programEnv, image }) ??
     volumesProblem(parseVolumes(volume)) ??
     sharedProblem({ needs, volume, shared: readAs(JOB_FIELDS.shared.kind, label('shared'), flags.shared ?? []) })

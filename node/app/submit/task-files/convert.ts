@@ -6,6 +6,8 @@ import type { Tool } from './detect.ts'
 import { convertDstack } from './dstack.ts'
 import { convertSkyPilot } from './skypilot.ts'
 import { convertSlurm } from './slurm.ts'
+import { expandRange } from '../job/needs.ts'
+import { UsageError } from '../../command/errors.ts'
 
 const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
 
@@ -18,6 +20,11 @@ const NEEDED_FIELDS = ['perNode', 'workingDir', 'data']
  * @throws UsageError if the file is malformed
  */
 export function convert(tool: Tool, file: string, typed: TaskInvocation): Conversion {
+  if (expandRange(typed.flags).maxNodes !== undefined)
+    throw new UsageError(
+      `a range of nodes autoscales a Ray job, but a ${tool} task needs a fixed number of providers`,
+      'give --nodes one number'
+    )
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)
   if (typed.flags.perNode === false)

@@ -40,6 +40,7 @@ import { imageNeed, packagesNeed } from './image-demands.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
+import { mostNodes } from '../../fields/range.ts'
 
 interface PackedRequirements {
   file: string
@@ -157,7 +158,7 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
 
 /** One provider needs no mount. */
 function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmission): JobSubmission['needs'] {
-  return needs.nodes > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
+  return mostNodes(needs) > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
 function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {

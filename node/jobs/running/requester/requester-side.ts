@@ -36,6 +36,7 @@ import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
+import { mostNodes } from '../../fields/range.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {
@@ -119,7 +120,7 @@ export class RequesterSide {
   async #reportProviderHistory({ needs, split }: JobSpec): Promise<void> {
     const { interpreter, people } = this.parts
     await reportPastFailures(this.parts, this)
-    if (needs.nodes > 1 || split !== undefined) this.#reportLinks()
+    if (mostNodes(needs) > 1 || split !== undefined) this.#reportLinks()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: people.contacts })
     this.reportNetworkSize()

@@ -45,6 +45,7 @@ import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
+import { rangeProblem, withRange, mostNodes } from '../../fields/range.ts'
 
 /** A job that is stored locally and not yet offered. */
 export interface PackedJob extends SubmittedJob {
@@ -77,12 +78,15 @@ export async function packJob(
   signal?: AbortSignal
 ): Promise<PackedJob> {
   refuseHiddenTargets(submission.notify)
+  const unscalable = rangeProblem(submission)
+  if (unscalable !== undefined) throw new NodeError(NodeErrorCode.rangeRefused, unscalable.join(': '))
   const problem = syncProblem(submission)
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   const unshareable = sharedProblem(submission)
   if (unshareable !== undefined) throw new NodeError(NodeErrorCode.sharedRefused, unshareable.join(': '))
   try {
-    return await packAndStore(withStrict({ ...submission, needs: withSync(submission.needs) }), options, signal)
+    const complete = withStrict(withRange({ ...submission, needs: withSync(submission.needs) }))
+    return await packAndStore(complete, options, signal)
   } catch (cause) {
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
     throw new NodeError(
@@ -216,7 +220,7 @@ function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord,
 async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 'comparison'>> {
   const { needs, env, origin, split } = submission
   const isIndependent = needs.perNode && (env['WORLD_SIZE'] === '1' || env['SWARM_MPI'] === 'local')
-  if (needs.nodes < 2 || isIndependent || origin?.isReplica === true || split !== undefined) return {}
+  if (mostNodes(needs) < 2 || isIndependent || origin?.isReplica === true || split !== undefined) return {}
   // Such a job outlives its lead, so it cannot use `--shared`.
   if (survivesLosses(needs)) return {}
   return { comparison: { usesOutput: await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/) } }
@@ -348,7 +352,7 @@ function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
  */
 function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
   if (only.length === 0) return spec
-  if (spec.needs.nodes === 1) return { ...spec, only }
+  if (mostNodes(spec.needs) === 1) return { ...spec, only }
   const withRelayCommit = <D extends Demands>(demands: D): D => ({
     ...demands,
     needs: { ...demands.needs, relayCommit: true }
