@@ -25,6 +25,8 @@ const CachedModelsField = z
   .optional()
   .describe("models that came from a provider's cache, because its hub was unreachable")
 
+const LossSchema = z.object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
+
 /**
  * One provider of a job. In `roles`, `head` runs Ray's head node and `driver` is the job's lead. `epoch` is the
  * provider's sequence number for the lease.
@@ -40,13 +42,21 @@ export const MemberSchema = z.object({
   roles: z.array(z.enum(['head', 'driver'])),
   units: z.array(Unit),
   layers: Count.optional().describe('its number of layers, if a model is split'),
-  lost: z
-    .object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
+  lost: LossSchema.optional().describe(
+    'set if the program continued without this provider; `at` is when this node learned of it. The `reasonCode` `idle` is no failure: it was returned, and the lead has its files'
+  ),
+  added: z
+    .enum(['joining', 'joined', 'not-joined'])
     .optional()
-    .describe('set if the program continued without this provider; `at` is when this node learned of it'),
+    .describe('set for a Ray worker that was added to the running job'),
+  formerStays: z
+    .array(z.object({ index: Count, lost: LossSchema }))
+    .optional()
+    .describe('its earlier leases in this attempt, if it left and joined again'),
+  unreachableSinceAt: Count.optional().describe('set while the running job waits for it'),
   leavesAt: Count.optional().describe("when the provider's owner wants the job to have moved elsewhere"),
   unkept: z.string().optional().describe("why the provider could not store the program's files: a full disk"),
-  replaces: Count.optional().describe('the rank that it took over in a running job; it returns no files'),
+  replaces: Count.optional().describe('the rank that it took over in a running job; with `sync`, it returns no files'),
   replaceableInPlace: z.literal(true).optional().describe('`swarm job replace` needs no restart for it')
 })
 
@@ -109,6 +119,7 @@ const WaitingSchema = z.object({
 export const JobSchema = z.object({
   ...all(z.string(), 'job', 'name', 'trace', 'output'),
   ...all(Count, 'attempt', 'submittedAt', 'nodes'),
+  maxNodes: Count.optional().describe('set if the job autoscales from `nodes` to this many providers'),
   phase: z.enum(JobPhase),
   startedAt: Count.optional(),
   endedAt: Count.optional(),

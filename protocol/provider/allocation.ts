@@ -55,11 +55,11 @@ export function allocate(
 /** If NCCL could not start on these units, describes what the provider can lease instead. Otherwise undefined. */
 export function ncclLimit(
   { together = [], withoutNccl = [] }: ProviderSettings,
-  { gpus, nodes }: Requirements,
+  { gpus, nodes, maxNodes = nodes }: Requirements,
   units: readonly UnitOffer[] = []
 ): string | undefined {
   if (gpus === undefined) return undefined
-  if (gpus.count * nodes > 1 && units.some(({ unit }) => withoutNccl.includes(unit)))
+  if (gpus.count * maxNodes > 1 && units.some(({ unit }) => withoutNccl.includes(unit)))
     return '1 for single-node jobs, as NCCL cannot start'
   const { length } = units.filter(({ unit }) => together.includes(unit))
   return length > 0 && length < together.length ? `${together.length} only together, as NCCL fails on fewer` : undefined

@@ -5,6 +5,7 @@ import { isWorkload, type Row } from '../../workloads/list/page.ts'
 import { isActive, type WorkloadRow } from '../../workloads/list/rows.ts'
 import { plain } from './text.ts'
 import { duration } from './units.ts'
+import { currentMembers } from './members.ts'
 
 const PROGRESS_NOUNS = { service: 'replicas', map: 'pieces', study: 'trials', pipeline: 'steps' } as const
 
@@ -44,7 +45,7 @@ export function queuedText({ phase, waiting }: JobView): string | undefined {
 }
 
 export function providersOf(row: Row): string[] {
-  return isWorkload(row) ? row.providers : row.members.map(({ name }) => name)
+  return isWorkload(row) ? row.providers : currentMembers(row).map(({ name }) => name)
 }
 
 /**

@@ -8,7 +8,7 @@ import { versionLine } from '../../core/installation.ts'
 import { callOperation } from './client.ts'
 import { VERSION_HEADER } from './version.ts'
 
-test('a job with shared directories never reaches a node that would ignore them', async (t) => {
+test('a job with shared directories or a range never reaches a node that would ignore them', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-fields-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const socket = join(dir, 'api')
@@ -27,6 +27,13 @@ test('a job with shared directories never reaches a node that would ignore them'
     steps: { steps: [{ job: {} }, { job }] }
   }))
     await t.throwsAsync(post(route, body), { message: 'the node runs swarm 0.6.0, which has no --shared' })
+  const range = { needs: { nodes: 1, maxNodes: 8 } }
+  for (const [route, body] of Object.entries({
+    jobs: range,
+    'run/job': { job: range.needs },
+    steps: { steps: [{ job: range }] }
+  }))
+    await t.throwsAsync(post(route, body), { message: /has no autoscaling/ })
   t.is(posts, 0)
   await post('jobs', { name: 'shared', env: { shared: '1' }, shared: [] })
   version = versionLine()

@@ -12,6 +12,7 @@ import { takesAdvance } from '../../../protocol/fit/advance.ts'
 import { paysForText } from '../format/cost.ts'
 import { budgetDurationMs } from '../../jobs/costs/lasting.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
+import type { PlannedRange } from '../../../protocol/requester/payment/prices.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 
 type BilledAmount = Pick<ReceiptJson, 'amountMicro' | 'payment'>
@@ -49,7 +50,24 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned:
     ...paid.map((row) => paymentLine(row, paid, planned)),
     ...graceLines(paid),
     ...spares,
-    ...offlineLines(paid, isElastic)
+    ...offlineLines(paid, isElastic, planned['range'] !== undefined)
+  ]
+}
+
+/** The size and highest cost of a job that autoscales. */
+export function rangeLines(planned: PlannedEvent): string[] {
+  const range = planned['range'] as PlannedRange | undefined
+  if (range === undefined) return []
+  const { maxNodes, termMs, highestCost, isLimit } = range
+  const size = `autoscaling: up to ${maxNodes} providers while Ray has pending work`
+  if (highestCost.length === 0) return [size]
+  const amounts = (ms: number, format: typeof formatAmount): string =>
+    highestCost
+      .map(({ microPerHour, currency }) => format(costMicro(microPerHour, ms), currency && plain(currency)))
+      .join(' or ')
+  return [
+    size,
+    `highest cost${isLimit ? '' : ' at current prices'}: ${amounts(HOUR_MS, formatAmount)} per hour with ${maxNodes} providers, ${amounts(termMs, formatTotal)} for the --max-time of ${formatDuration(termMs)}`
   ]
 }
 
@@ -57,7 +75,7 @@ export function costLines(rows: readonly PlanRow[], isElastic: boolean, planned:
  * Explains what happens to a paid job while this machine is offline. `advanceMs` is the run time that is paid for in
  * advance.
  */
-function offlineLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
+function offlineLines(paid: readonly PlanRow[], isElastic: boolean, isRange: boolean): string[] {
   const { advanceMs, graceMs } = paid[0] ?? {}
   if (advanceMs !== undefined) {
     const minutes = Math.floor((advanceMs - billedGraceMs(graceMs) - 1) / 60_000)
@@ -76,7 +94,7 @@ function offlineLines(paid: readonly PlanRow[], isElastic: boolean): string[] {
   const consequence = isElastic ? 'the job restarts when it is back' : 'the job fails; with --min-nodes it restarts'
   return [
     `keep this machine online: if it sleeps, as a closed laptop does, paid leases end within a minute and ${consequence}`,
-    `to leave the job unattended, ${unattendedAdvice(paid)}`
+    `to leave the job unattended, ${isRange ? 'submit it from an always-on machine with `swarm --on HOST`' : unattendedAdvice(paid)}`
   ]
 }
 

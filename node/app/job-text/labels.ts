@@ -36,7 +36,7 @@ export interface LabelledLine {
   text: string
 }
 
-type LogSource = Pick<JobMember, 'name' | 'index' | 'roles'>
+type LogSource = Pick<JobMember, 'name' | 'index' | 'roles' | 'formerStays'>
 
 /**
  * Strips a line's prefixes, and finds its provider from the mesh address in them. Lines without an address come from
@@ -45,7 +45,11 @@ type LogSource = Pick<JobMember, 'name' | 'index' | 'roles'>
 export function labelLine(text: string, members: readonly LogSource[]): LabelledLine {
   const lead = members.find((member) => member.roles.includes('driver')) ?? members[0]
   const memberAtAddress = (high: string | undefined, low: string | undefined): LogSource | undefined =>
-    low === undefined ? undefined : members.find((one) => one.index === Number(high) * 256 + Number(low))
+    low === undefined
+      ? undefined
+      : members.find((one) =>
+          [one, ...(one.formerStays ?? [])].some(({ index }) => index === Number(high) * 256 + Number(low))
+        )
   const [rankPrefix = '', ...rankAddress] = RANK_PREFIX.exec(text) ?? []
   const line = text.slice(rankPrefix.length)
   const [prefix, name, pid, ...rayAddress] = RAY_PREFIX.exec(line) ?? []

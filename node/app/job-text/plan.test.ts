@@ -1,6 +1,10 @@
 import test from 'ava'
 import pc from 'picocolors'
 import { dataLines, planNotes, type PlanRow, planTable, readinessLine, savedLine, timeLine } from './plan.ts'
+import type { Job } from '../../../protocol/requester/job.ts'
+import { specOf } from '../../../protocol/requester/_script.ts'
+import { rangeField } from '../../../protocol/requester/payment/prices.ts'
+import { parseGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 
 const row = (name: string, startWaitMs: number, role: PlanRow['role'] = 'member'): PlanRow => ({
   peer: name,
@@ -13,7 +17,7 @@ const row = (name: string, startWaitMs: number, role: PlanRow['role'] = 'member'
   startWaitMs,
   transferMs: 0,
   completionMs: 0,
-  versions: { swarm: '', ray: '', python: '', arch: '' }
+  versions: { swarm: '', ray: '', python: '', arch: '', features: ['outages'] }
 })
 const sink = { colors: pc.createColors(false) }
 const rows = [row('birch-otter', 0), row('amber-crane', 29_500), row('dune-lynx', 300_000, 'spare')]
@@ -110,4 +114,34 @@ test('the plan states the shortest time that a member keeps the job without this
   ]
   t.regex(planNotes({}, rows, false).join(), /^the job survives 1 h without this machine/)
   t.deepEqual(planNotes({}, rows.slice(0, 1), false), [])
+})
+
+test('a plan says where a job survives less than five minutes of outage', (t) => {
+  const note = (others: PlanRow[], isElastic = false): string =>
+    planNotes({}, [row('anna', 0), ...others], isElastic)
+      .filter((line) => line.includes('without a link'))
+      .join()
+  const ben = row('ben', 0)
+  const older = { ...ben, versions: { ...ben.versions, features: [] } }
+  const paid = { ...ben, priceMicroPerGpuHour: 1, payment: { currency: 'USD' } }
+  t.regex(note([older]), /older Swarm of ben.* less than 10/)
+  t.regex(note([paid]), /paid lease.* less than 1 min/)
+  t.is(
+    note([ben]) + note([{ ...paid, advanceMs: 3_600_000 }]) + note([older], true) + note([{ ...older, role: 'spare' }]),
+    ''
+  )
+})
+
+test('the plan of a range shows the cost of its maximum at the highest price', (t) => {
+  const note = (hasCeiling: boolean, limit = {}): string => {
+    const prices = [{ currency: 'USD', lowestMicro: 0, highestMicro: 500_000 }]
+    const spec = specOf(
+      { prices, hasCeiling },
+      { nodes: 1, maxNodes: 8, termMs: 7_200_000, gpus: parseGpuRequest('A100:2'), ...limit }
+    )
+    return planNotes(rangeField({ spec } as Job), [row('anna', 0)], false).join('\n')
+  }
+  t.regex(note(true), /highest cost: 8.00 USD per hour with 8 providers, 16.00 USD for the --max-time of 2h/)
+  t.regex(note(false), /highest cost at current prices: 8.00 USD/)
+  t.regex(note(false, { maxPriceMicroPerGpuHour: 2_000_000, limitUnit: 'USD' }), /highest cost: 32.00 USD/)
 })

@@ -3,6 +3,7 @@ import { type Link, worstOf } from '../../../protocol/market/links.ts'
 import { DataFiles } from '../../../protocol/messages/messages.ts'
 import type { PlanRow } from '../../../protocol/requester/job.ts'
 import { CONFIG_TABLE } from '../../core/config/table.ts'
+import type { PlannedRange } from '../../../protocol/requester/payment/prices.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { JobMember } from '../../jobs/job.ts'
 import { tableOf } from '../format/table.ts'
@@ -14,8 +15,11 @@ import { roleNames } from './text.ts'
 import { sandboxLines } from '../format/sandbox.ts'
 import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
-import { costLines } from './cost.ts'
+import { costLines, rangeLines } from './cost.ts'
 import { planPriceLines } from './prices.ts'
+import { ridesOutOutages, SURVIVED_OUTAGE_MS } from '../../../protocol/fit/outage.ts'
+import { LOST_MS } from '../../../protocol/limits.ts'
+import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
 
 export type { PlanRow }
 
@@ -130,13 +134,29 @@ function offlineLines(rows: readonly PlanRow[]): string[] {
   return [`the job survives ${duration(ms)} without this machine; after that, it may be stopped`]
 }
 
+/** Says where a job that cannot restart survives less than five minutes without a link between its members. */
+function outageLines(rows: readonly PlanRow[], range: PlannedRange | undefined): string[] {
+  if (range === undefined && rows.filter(({ role }) => role === 'member').length < 2) return []
+  const awarded = rows.filter(({ role }) => role !== 'reserve')
+  const older = awarded.filter(({ versions }) => !ridesOutOutages(versions)).map(({ name }) => plain(name))
+  const limit = (ms: number): string =>
+    `the job survives less than ${duration(ms)} without a link between its providers, instead of ${duration(SURVIVED_OUTAGE_MS)}`
+  if (older.length > 0) return [`with the older Swarm of ${listed(older)}, ${limit(LOST_MS)}`]
+  const needsRenewals =
+    awarded.some(({ payment, advanceMs }) => payment !== undefined && advanceMs === undefined) ||
+    range?.highestCost.some(({ currency }) => currency !== undefined) === true
+  return needsRenewals ? [`with a paid lease, ${limit(MAX_UNPAID_MS)}`] : []
+}
+
 /** The notes printed with a plan. `isElastic` means that the job may restart after losing a provider. */
 export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
   const { egress, data, driver, sync } = planned as Record<string, unknown>
   return [
     ...costLines(rows, isElastic, planned),
+    ...rangeLines(planned),
     ...planPriceLines(planned),
     ...offlineLines(rows),
+    ...(isElastic ? [] : outageLines(rows, planned['range'] as PlannedRange | undefined)),
     ...(egress === 'internet' ? ['the program has internet access through these providers'] : []),
     ...sandboxLines(rows.filter(({ role }) => role === 'member' || role === 'spare')).map(
       (line) => `${line}; see --isolation`

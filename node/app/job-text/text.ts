@@ -29,18 +29,26 @@ export function connectionText(relayed: ReadonlyMap<string, string>): string {
 }
 
 /** `lost calm-otter (1 of 2; silent for 10 s), continuing with 1` */
-export function memberLostText(event: LogEvent): string {
+export function memberLostText(event: LogEvent, { maxNodes, sync }: JobView): string {
   const { name, detail, left, nodes } = event as { name?: unknown; detail?: unknown; left?: unknown; nodes?: unknown }
+  const why = detail === '' ? '' : ` (${plain(String(detail))})`
+  if (event['cause'] === 'not-started' && sync === undefined) return `${plain(String(name))} could not join${why}`
+  if (maxNodes !== undefined) return `lost ${plain(String(name))}${why}, continuing with ${Number(left)}`
   const lost = Number(nodes) - Number(left)
   const detailText = detail === '' ? '' : `; ${plain(String(detail))}`
   return `lost ${plain(String(name))} (${lost} of ${Number(nodes)}${detailText}), continuing with ${Number(left)}`
 }
 
-/** For `job:lead-changed`, `job:member-added` and `job:member-joined`. */
-export function memberChangeText(event: LogEvent): string {
+/** For `job:lead-changed`, and the `job:member-` events other than a loss. */
+export function memberChangeText(event: LogEvent, { sync }: JobView): string {
   const name = plain(String(event['name']))
   if (event.event === 'job:lead-changed') return `${name} is the lead now`
-  if (event.event === 'job:member-joined') return `${name} has joined the training`
+  if (event.event === 'job:member-unreachable') return `${name} is unreachable; the job waits for it`
+  if (event.event === 'job:member-reachable') return `${name} is reachable again`
+  if (event.event === 'job:member-returned')
+    return `returned ${name}, which was idle; continuing with ${Number(event['left'])}`
+  if (event.event === 'job:member-joined') return `${name} has joined the ${sync ? 'training' : 'cluster'}`
+  if (sync === undefined) return `adding ${name} as a worker`
   return `${name} is starting as the replacement for rank ${Number(event['rank'])}`
 }
 

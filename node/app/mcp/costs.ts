@@ -49,7 +49,11 @@ async function costOfEndedJob(client: ApiClient, view: JobView, currency: Expens
     .reduce((sum, { amountMicro }) => sum + amountMicro, 0)
   if (view.startedAt === undefined) return { micro: billed, isOver: true }
   const endedAt = view.endedAt ?? Date.now()
-  const withoutReceipt = view.members.filter(({ peer }) => !receipts.some(({ provider }) => provider === peer))
+  const withoutReceipt = view.members.filter(
+    ({ peer, epoch, added, formerStays }) =>
+      added !== 'not-joined' &&
+      !receipts.some((receipt) => receipt.provider === peer && (formerStays === undefined || receipt.epoch === epoch))
+  )
   const unbilledMicro = (hourlyCost(withoutReceipt, currency) * (endedAt - queuedAt(view))) / HOUR_MS
   return {
     micro: billed + Math.ceil(unbilledMicro),

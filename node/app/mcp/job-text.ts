@@ -17,6 +17,7 @@ import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import { unreachableText } from '../../core/text/unreachable.ts'
 import { costText } from '../format/cost.ts'
 import { priceLines } from '../job-text/prices.ts'
+import { currentMembers, memberStateText } from '../format/members.ts'
 
 /** Longer log lines are truncated. */
 const MAX_LINE_CHARS = 4000
@@ -86,8 +87,8 @@ export function jobLine(view: JobView): string {
 }
 
 function stateText(view: JobView): string {
-  const { phase, startedAt, progress, preparing, waiting, outcome, members } = view
-  const providerNames = listed(members.map(({ name }) => nameText(name)))
+  const { phase, startedAt, progress, preparing, waiting, outcome } = view
+  const providerNames = listed(currentMembers(view).map(({ name }) => nameText(name)))
   if (view.dryRun === true) return 'is a dry run, which starts nothing'
   if (phase === JobPhase.ended && outcome !== undefined)
     return `has ended: ${outcomeText(view, outcome)} (exit code ${exitCodeOf(outcome, startedAt !== undefined)})`
@@ -109,7 +110,9 @@ function stateText(view: JobView): string {
 export async function jobText(client: ApiClient, job: string, maxLines: number): Promise<string> {
   const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const { lines } = await lastLines(client, view, maxLines).catch(() => ({ lines: view.outcome?.lastLines ?? [] }))
-  const providers = view.members.map((member) => withRelation(nameText(member.name), member))
+  const providers = view.members.map((member) =>
+    `${withRelation(nameText(member.name), member)} ${memberStateText(member)}`.trimEnd()
+  )
   const log = [
     ...(providers.length === 0 ? [] : [`providers: ${providers.join(', ')}`]),
     ...(view.packageChanges === undefined ? [] : quoted('warning: differences from the project', view.packageChanges)),

@@ -89,12 +89,14 @@ export class RequesterCopies {
     if (job === undefined) return
     if (event.event === 'job:ended') this.#onEnded(job)
     const isWithdrawn = event.event === 'job:lease-ended' && event['cause'] === EndCause.withdrawn
-    if (isWithdrawn && this.#timers.has(job)) this.#onWithdrawn(job, event)
-    if (this.#options.onlyProvider(job) === undefined) return
+    // A job that autoscales also has workers, but its storage is copied only from the lead.
+    const peer = this.#options.onlyProvider(job)
+    if (isWithdrawn && (peer ?? event.peer) === event.peer && this.#timers.has(job)) this.#onWithdrawn(job, event)
+    if (peer === undefined) return
     // This node may have restarted while the program ran.
     const isRunning = event.event === 'job:started' || (event.event === 'job:resumed' && event['state'] === 'running')
     if (isRunning) this.#onRunning(job, event)
-    if (event.event === 'job:progress') this.#onProgress(job, event)
+    if (event.event === 'job:progress') this.#onProgress(job, { ...event, peer })
   }
 
   #onRunning(job: JobId, event: LogEvent): void {

@@ -152,8 +152,15 @@ export interface JobRecord {
   /** What that comparison has found. */
   unshared?: UnsharedFiles | undefined
   cachedModels?: CachedModel[]
+  /** Set if the job autoscales. */
+  isRange?: true
   /** Resource usage of the last attempt's providers. Absent if none reported it. */
   usage?: MemberUsage[]
+}
+
+/** Whether a result needs no subdirectory for each provider. The layout of a range must not depend on its final size. */
+export function isSingleOutput(record: JobRecord | undefined, outputs: readonly unknown[]): boolean {
+  return outputs.length === 1 && record?.isRange !== true
 }
 
 /** Returns the bucket URL if the providers uploaded the result directly, so that no other copy exists. */

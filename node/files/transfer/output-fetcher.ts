@@ -12,7 +12,7 @@ import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { BlobStore } from './blobs.ts'
 import type { TransferClient } from './client.ts'
 import { isTransient, TransferError, TransferErrorCode } from './errors.ts'
-import type { JobFiles, JobRecord, UnpackedOutput } from './job-files.ts'
+import { type JobFiles, type JobRecord, type UnpackedOutput, isSingleOutput } from './job-files.ts'
 import { logNumberOf, outputFolderName, unpackToNewFolder } from './output-folder.ts'
 
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -77,7 +77,7 @@ export class OutputFetcher {
     }
     // A result from several providers must be assembled here, so only a single output can stay with its provider. With
     // `comesToo`, it is downloaded as well.
-    const kept = outputs.length === 1 ? await this.#keep(effect, output, record, signal) : undefined
+    const kept = isSingleOutput(record, outputs) ? await this.#keep(effect, output, record, signal) : undefined
     if (kept !== undefined && record.keep?.comesToo !== true)
       return { row: { ...baseRow, sizeBytes: kept.sizeBytes, kept }, isRetryable: false }
     try {

@@ -1,7 +1,14 @@
 /** A job's cost so far, and its hourly rate. Credits and each currency are totaled separately. */
 import type * as z from 'zod'
 import { costMicro } from '../../../protocol/payment/money.ts'
-import { endKey, type Gang, type GangMember, type Job } from '../../../protocol/requester/job.ts'
+import {
+  endKey,
+  type Gang,
+  type GangMember,
+  type Job,
+  type EndedLease,
+  formerEndKey
+} from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { memberTimeMs } from '../../../protocol/requester/running/receipts.ts'
 import { omitUndefined } from '../../core/given.ts'
@@ -11,15 +18,15 @@ export type Cost = z.infer<typeof CostSchema>
 
 const BILLED_STATES: readonly JobState[] = [JobState.running, JobState.finishing]
 
-/** Counts all attempts and members. Empty for a free job, and before the program starts. */
+/** Counts all attempts, members and stays. Empty for a free job, and before the program starts. */
 export function jobCost(job: Job, wallMs: number): Cost[] {
   return sumCosts(
-    Object.values(job.gangs).flatMap((gang) =>
-      gang.members.map((member) => ({
-        ...omitUndefined({ currency: member.payment?.currency }),
-        ...leaseCost(job, gang, member, wallMs)
-      }))
-    )
+    Object.values(job.gangs).flatMap((gang) => [
+      ...gang.members.map((member) => inCurrencyOf(member, leaseCost(job, gang, member, wallMs))),
+      ...(gang.former ?? []).map(({ member, unitMs }) =>
+        inCurrencyOf(member, settledCost(member, unitMs, job.ends[formerEndKey(gang.attempt, member)]))
+      )
+    ])
   )
 }
 
@@ -41,14 +48,20 @@ export function costField(cost: Cost[]): { cost?: Cost[] } {
   return cost.length === 0 ? {} : { cost }
 }
 
+function inCurrencyOf({ payment }: GangMember, cost: Cost): Cost {
+  return { ...omitUndefined({ currency: payment?.currency }), ...cost }
+}
+
+/** Without an undisputed receipt, this node owes only for the time that it renewed. */
+function settledCost(member: GangMember, renewedUnitMs: number, ended: EndedLease | undefined): Cost {
+  const receipt = ended?.dispute === '' ? ended.end.receipt?.body : undefined
+  return { spentMicro: receipt?.amountMicro ?? costMicro(member.priceMicroPerGpuHour, renewedUnitMs), microPerHour: 0 }
+}
+
 function leaseCost(job: Job, gang: Gang, member: GangMember, wallMs: number): Cost {
   const { peer, units, priceMicroPerGpuHour: price } = member
   const ended = job.ends[endKey(gang.attempt, peer)]
-  if (ended !== undefined) {
-    // Without an undisputed receipt, this node owes only for the time that it renewed.
-    const receipt = ended.dispute === '' ? ended.end.receipt?.body : undefined
-    return { spentMicro: receipt?.amountMicro ?? costMicro(price, gang.unitMs[peer] ?? 0), microPerHour: 0 }
-  }
+  if (ended !== undefined) return settledCost(member, gang.unitMs[peer] ?? 0, ended)
   const isRunning = gang.attempt === job.attempt && BILLED_STATES.includes(job.state) && gang.lost?.[peer] === undefined
   return {
     spentMicro: costMicro(price, estimatedUnitMs(job, gang, member, wallMs)),

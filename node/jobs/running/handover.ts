@@ -94,12 +94,13 @@ function unfetchedResults({ interpreter, bulk, clock }: HandoverParts, maxAgeMs:
  * second copy at the requester, and that copy lags behind what the program saved at SIGTERM. `storages` has the
  * checkpoints in `$SWARM_STORAGE`, and `saved` those of the program's other files.
  */
-async function watchCheckpoints({ interpreter, storages, saved }: HandoverParts): Promise<() => UnfetchedJob[]> {
+async function watchCheckpoints({ interpreter, storages, saved, self }: HandoverParts): Promise<() => UnfetchedJob[]> {
   const migratingLeases = Object.values(interpreter.state.provider.table.leases).filter(
-    ({ commit, end, endedAt = 0, requester }) =>
+    ({ commit, end, endedAt = 0, requester, needs }) =>
       end?.cause === EndCause.withdrawn &&
       mayResume(commit, end.cause) &&
-      commit?.members.length === 1 &&
+      commit !== undefined &&
+      (commit.members.length === 1 || (needs.nodes === 1 && commit.driver === self)) &&
       requester !== commit.driver &&
       // A restart forgets what has been copied, so skip leases that ended before it.
       endedAt >= performance.timeOrigin

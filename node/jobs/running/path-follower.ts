@@ -40,6 +40,8 @@ interface Attempt {
   job: JobId
   attempt: number
   members: PeerId[]
+  /** The members that are being followed. */
+  streams: Set<PeerId>
   reported: Map<PeerId, MemberPaths>
   stop: AbortController
 }
@@ -67,7 +69,7 @@ export class PathFollower {
 
   #onEvent({ event, job, attempt }: LogEvent): void {
     if (job === undefined || attempt === undefined) return
-    if (event === 'job:committed' || event === 'job:resumed') this.#begin(job, attempt)
+    if (event === 'job:committed' || event === 'job:resumed' || event === 'job:member-added') this.#begin(job, attempt)
     if (event === 'job:ended' || event === 'job:attempt-failed' || event === 'job:attempt-lost')
       setTimeout(() => this.#attempts.get(`${job}/${attempt}`)?.stop.abort(), GRACE_MS).unref()
   }
@@ -76,12 +78,24 @@ export class PathFollower {
     const key = `${job}/${attempt}`
     const gang = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]
     const members = gang?.members.map(({ peer }) => peer) ?? []
-    if (members.length < 2 || this.#attempts.has(key)) return
-    const followed = { job, attempt, members, reported: new Map<PeerId, MemberPaths>(), stop: new AbortController() }
+    if (members.length < 2) return
+    const followed: Attempt = this.#attempts.get(key) ?? {
+      job,
+      attempt,
+      members,
+      streams: new Set(),
+      reported: new Map(),
+      stop: new AbortController()
+    }
+    followed.members = members
     this.#attempts.set(key, followed)
-    void Promise.all(members.map(async (member) => await this.#follow(followed, member))).then(() => {
-      this.#attempts.delete(key)
-    })
+    for (const member of members.filter((peer) => !followed.streams.has(peer) && !gang?.lost?.[peer])) {
+      followed.streams.add(member)
+      void this.#follow(followed, member).then(() => {
+        followed.streams.delete(member)
+        if (followed.streams.size === 0) this.#attempts.delete(key)
+      })
+    }
   }
 
   async #follow(followed: Attempt, member: PeerId): Promise<void> {

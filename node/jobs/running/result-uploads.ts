@@ -4,7 +4,6 @@
  */
 import { isDevSession } from '../../../protocol/fit/features.ts'
 import { EndCause, type JobId, type Output, type PeerId } from '../../../protocol/messages/messages.ts'
-import { isOriginal } from '../../../protocol/messages/roster.ts'
 import { gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { checkedOutcome } from '../../../protocol/requester/running/sync.ts'
 import { CALL_FOLDER } from '../../lease/image/calls.ts'
@@ -12,10 +11,17 @@ import { KeyedQueue } from '../../core/queues.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { Buckets } from '../../files/buckets/buckets.ts'
 import type { Location } from '../../files/buckets/logins.ts'
-import type { JobFiles, ResultUpload, UnpackedOutput } from '../../files/transfer/job-files.ts'
+import {
+  type JobFiles,
+  type ResultUpload,
+  type UnpackedOutput,
+  isSingleOutput,
+  type JobRecord
+} from '../../files/transfer/job-files.ts'
 import { outputFolderName } from '../../files/transfer/output-folder.ts'
 import type { Dialler } from '../../files/transfer/ask.ts'
 import { asPrefix, parseBucketUrl } from '../../files/buckets/address.ts'
+import { owesOutput } from '../member-view.ts'
 
 const PROGRESS_INTERVAL_MS = 2000
 
@@ -61,7 +67,10 @@ export class ResultUploads {
     if (needsDownload || outputs.some(({ peer }) => peer === self)) return
     const { problem: _, ...location } = record.upload
     const rootPrefix = asPrefix(parseBucketUrl(location.url).key)
-    const prefixedOutputs = outputs.map((output) => ({ ...output, prefix: rootPrefix + prefixOf(output, outputs) }))
+    const prefixedOutputs = outputs.map((output) => ({
+      ...output,
+      prefix: rootPrefix + prefixOf(record, output, outputs)
+    }))
     const onListing = files.saveListing.bind(files, job)
     const result = { job, attempt, outputs: prefixedOutputs, maxBytes: maxBytes(), onListing }
     const { uploadFromProviders } = await import('../../files/transfer/direct-upload/requester.ts')
@@ -114,11 +123,11 @@ export class ResultUploads {
   }
 
   async #send(job: JobId, location: Location, rows: OutputRows): Promise<ResultUpload> {
-    const { buckets } = this.#options
+    const { buckets, files } = this.#options
     if (rows.length === 0 || rows.some(({ missing, reason }) => missing || reason !== ''))
       throw new Error('the result is incomplete')
     const outputs = rows.map((row) => ({ ...row, blob: { sha256: '', sizeBytes: 0 } }))
-    const folders = outputs.map((row) => ({ folder: row.folder, prefix: prefixOf(row, outputs) }))
+    const folders = outputs.map((row) => ({ folder: row.folder, prefix: prefixOf(files.get(job), row, outputs) }))
     const onProgress = this.#progressReporter(job)
     return { ...location, ...(await buckets.upload(location, folders, { signal: this.#stopping.signal, onProgress })) }
   }
@@ -141,12 +150,12 @@ export function isSuccess({ spec }: Job, cause: string | undefined): boolean {
 /** A job that has failed, or that lacks a member's output, must not overwrite good objects in the bucket. */
 function isPublishable(job: Job | undefined): boolean {
   if (job?.result === undefined || !isSuccess(job, checkedOutcome(job, job.result, []).cause)) return false
-  const { members = [], lost } = gangOf(job) ?? {}
+  const gang = gangOf(job)
   const present = job.result.outputs.map(({ peer }) => peer)
-  const expected = members.filter(isOriginal).filter(({ peer }) => lost?.[peer] === undefined)
+  const expected = gang?.members.filter((member) => owesOutput(gang, member) && !gang.lost?.[member.peer]) ?? []
   return present.length > 0 && expected.every(({ peer }) => present.includes(peer))
 }
 
-function prefixOf(output: Output, outputs: readonly Output[]): string {
-  return outputs.length === 1 ? '' : `${outputFolderName(output, outputs)}/`
+function prefixOf(record: JobRecord | undefined, output: Output, outputs: readonly Output[]): string {
+  return isSingleOutput(record, outputs) ? '' : `${outputFolderName(output, outputs)}/`
 }

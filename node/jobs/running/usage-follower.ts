@@ -35,7 +35,8 @@ interface Attempt {
   /** The idle reasons that have already been emitted as events. */
   reasons: Set<IdleReason>
   stop: AbortController
-  ended: Promise<void>
+  /** The members that are being followed. */
+  streams: Map<PeerId, Promise<void>>
 }
 
 export class UsageFollower {
@@ -64,20 +65,21 @@ export class UsageFollower {
   /** Returns details while GPUs of a running attempt have been idle for minutes, and undefined otherwise. */
   idle(job: JobId, attempt: number): Idle | undefined {
     const followed = this.#attempts.get(job)
-    const startedAt = this.#options.stateOf().requester.jobs[job]?.gangs[attempt]?.startedAt
+    const { startedAt, lost } = this.#options.stateOf().requester.jobs[job]?.gangs[attempt] ?? {}
     if (followed?.attempt !== attempt || followed.stop.signal.aborted || startedAt === undefined) return undefined
     const now = this.#options.clock.wallMs()
     return findIdle(
       [...followed.reported].flatMap(([peer, reported]): GpuMember[] => {
-        const idleMs = reported.idleMs(startedAt, now)
+        const idleMs = lost?.[peer] === undefined ? reported.idleMs(startedAt, now) : undefined
         return idleMs === undefined ? [] : [{ peer, idleMs, meters: reported.meters(), dataPct: reported.dataPct }]
       })
     )
   }
 
-  #onEvent({ event, job, attempt }: LogEvent): void {
+  #onEvent({ event, job, attempt, peer }: LogEvent): void {
     if (job === undefined) return
     if ((event === 'job:committed' || event === 'job:resumed') && attempt !== undefined) this.#begin(job, attempt)
+    if (event === 'job:member-joined' && peer !== undefined) this.#add(job, peer)
     if (event === 'job:ended') void this.#end(job).catch(() => {})
   }
 
@@ -91,12 +93,17 @@ export class UsageFollower {
       reported: new Map(),
       reasons: new Set(),
       stop: new AbortController(),
-      ended: Promise.resolve()
+      streams: new Map()
     }
     this.#attempts.set(job, followed)
-    followed.ended = Promise.all(members.map(async ({ peer }) => await this.#follow(job, followed, peer))).then(
-      () => {}
-    )
+    for (const { peer } of members) this.#add(job, peer)
+  }
+
+  #add(job: JobId, peer: PeerId): void {
+    const followed = this.#attempts.get(job)
+    if (followed === undefined || followed.streams.has(peer)) return
+    const stream = this.#follow(job, followed, peer).finally(() => followed.streams.delete(peer))
+    followed.streams.set(peer, stream)
   }
 
   async #follow(job: JobId, followed: Attempt, member: PeerId): Promise<void> {
@@ -144,7 +151,7 @@ export class UsageFollower {
     const followed = this.#attempts.get(job)
     if (followed === undefined) return
     const graceTimer = setTimeout(() => followed.stop.abort(), GRACE_MS)
-    await followed.ended
+    await Promise.all(followed.streams.values())
     clearTimeout(graceTimer)
     const record = files.get(job)
     const usage = usageOf(followed)

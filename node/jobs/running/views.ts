@@ -10,27 +10,20 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
 import { systemOf } from '../../../protocol/requester/placing/plan.ts'
 import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../../../protocol/requester/state.ts'
-import { endKey, type Gang, gangOf, type Job } from '../../../protocol/requester/job.ts'
+import { endKey, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 import { lastStarted } from '../../../protocol/requester/losses.ts'
 import { type Funnel, refusalExample } from '../../../protocol/market/funnel.ts'
 import { isRunning, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
-import {
-  type JobId,
-  type PeerId,
-  RefusalCode,
-  type UnitId,
-  type UnitOffer
-} from '../../../protocol/messages/messages.ts'
+import { type JobId, RefusalCode, type UnitId } from '../../../protocol/messages/messages.ts'
 import { minorVersion, sharedPython } from '../../../protocol/fit/versions.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { busyText } from '../../core/text/waiting-for-busy.ts'
-import type { JobFunnel, JobMember, JobPhase, JobView } from '../job.ts'
+import type { JobFunnel, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
 import { syncView } from './sync-view.ts'
-import { canReplaceInPlace } from '../../../protocol/requester/running/amendment.ts'
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
 import { withUnpaidReason } from '../../../protocol/requester/outcome.ts'
@@ -42,6 +35,7 @@ import { unitsField } from '../prices/units.ts'
 import { cachedModelText } from '../../core/text/cached-model.ts'
 import { unsharedText } from '../../core/text/unshared.ts'
 import { withReasonCode } from '../../../protocol/older-texts.ts'
+import { gangMembers, logWriters, owesOutput, plannedMembers } from '../member-view.ts'
 
 /** Maps a job's state to its user-facing phase. States that look the same to users share a phase. */
 function phaseOf(state: Job['state']): JobPhase {
@@ -65,6 +59,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     startedAt: gang?.startedAt,
     endedAt: job.endedAt,
     nodes: job.plan.length === 0 ? nodes : job.spec.needs.nodes,
+    ...omitUndefined({ maxNodes: job.spec.needs.maxNodes }),
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
     ...(job.spec.dryRun && { dryRun: true }),
@@ -127,7 +122,9 @@ function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
   const isDiscarded =
     leadEnd !== undefined && job.again === false && job.finish === undefined && job.result === undefined
   if (gang.attempt !== job.attempt || isDiscarded)
-    return { lastRanOn: gang.members.map(({ peer, name }) => ({ peer, name })) }
+    return {
+      lastRanOn: gang.members.filter((member) => owesOutput(gang, member)).map(({ peer, name }) => ({ peer, name }))
+    }
   if (job.result?.holders.includes(gang.driver) === true) return job.awaitsFiles === true ? { mayGetFiles: true } : {}
   // A lead that was only disconnected packs its files. One that crashed ends its lease without them.
   return leadEnd === undefined || leadEnd.output !== undefined ? { mayGetFiles: true } : {}
@@ -228,67 +225,6 @@ export function jobViews(state: PeerState, recordOf: (job: JobId) => JobRecord |
   return Object.values(state.requester.jobs)
     .map((job) => jobView(state, job, recordOf(job.job), wallMs))
     .sort((a, b) => b.submittedAt - a.submittedAt)
-}
-
-function plannedMembers(job: Job): JobMember[] {
-  return job.plan
-    .filter(({ role }) => role === 'member')
-    .map(({ peer, name, region, relation, layers, units, model, priceMicroPerGpuHour, payment }) => ({
-      peer,
-      name,
-      index: 0,
-      region,
-      ...omitUndefined({ relation, layers, payment }),
-      roles: [],
-      units: units.map((unit) => partialUnit(unit, model)),
-      priceMicroPerGpuHour,
-      epoch: 0
-    }))
-}
-
-function gangMembers(job: Job, gang: Gang, { leaving }: JobLive): JobMember[] {
-  return gang.members.map(({ peer, name, index, epoch, units, priceMicroPerGpuHour, payment, replaces }) => {
-    const row = job.plan.find((each) => each.peer === peer)
-    const grant = job.commit?.members.find((each) => each.peer === peer)?.grant.body
-    const { lost: unkept } = job.ends[endKey(gang.attempt, peer)]?.end ?? {}
-    return {
-      peer,
-      name,
-      index,
-      region: row?.region ?? '',
-      roles: rolesOf(gang, peer),
-      units: grant?.units ?? units.map((unit) => partialUnit(unit, row?.model ?? '')),
-      priceMicroPerGpuHour,
-      epoch,
-      ...omitUndefined({
-        relation: row?.relation,
-        layers: row?.layers,
-        lost: withReasonCode(gang.lost?.[peer]),
-        payment,
-        replaces,
-        replaceableInPlace:
-          (job.state === JobState.running && !gang.lost?.[peer] && canReplaceInPlace(job, peer)) || undefined,
-        leavesAt: leaving[peer],
-        unkept: unkept || undefined
-      })
-    }
-  })
-}
-
-/** The providers whose lines are in the log of an attempt. Undefined once another attempt has begun. */
-export function logWriters(job: Job | undefined, attempt: number): LogPart['members'] | undefined {
-  const gang = job === undefined ? undefined : gangOf(job)
-  if (gang?.attempt !== attempt) return undefined
-  return gang.members.map(({ peer, name, index }) => ({ name, index, roles: rolesOf(gang, peer) }))
-}
-
-function rolesOf(gang: Gang, peer: PeerId): JobMember['roles'] {
-  return [...(gang.head === peer ? ['head' as const] : []), ...(gang.driver === peer ? ['driver' as const] : [])]
-}
-
-/** A unit in a plan, which keeps only its name and model. */
-function partialUnit(unit: string, model: string): UnitOffer {
-  return { unit, model, vramMib: 0, memoryGb: 0, claimed: unit.startsWith('claimed:'), cpus: 0, memoryMib: 0 }
 }
 
 /**

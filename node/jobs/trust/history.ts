@@ -15,6 +15,7 @@ import { endKey, gangOf } from '../../../protocol/requester/job.ts'
 import { outgoingChannels, paidMicro } from '../../../protocol/requester/payment/accounts.ts'
 import type { RequesterState } from '../../../protocol/requester/state.ts'
 import { readState } from '../../core/state/state-files.ts'
+import { isReturned } from '../../../protocol/messages/roster.ts'
 
 /** A provider has one record per currency, so that work paid in test tokens earns no trust for real money. */
 export interface ProviderRecord extends TrustRecord {
@@ -59,7 +60,8 @@ export function updateHistory(history: TrustHistory, state: RequesterState, wall
       if (payment?.chain === undefined) continue
       const record = Object.assign(ensureProviderRecord(history, peer, payment.currency), { name })
       const receipt = job.ends[endKey(job.attempt, peer)]?.signature?.body.receipt.body
-      if (job.outcome === undefined || receipt === undefined || gang?.lost?.[peer] !== undefined) continue
+      const loss = gang?.lost?.[peer]
+      if (job.outcome === undefined || receipt === undefined || (loss !== undefined && !isReturned(loss))) continue
       const lease = `${job.job}/${peer}`
       history.leases.push(lease)
       // Skip jobs submitted before the last violation: a map stops the job of a provider that it catches cheating,

@@ -1,11 +1,12 @@
 /** Reads the providers' prices from their responses to an offer. */
-import { bidFault } from '../../market/bid.ts'
+import { bidFault, unitsPerNode } from '../../market/bid.ts'
 import type { Bid, PeerId, Refusal } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
 import { type PriceRange, priceRanges } from '../../payment/prices.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { methodMismatch, type Payer, payingNeeds, type PayingJob } from './allowance.ts'
+import { CREDITS } from '../../payment/money.ts'
 
 export interface Answer {
   peer: PeerId
@@ -53,4 +54,27 @@ export function priceFields(
   prices: PriceRange[] = spec.prices ?? []
 ): { prices?: PriceRange[]; isPriceCeiling?: boolean } {
   return prices.length === 0 ? {} : { prices, isPriceCeiling: spec.hasCeiling === true }
+}
+
+export interface PlannedRange {
+  maxNodes: number
+  termMs: number
+  /** The hourly cost of `maxNodes` providers at the highest price, for each currency or credits. Empty if it is free. */
+  highestCost: Array<{ currency?: string; microPerHour: number }>
+  /** False if no price limit applies, so that a later provider may charge more. */
+  isLimit: boolean
+}
+
+/** The `range` field of an autoscaling job's plan. */
+export function rangeField({ spec: { needs, prices = [], hasCeiling = false } }: Job): { range?: PlannedRange } {
+  const { maxNodes, termMs, maxPriceMicroPerGpuHour: maxPrice, limitUnit = CREDITS } = needs
+  if (maxNodes === undefined) return {}
+  const limit = { currency: limitUnit === CREDITS ? undefined : limitUnit, highestMicro: maxPrice }
+  const highestCost = (maxPrice > 0 ? [limit] : prices)
+    .filter(({ highestMicro }) => highestMicro > 0)
+    .map(({ currency, highestMicro }) => ({
+      ...(currency !== undefined && { currency }),
+      microPerHour: highestMicro * unitsPerNode(needs) * maxNodes
+    }))
+  return { range: { maxNodes, termMs, highestCost, isLimit: maxPrice > 0 || hasCeiling } }
 }

@@ -41,7 +41,7 @@ import { tokenRate } from '../../market/token-rate.ts'
 import { isPaid } from '../payment/accounts.ts'
 import { limitMismatch } from '../payment/allowance.ts'
 import { plannedPayment } from '../payment/deposits.ts'
-import { priceFields } from '../payment/prices.ts'
+import { priceFields, rangeField } from '../payment/prices.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
 
 /** The providers that could form the gang, best first, and how many matching bids were excluded, by reason. */
@@ -85,14 +85,18 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
   if (isSplit(job)) return splitChoice(transition, job, rankings, bids.length - usable.length)
   const fewest = fewestNodes(job)
   const failedToConnect = failedToConnectIn(job)
+  // A range prefers providers that another bidder could join later.
+  const groupOf = (rows: RankedBid[], nodes: number): ReturnType<typeof chooseGroup> =>
+    (needs.maxNodes === undefined ? undefined : chooseGroup(rows, nodes + 1, needs, failedToConnect)) ??
+    chooseGroup(rows, nodes, needs, failedToConnect)
   for (let nodes = needs.nodes; nodes >= fewest; nodes--) {
     for (const ranking of rankings) {
-      const unfiltered = chooseGroup(ranking, nodes, needs, failedToConnect)
+      const unfiltered = groupOf(ranking, nodes)
       const risky =
         unfiltered?.ranked
           .slice(0, nodes)
           .some((row) => pastFailures[row.peer] !== undefined || isUnproven(row, proven)) === true
-      const choice = risky ? (chooseGroup(reliableBids, nodes, needs, failedToConnect) ?? unfiltered) : unfiltered
+      const choice = risky ? (groupOf(reliableBids, nodes) ?? unfiltered) : unfiltered
       if (choice === undefined) continue
       const others = choice.ranked.slice(nodes).filter((row) => reliableBids.includes(row))
       const connected = betterConnected(choice.ranked.slice(0, nodes), others, pastLinks, view)
@@ -224,6 +228,7 @@ export function choosePlan(
     confirm: job.spec.confirm,
     ...systemOf(job.spec),
     ...priceFields(job),
+    ...rangeField(job),
     ...(rate && { tokenRate: rate }),
     ...(spec.trustsMembers === true && { trustsMembers: true }),
     ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),

@@ -31,7 +31,7 @@ export function Job({ job }: { job: string }): JSX.Element {
   // Fetching the timeline (the endpoint is named "road") queries every member, so it is polled slowly. This key in the
   // URL forces a refetch when the job's state changes.
   const stateKey =
-    view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.filter(({ lost }) => lost).length}`
+    view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.map(({ lost, added, unreachableSinceAt }) => lost?.at ?? unreachableSinceAt ?? added).join('')}`
   const { data: timeline } = useLive<TimelineView>(
     view === undefined ? undefined : `jobs/${job}/road?at=${stateKey}`,
     TIMELINE_POLL_MS
@@ -157,23 +157,24 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   )
 }
 
-function requestedResourcesText(nodes: number, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
+function requestedResourcesText({ nodes, maxNodes }: JobView, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
   const perProvider = [
     gpus === undefined ? 'no GPU' : `GPUs ${gpus}`,
     ...(cpus > 0 ? [count(cpus, 'core')] : []),
     ...(memoryMib > 0 ? [`${memory(memoryMib)} of memory`] : [])
   ]
+  if (maxNodes !== undefined) return `${nodes} to ${maxNodes} providers, each with ${listed(perProvider)}`
   return `${count(nodes, 'provider')}${nodes > 1 ? ', each' : ''} with ${listed(perProvider)}`
 }
 
 function JobDetails({ view }: { view: JobView }): JSX.Element {
-  const { job, command, nodes, requested, output, submittedAt, attempt } = view
+  const { job, command, requested, output, submittedAt, attempt } = view
   return (
     <Card title="Details">
       <Facts
         of={{
           Command: <code>{commandText(view.typedCommand ?? command)}</code>,
-          ...(requested && { Requested: requestedResourcesText(nodes, requested) }),
+          ...(requested && { Requested: requestedResourcesText(view, requested) }),
           Results: <code>{output}</code>,
           Submitted: `${dateTime(submittedAt)}${attempt > 1 ? `, attempt ${attempt}` : ''}`,
           Id: <code>{job}</code>

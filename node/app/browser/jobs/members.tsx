@@ -9,6 +9,8 @@ import { ConfirmButton } from '../parts/controls.tsx'
 import { Card, Table, UntrustedText, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { Spark } from '../parts/spark.tsx'
 import type { TimelineView } from './job-api.ts'
+import { memberStateText } from '../../format/members.ts'
+import { isReturned } from '../../../../protocol/messages/roster.ts'
 
 /** @param road the job's timeline, which includes its usage meters and network paths */
 export function Members({ view, road }: { view: JobView; road: TimelineView | undefined }): JSX.Element | null {
@@ -18,7 +20,9 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
       <Table
         label="Providers"
         heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
-        rows={view.members.map(({ peer, name, roles, units: leased, region, relation, lost }) => {
+        rows={view.members.map((member) => {
+const { peer, name, units: leased, region, relation, lost } = member
+const state = memberStateText(member)
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const primaryMeter = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
           const utilizationPct = primaryMeter?.now.utilisationPct ?? primaryMeter?.mean.utilisationPct
@@ -27,7 +31,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
               <UntrustedText>{name}</UntrustedText> <span class="muted">{region}</span>
             </>,
             relation ?? '–',
-            lost === undefined ? roleNames({ roles }).join(', ') : <span class="state bad">lost</span>,
+            lost !== undefined && !isReturned(lost) ? <span class="state bad">{state}</span> : state || roleNames(member).join(', '),
             units(leased),
             utilizationPct === undefined ? (
               '–'

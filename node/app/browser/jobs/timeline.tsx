@@ -109,11 +109,14 @@ function entriesOf(event: LogEvent, view: JobView): TimelineEntry[] {
     case 'job:attempt-failed':
       return entry(`Attempt ${event.attempt} failed: ${reason(event)}${retryText(event)}`, 'bad')
     case 'job:member-lost':
-      return entry(capitalised(memberLostText(event)), 'bad')
+      return entry(capitalised(memberLostText(event, view)), 'bad')
     case 'job:lead-changed':
     case 'job:member-added':
     case 'job:member-joined':
-      return entry(memberChangeText(event))
+    case 'job:member-returned':
+    case 'job:member-unreachable':
+    case 'job:member-reachable':
+      return entry(memberChangeText(event, view))
     case 'job:replacing':
       return entry(`Replacing ${nameOf(view, event.peer)} with another provider`)
     case 'job:held':

@@ -1,12 +1,13 @@
 /** A short badge with a job's state. The CSS class `rest` is the neutral color. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
-import { unreachableText } from '../../../core/text/unreachable.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
+import { outageText } from '../../format/members.ts'
 
 export function JobState({ job }: { job: JobView }): JSX.Element {
-  const { phase, outcome, waiting, startedAt, dryRun, unreachableSinceAt } = job
-  if (unreachableSinceAt !== undefined) return <span class="state warn">{unreachableText(unreachableSinceAt)}</span>
+  const { phase, outcome, waiting, startedAt, dryRun } = job
+  const outage = outageText(job)
+  if (outage !== '') return <span class="state warn">{outage}</span>
   if (phase !== 'ended' || outcome === undefined) {
     const isWaiting = waiting !== undefined || phase === 'waiting'
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>

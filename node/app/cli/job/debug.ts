@@ -17,7 +17,7 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
   const { out, err, json } = invocation.output
   const { rank } = rankQuery(invocation.flags.rank)
   const { client, socket, job } = await connectToJob(invocation)
-  const { phase, nodes } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  const { phase, nodes, maxNodes = nodes } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const hint = `see how it ended: swarm job wait ${job}`
   if (phase === 'finishing' || phase === 'ended') throw new UsageError(`job ${job} has ended`, hint)
   using interrupt = listenForInterrupt()
@@ -35,7 +35,7 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
     onSelect: (name) => (selected = name),
     onLeave: () => detach.abort(),
     onError(error) {
-      if (selected === undefined && (nodes === 1 || rank !== undefined)) failure.reject(error)
+      if (selected === undefined && (maxNodes === 1 || rank !== undefined)) failure.reject(error)
       else session.console.printNotice(plain(error.message))
     }
   })

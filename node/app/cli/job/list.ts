@@ -13,7 +13,6 @@ import { ago } from '../../format/units.ts'
 import { printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
-import { unreachableText } from '../../../core/text/unreachable.ts'
 import { costColumn, costText } from '../../format/cost.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
 import { type GroupedPage, isWorkload, type Row, rowsOf } from '../../../workloads/list/page.ts'
@@ -27,6 +26,7 @@ import {
   elapsedText,
   workerEndText
 } from '../../format/job-rows.ts'
+import { nodesText, outageText } from '../../format/members.ts'
 
 const DEFAULT_ROW_LIMIT = 20
 /** The number of jobs per API request. */
@@ -120,7 +120,7 @@ function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
     // workloads.
     { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
     { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
-    { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : row.nodes) },
+    { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : nodesText(row)) },
     { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
     // Show only the largest time unit: `2 d ago`.
     {
@@ -217,9 +217,10 @@ async function fetchRows(client: ApiClient, query: ListQuery, limit: number): Pr
 
 /** A job's phase or, once it has ended, the cause. */
 export function coloredJobState({ colors }: Pick<Sink, 'colors'>, view: JobView): string {
-  const { phase, outcome, held, unreachableSinceAt, waitsFor } = view
+  const { phase, outcome, held, waitsFor } = view
   if (isDryRun(view)) return 'dry run'
-  if (unreachableSinceAt !== undefined) return colors.yellow(unreachableText(unreachableSinceAt))
+  const outage = outageText(view)
+  if (outage !== '') return colors.yellow(outage)
   if (waitsFor !== undefined) return colors.cyan(`waiting for ${waitsFor.map(({ name }) => plain(name)).join(', ')}`)
   if (phase === 'planned' && view.needsConfirmation === true) return colors.yellow('to confirm with job wait')
   if (held !== undefined) return colors.red('failed, sandbox kept')

@@ -21,7 +21,7 @@ export function printNetwork({ out, err }: Output, { view, network }: { view: Jo
     err.line(`${nameOf(peer)} did not report its connections: ${plain(reason)}`)
   if (paths.length > 0 || missingReports.length > 0) return
   err.line(
-    view.nodes === 1
+    view.nodes === 1 && view.members.length < 2
       ? 'this job runs on one provider, so there are no connections between providers'
       : 'no provider has reported its connections yet'
   )

@@ -33,6 +33,8 @@ import { latestScalarsIn } from '../../../jobs/history/scalars.ts'
 import { scalarsText } from '../../format/scalars.ts'
 import { costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
+import { memberStateText } from '../../format/members.ts'
+import { isReturned } from '../../../../protocol/messages/roster.ts'
 
 /** The maximum number of shell and SSH sessions listed. */
 const MAX_SHOWN_SESSIONS = 5
@@ -189,19 +191,20 @@ function attachmentsText(view: JobView, events: readonly LogEvent[]): string {
   return [...(earlier === 0 ? [] : [`${earlier} earlier`]), ...lines].join('\n')
 }
 
+function roleCell({ colors }: Sink, member: JobView['members'][number]): string {
+  const { lost } = member
+  const state = memberStateText(member)
+  if (lost === undefined) return [...roleNames(member), state].filter(Boolean).join(', ')
+  const left = `${state} ${dateTime(lost.at)}`
+  return isReturned(lost) ? left : colors.red(`${left}${lost.detail === '' ? '' : `: ${plain(lost.detail)}`}`)
+}
+
 function membersTable(sink: Sink, { members }: JobView): string {
   return tableOf(sink, members, [
     { head: 'PROVIDER', least: 10, cell: ({ name }) => plain(name) },
     ...ownerColumn(sink, members),
     { head: 'PEER', leaveOut: 3, cell: ({ peer }) => shortPeer(peer) },
-    {
-      head: 'ROLE',
-      wraps: true,
-      cell: ({ roles, lost }) =>
-        lost === undefined
-          ? roleNames({ roles }).join(', ')
-          : sink.colors.red(`lost ${dateTime(lost.at)}${lost.detail === '' ? '' : `: ${plain(lost.detail)}`}`)
-    },
+    { head: 'ROLE', wraps: true, cell: (member) => roleCell(sink, member) },
     { head: 'UNITS', cell: ({ units: leased }) => units(leased) },
     { head: 'REGION', leaveOut: 2, cell: ({ region }) => plain(region) },
     {

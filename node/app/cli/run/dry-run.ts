@@ -46,6 +46,7 @@ export async function printDryRun(options: {
       prices: view.prices,
       isPriceCeiling: view.isPriceCeiling,
       tokenRate: planned?.['tokenRate'],
+      range: planned?.['range'],
       poolStarts,
       egress: planned?.['egress'] ?? 'none',
       image: planned?.['image'],

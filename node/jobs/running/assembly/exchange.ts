@@ -21,7 +21,7 @@ import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
 import { withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
-import { logWriters } from '../views.ts'
+import { logWriters } from '../../member-view.ts'
 import { LiveLog } from '../../../files/transfer/live-log.ts'
 import type { LocalResources } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
@@ -173,7 +173,7 @@ export function openExchange(
     if (job.result === undefined) await collector.copyLog(id, gang.members).catch(() => {})
     const record = parts.files.get(id)
     const member = gang.members.find(({ peer }) => peer === gang.driver)
-    const isOnlyWriter = gang.members.length === 1 || job.spec.split !== undefined
+    const isOnlyWriter = gang.members.length === 1 || job.spec.needs.nodes === 1 || job.spec.split !== undefined
     if (record === undefined || member === undefined || !isOnlyWriter) return
     if (job.awaitsFiles === true || record.unpacked.some(({ peer, missing }) => peer === member.peer && !missing))
       return

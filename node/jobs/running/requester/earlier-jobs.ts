@@ -14,7 +14,7 @@ import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
 import { type DataLibrary, isBelow, overlap } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
-import { type JobRecord, LOG_NAME, onlyInBucket } from '../../../files/transfer/job-files.ts'
+import { type JobRecord, LOG_NAME, onlyInBucket, isSingleOutput } from '../../../files/transfer/job-files.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import { byFormerName } from '../../job-name.ts'
@@ -162,7 +162,7 @@ export class EarlierJobs {
         `the result of ${view.name} was uploaded directly to its bucket: use --after ${job} --data NAME=${url}`
       )
     const rows = record?.unpacked ?? []
-    const [first, ...others] = rows
+    const [first] = rows
     const missingOutput = rows.find(({ missing }) => missing) ?? lostOutputs(view, view.outcome, rows)[0]
     if (record === undefined || first === undefined || missingOutput !== undefined) {
       const why = missingOutput === undefined ? '' : ` (${missingOutput.reason})`
@@ -180,13 +180,14 @@ export class EarlierJobs {
       )
     const { peer } = first
     const folder = overwritingJob === undefined ? first.folder : ''
-    if (others.length > 0) await checkOwnsOutput(record)
+    const isSingle = isSingleOutput(record, rows)
+    if (!isSingle) await checkOwnsOutput(record)
     // Once a result is downloaded, a requested deletion can remove the provider's copy at any moment.
     const isDownloaded = folder !== '' && first.reason === ''
     const kept = isDownloaded && this.#options.isDeletionPending?.(job) === true ? undefined : first.kept
     return {
       from: job,
-      ...(folder === '' ? {} : { path: others.length === 0 ? folder : view.output }),
+      ...(folder === '' ? {} : { path: isSingle ? folder : view.output }),
       ...(kept === undefined ? {} : { kept: { ...kept, peer } })
     }
   }

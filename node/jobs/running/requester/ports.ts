@@ -15,7 +15,7 @@ import {
 } from '../../job.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
-import { byRank } from '../../../../protocol/messages/roster.ts'
+import { byRank, isReturned } from '../../../../protocol/messages/roster.ts'
 
 /** How long a connection waits for a restarting job or an unreachable provider. */
 const WAIT_MS = 20_000
@@ -90,7 +90,10 @@ export function memberAt({ job, phase, members }: JobView, rank: number | undefi
     throw new NodeError(NodeErrorCode.noPort, `job ${job} has no rank ${rank}: it runs with ${ranks}`)
   }
   if (member.lost !== undefined)
-    throw new NodeError(NodeErrorCode.noPort, `${member.name} was lost, and job ${job} continues without it`)
+    throw new NodeError(
+      NodeErrorCode.noPort,
+      `${member.name} was ${isReturned(member.lost) ? 'returned' : 'lost'}, and job ${job} continues without it`
+    )
   return member
 }
 

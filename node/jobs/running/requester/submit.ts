@@ -175,6 +175,7 @@ async function packAndStore(
       origin,
       ...extraFields,
       ...marks,
+      ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),

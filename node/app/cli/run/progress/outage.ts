@@ -8,6 +8,8 @@ import type { JobView } from '../../../../jobs/job.ts'
 import { hasTerminal } from '../../../connection/unreachable.ts'
 import type { Steps } from '../../../format/steps.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../../http/client.ts'
+import { outageText } from '../../../format/members.ts'
+import { plain } from '../../../format/text.ts'
 
 const REDRAW_MS = 1000
 
@@ -29,7 +31,8 @@ export class Outage implements Disposable {
     this.#options = options
   }
 
-  show({ unreachableSinceAt: sinceAt, phase }: JobView): void {
+  show(view: JobView): void {
+    const { unreachableSinceAt: sinceAt, phase, members } = view
     if (sinceAt === this.#sinceAt) return
     const { steps } = this.#options
     this.#sinceAt = sinceAt
@@ -39,8 +42,10 @@ export class Outage implements Disposable {
       if (phase === 'running') steps.note('the job is reachable again')
       return
     }
-    steps.note(`the job has been ${unreachableText(sinceAt)}, and may still be running`)
-    this.#timer = setInterval(() => steps.now(unreachableText(sinceAt)), REDRAW_MS).unref()
+    const lead = members.length > 1 ? members.find(({ roles }) => roles.includes('driver')) : undefined
+    const who = lead === undefined ? '' : `; its lead ${plain(lead.name)} does not answer`
+    steps.note(`the job has been ${unreachableText(sinceAt)}, and may still be running${who}`)
+    this.#timer = setInterval(() => steps.now(outageText(view)), REDRAW_MS).unref()
   }
 
   /**

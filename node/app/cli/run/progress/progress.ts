@@ -248,11 +248,14 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       steps.now('')
       return warn(`attempt ${event.attempt} failed: ${reason(event)}${retryText(event)}`)
     case 'job:member-lost':
-      return warn(memberLostText(event))
+      return warn(memberLostText(event, view))
     case 'job:lead-changed':
     case 'job:member-added':
     case 'job:member-joined':
-      return steps.note(memberChangeText(event))
+    case 'job:member-returned':
+    case 'job:member-unreachable':
+    case 'job:member-reachable':
+      return steps.note(memberChangeText(event, view))
     case 'job:held-up':
       return warn(heldUpText(event))
     case 'job:replacing':

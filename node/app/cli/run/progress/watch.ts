@@ -196,7 +196,7 @@ function showResultSteps(
   receipts: readonly ReceiptJson[]
 ): void {
   const present = result?.providers.filter(({ missing }) => !missing).length ?? 0
-  const total = (result?.providers.length ?? 0) + (result?.dropped?.length ?? 0)
+  const total = new Set([...(result?.providers ?? []), ...(result?.dropped ?? [])].map(({ peer }) => peer)).size
   steps.done(
     'result',
     result === undefined

@@ -1,6 +1,6 @@
 /** Finds the providers that ran a job's program and returned no files. */
 import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
-import { isOriginal } from '../../../../../protocol/messages/roster.ts'
+import { isOriginal, isReturned } from '../../../../../protocol/messages/roster.ts'
 import type { JobMember, JobResult, JobView } from '../../../job.ts'
 
 type ProviderOutput = JobResult['providers'][number]
@@ -30,24 +30,32 @@ export function lostOutputs(
 }
 
 /**
- * Returns rows for the lost members that a successful job continued without. Ray does not rerun the tasks that had
- * finished on them.
+ * Returns rows for the lost members that a successful job continued without, and for lost earlier stays. Ray does not
+ * rerun the tasks that had finished on them.
  */
 export function droppedOutputs(
   view: JobView,
   { cause }: Outcome,
   receivedOutputs: readonly ProviderOutput[]
 ): ProviderOutput[] {
-  if (cause !== EndCause.succeeded || view.sync !== undefined) return []
+  const earlierStays = view.members
+    .filter(({ formerStays = [] }) => formerStays.some(({ lost }) => !isReturned(lost)))
+    .map((member) =>
+      missingRow(member, 'it was lost and added again; any files that tasks wrote there before are lost')
+    )
+  if (cause !== EndCause.succeeded || view.sync !== undefined) return earlierStays
   return absentMembers(view, receivedOutputs)
     .filter(({ lost }) => lost !== undefined)
     .map((member) => missingRow(member, 'the job continued without it, and any files that tasks wrote there are lost'))
+    .concat(earlierStays)
 }
 
-/** The members of a started job that have no output. Replacements that joined later do not count. */
+/** The members of a started job that have no output. A `--sync` replacement or a returned worker needs none. */
 function absentMembers({ members, startedAt }: JobView, receivedOutputs: readonly ProviderOutput[]): JobMember[] {
   if (startedAt === undefined) return []
-  return members.filter((member) => isOriginal(member) && !receivedOutputs.some(({ peer }) => peer === member.peer))
+  return members
+    .filter((member) => (isOriginal(member) || member.added === 'joined') && !isReturned(member.lost))
+    .filter((member) => !receivedOutputs.some(({ peer }) => peer === member.peer))
 }
 
 /** Explains a missing output. `unkept` is the reason why the provider could not store it. */
