@@ -8,6 +8,8 @@ export interface JobFields {
   command?: string | Array<string | number | boolean> | undefined
   /** number of providers (default: 1) */
   nodes?: number | undefined
+  /** autoscale a Ray job up to this many providers; --nodes 1..8 sets both numbers (default: no autoscaling) */
+  maxNodes?: number | undefined
   /** keep running after losing providers, as long as this many remain (default: all are required) */
   minNodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
@@ -131,6 +133,7 @@ export interface TrialJob
     JobFields,
     | 'name'
     | 'nodes'
+    | 'maxNodes'
     | 'minNodes'
     | 'perNode'
     | 'sync'
@@ -154,6 +157,7 @@ export interface ReplicaJob
   extends Omit<
     JobFields,
     | 'name'
+    | 'maxNodes'
     | 'minNodes'
     | 'sync'
     | 'maxCost'
@@ -174,6 +178,7 @@ export interface ReplicaJob
 /** The requirements of a job, in the form that the node accepts. */
 export interface JobNeeds {
   nodes: number
+  maxNodes?: number | undefined
   sync?: 'compressed' | 'local' | undefined
   cpus: number
   memoryMib: number
@@ -629,6 +634,8 @@ export interface JobState {
   attempt: number
   submittedAt: number
   nodes: number
+  /** set if the job autoscales from `nodes` to this many providers */
+  maxNodes?: number | undefined
   phase: 'offered' | 'planned' | 'awarding' | 'committing' | 'forming' | 'running' | 'finishing' | 'waiting' | 'ended'
   startedAt?: number | undefined
   endedAt?: number | undefined
@@ -706,7 +713,7 @@ export interface JobState {
     units: Array<Unit>
     /** its number of layers, if a model is split */
     layers?: number | undefined
-    /** set if the program continued without this provider; `at` is when this node learned of it */
+    /** set if the program continued without this provider; `at` is when this node learned of it. The `reasonCode` `idle` is no failure: it was returned, and the lead has its files */
     lost?:
       | {
           at: number
@@ -715,11 +722,27 @@ export interface JobState {
           reasonCode?: string | undefined
         }
       | undefined
+    /** set for a Ray worker that was added to the running job */
+    added?: 'joining' | 'joined' | 'not-joined' | undefined
+    /** its earlier leases in this attempt, if it left and joined again */
+    formerStays?:
+      | Array<{
+          index: number
+          lost: {
+            at: number
+            cause: EndCause
+            detail: string
+            reasonCode?: string | undefined
+          }
+        }>
+      | undefined
+    /** set while the running job waits for it */
+    unreachableSinceAt?: number | undefined
     /** when the provider's owner wants the job to have moved elsewhere */
     leavesAt?: number | undefined
     /** why the provider could not store the program's files: a full disk */
     unkept?: string | undefined
-    /** the rank that it took over in a running job; it returns no files */
+    /** the rank that it took over in a running job; with `sync`, it returns no files */
     replaces?: number | undefined
     /** `swarm job replace` needs no restart for it */
     replaceableInPlace?: true | undefined
@@ -3605,6 +3628,7 @@ export interface Operations {
         | Partial<
             Record<
               | 'nodes'
+              | 'maxNodes'
               | 'minNodes'
               | 'gpus'
               | 'cpus'
@@ -4485,6 +4509,7 @@ export interface Operations {
         | Partial<
             Record<
               | 'nodes'
+              | 'maxNodes'
               | 'minNodes'
               | 'gpus'
               | 'cpus'

@@ -21,7 +21,10 @@ const POLL_MS = 50
 /** The phases in which this node, as a job's lead, has a result that nobody else has. */
 const UNSERVED_PHASES: readonly GangPhase[] = [GangPhase.finishing, GangPhase.keeping, GangPhase.serving]
 
-export type HandoverParts = Pick<NodeParts, 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'>
+export type HandoverParts = Pick<
+  NodeParts,
+  'self' | 'interpreter' | 'p2p' | 'bulk' | 'clock' | 'events' | 'storages' | 'saved'
+>
 
 /** A job whose files exist only on this node, and the peer that should fetch them. */
 interface UnfetchedJob {

@@ -16,6 +16,8 @@ class Fields(TypedDict, total=False):
     name: str
     # number of providers (default: 1)
     nodes: int
+    # autoscale a Ray job up to this many providers; nodes 1..8 sets both numbers (default: no autoscaling)
+    max_nodes: int
     # keep running after losing providers, as long as this many remain (default: all are required)
     min_nodes: int
     # run the program on every provider, as torchrun and similar launchers require (default: run it once)
