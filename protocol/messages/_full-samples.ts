@@ -38,6 +38,7 @@ function fullNeeds(needs: Requirements): Requirements {
     archiveSketch: 'YXJjaGl2ZQ',
     packageSketch: 'cGFja2FnZXM',
     rayOnDemand: true,
+    maxNodes: 8,
     pays: payment,
     limitUnit: 'USD'
   }
@@ -54,7 +55,8 @@ function fullCommit(commit: Commit): Commit {
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
     readsScalars: true,
-    terms: { ...commit.terms, paysGrace: true, advanceMs: 7_200_000, unattended: true },
+    terms: { ...commit.terms, paysGrace: true, advanceMs: 7_200_000, unattended: true, outageMs: 360_000 },
+    maxNodes: 8,
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }
@@ -101,13 +103,13 @@ function full(body: Message): Message {
     case 'tunnelAnswer':
       return { ...body, streams: 2 }
     case 'heartbeat':
-      return { ...body, stopping: true, checkpointAttempt: 2 }
+      return { ...body, stopping: true, checkpointAttempt: 2, givesUp: true, nodesWanted: 3 }
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':
       return { ...body, reasonCode: 'of-newer-version' }
     case 'members':
-      return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent' })) }
+      return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent', epoch: 7 })) }
     case 'exited':
       return { ...body, sync }
     case 'result':

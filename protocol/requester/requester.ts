@@ -58,7 +58,7 @@ import { Transition } from './transition.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
-import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit } from './running/recruit.ts'
+import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit, onRecruitPool } from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
 import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
@@ -137,7 +137,10 @@ const ON_MESSAGE: { readonly [T in MessageType]?: (transition: Transition, messa
       onBid(transition, message)
     },
     free: onFree,
-    poolStatus: onPoolStatus,
+    poolStatus(transition: Transition, message: MessageOf<'poolStatus'>) {
+      onRecruitPool(transition, message)
+      onPoolStatus(transition, message)
+    },
     introduction: onIntroduction,
     leaseGrant(transition: Transition, message: MessageOf<'leaseGrant'>) {
       onRecruitGrant(transition, message)

@@ -107,7 +107,9 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   /** The revision of the Commit that each member has acknowledged. */
   revisions?: Readonly<Record<PeerId, number>>
   /** The search for a replacement: when providers were last asked, their bids, and the one that has an Award. */
-  search?: { askedMonoMs: number; bids: ReceivedBid[]; awarded?: { bid: ReceivedBid; monoMs: number } } | undefined
+  search?:
+    | { askedMonoMs: number; bids: ReceivedBid[]; awarded?: { bid: ReceivedBid; monoMs: number }; hasAskedPools?: true }
+    | undefined
 }
 
 /** `busy` counts the busy providers, and `calls` those that will send Free. `untilAt` is the wall-clock deadline. */

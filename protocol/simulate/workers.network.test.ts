@@ -7,6 +7,7 @@ import { simulatePaid } from './payment/run.ts'
 import { drawPaidScenario } from './payment/scenario.ts'
 import { simulate } from './run.ts'
 import { drawScenario, type JobPlan, pick, type Scenario } from './scenario.ts'
+import { poolNode, scenarioWith } from './pool-scenario.ts'
 
 const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
 const CONTINUED = { cause: 'succeeded', starts: 1 }
@@ -66,6 +67,17 @@ test('a range waits for an added worker, ends with its loss, and ignores one tha
   t.like(cut(timeOf('job:member-added') * 1000 + 100, 800_000), { ...CONTINUED, outputs: 2 })
 })
 
+test('a range grows on a pool, also if its audience names only the pool', (t) => {
+  const pool = upgraded(
+    poolNode('pool', { max: 5, idleMs: 60_000, startTimeoutMs: 180_000 }, { queueMs: 20_000, bootMs: 20_000 })
+  )
+  const spec = { only: [{ label: '--only', names: [], peers: ['pool'] }] }
+  const scenario = scenarioWith(1, hash, [pool], [{ atMs: 5000, runMs: 120_000, needs: RANGE, spec }])
+  scenario.jobs[0]!.demand = demandOf(9)
+  const { problems, outputs, clusters } = simulate(1, { hash, faulty: false, scenario })
+  t.deepEqual([problems, Object.values(outputs), clusters['pool']?.starts], [[], [3], 3])
+})
+
 /** Makes a random scenario's first job a long one with changing demand, and adds outages. */
 function withGrowth<S extends Scenario>(base: S): S {
   const rng = createRng(base.seed).fork('growth')
@@ -76,12 +88,23 @@ function withGrowth<S extends Scenario>(base: S): S {
     const limit = rng.below(4) === 0 && { maxCostMicro: 20_000 + rng.below(60_000) }
     return {
       ...job,
-      spec: { ...job.spec, ...limit, needs, waitMs: 600_000, command: [String(60_000 + rng.below(140_000)), '0'] },
-      demand: Array.from({ length: 12 }, (_, at) => ({ atMs: at * 25_000, nodes: rng.below(5) }))
+      stopAtMs: job.stopAtMs && rng.below(200_000),
+      spec: {
+        ...job.spec,
+        ...limit,
+        needs,
+        dryRun: false,
+        waitMs: 600_000,
+        command: [String(100_000 + rng.below(140_000)), '0']
+      },
+      demand: Array.from({ length: 16 }, (_, at) => ({
+        atMs: at * 20_000,
+        nodes: at % 2 === 0 ? 2 + rng.below(3) : rng.below(2)
+      }))
     }
   }
-  const outages = Array.from({ length: 1 + rng.below(2) }, () =>
-    outage(pick(rng, peers), peers, rng.below(150_000), 5_000 + rng.below(120_000))
+  const outages = Array.from({ length: 2 + rng.below(3) }, () =>
+    outage(pick(rng, peers), peers, 20_000 + rng.below(150_000), 12_000 + rng.below(pick(rng, [15_000, 120_000])))
   )
   return {
     ...base,

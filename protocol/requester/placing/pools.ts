@@ -32,7 +32,7 @@ export function isUnfitPool(transition: Transition, job: Job, pool: PeerId): boo
 }
 
 /** The pools that could start providers for the job, best first. The order is the same in each attempt. */
-function poolsOf(transition: Transition, job: Job): Pool[] {
+export function poolsOf(transition: Transition, job: Job): Pool[] {
   const rank = ({ peer }: Pool): number => RELATIONS.indexOf(relationOf(transition.state.contacts, peer))
   return Object.entries(transition.live(job.job).pools ?? {})
     .map(([peer, status]) => ({ ...status, peer }))
@@ -117,7 +117,7 @@ export function waitForPools(
  * Divides the wanted providers among the pools, by their free capacity (`room`). One pool is preferred to several,
  * since its providers are close to each other.
  */
-function allocateToPools(wanted: number, pools: readonly Pool[]): Array<Pool & { providers: number }> {
+export function allocateToPools(wanted: number, pools: readonly Pool[]): Array<Pool & { providers: number }> {
   const sufficientPool = pools.find(({ room }) => room >= wanted)
   let remaining = wanted
   return (sufficientPool === undefined ? pools : [sufficientPool]).flatMap((pool) => {

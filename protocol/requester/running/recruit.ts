@@ -19,13 +19,19 @@ import { unprovenLast } from '../../payment/trust.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
-import { lacksWorker, mayRejoin } from './workers.ts'
+import { missingWorkers, mayRejoin } from './workers.ts'
 import { Feature, needsOtherRay } from '../../fit/features.ts'
+import { DEMAND_EVERY_MS } from '../../pool/state.ts'
+import { poolProvidersOf } from '../state.ts'
+import { poolsOf, allocateToPools } from '../placing/pools.ts'
+import { demandOf } from '../attempt.ts'
 
 /** After this many replacements fail to join the training, the attempt continues with the members it has. */
 export const MAX_FAILED_RECRUITS = 5
 /** The maximum number of members that fit into a Commit. */
 const MAX_MEMBERS = 256
+/** How long running providers may take to bid, before pools are asked to start new ones. */
+const POOLS_AFTER_MS = 3_000
 
 /** Advances the search for a replacement. Called every few seconds. */
 export function recruit(transition: Transition, job: Job): void {
@@ -36,7 +42,8 @@ export function recruit(transition: Transition, job: Job): void {
   if (awarded !== undefined && monoMs - awarded.monoMs < AWARD_MS)
     return sendAward(transition, job, gang, awarded.bid.peer)
   if (hasGivenUp(gang) || vacancy(transition, job, gang) === undefined) return
-  if (monoMs - askedMonoMs >= BID_VALID_MS) return search(transition, job, gang)
+  const hasPools = gang.commit.maxNodes !== undefined && transition.live(job.job).pools !== undefined
+  if (monoMs - askedMonoMs >= (hasPools ? DEMAND_EVERY_MS : BID_VALID_MS)) return search(transition, job, gang)
   requestBenchmarks(transition, job, bids)
   const usable = bids
     .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
@@ -47,11 +54,25 @@ export function recruit(transition: Transition, job: Job): void {
   )
   const [bid, ...others] = ranked
   const [planned] = planRows(ranked, 1, job.spec.needs)
-  if (bid === undefined || planned === undefined) return
-  const row = { ...planned, ...classify(transition.state.contacts, bid.peer) }
+  if (bid === undefined || planned === undefined) return askPools(transition, job, gang)
+  const pooled = poolProvidersOf(transition.live(job.job)).find(({ peer }) => peer === bid.peer)
+  const row = { ...planned, ...pooled, ...classify(transition.state.contacts, bid.peer) }
   transition.record({ type: 'requester/recruited', job: job.job, attempt: job.attempt, row })
   transition.updateLive(job.job, { search: { askedMonoMs, bids: others, awarded: { bid, monoMs } } })
   sendAward(transition, transition.job(job.job), gang, bid.peer)
+}
+
+/** Asks pools to start the Ray workers for which no running provider has bid, once in each search. */
+function askPools(transition: Transition, job: Job, gang: Amendable): void {
+  const { search, pools } = transition.live(job.job)
+  if (search === undefined || pools === undefined || search.hasAskedPools === true) return
+  if (transition.at.monoMs - search.askedMonoMs < POOLS_AFTER_MS) return
+  transition.updateLive(job.job, { search: { ...search, hasAskedPools: true } })
+  // If the job has passed over an idle provider of a pool, it would not take a new one either.
+  const isTaken = (peer: PeerId): boolean => presentMembers(job, gang).some((member) => member.peer === peer)
+  const useful = poolsOf(transition, job).filter(({ idle }) => idle.every(isTaken))
+  for (const { peer, providers } of allocateToPools(missingWorkers(transition, job, gang), useful))
+    transition.send(peer, demandOf(transition, forNewcomer(job, gang), providers))
 }
 
 /** Whether a replacement is still joining. One that takes too long is declared lost. */
@@ -82,7 +103,9 @@ function vacancy(
   const peers = byRank(gang.members).map(({ peer }) => peer)
   if (gang.commit.maxNodes !== undefined) {
     const earlierRank = peers.indexOf(newcomer?.peer ?? '')
-    return lacksWorker(transition, job, gang) ? { rank: earlierRank < 0 ? peers.length : earlierRank } : undefined
+    return missingWorkers(transition, job, gang) > 0
+      ? { rank: earlierRank < 0 ? peers.length : earlierRank }
+      : undefined
   }
   const rank = peers.findIndex((peer) => gang.lost?.[peer] !== undefined)
   if (rank >= 0) return { rank }
@@ -107,7 +130,7 @@ function forNewcomer(job: Job, { commit }: Amendable): Job {
 function search(transition: Transition, job: Job, gang: Amendable): void {
   transition.updateLive(job.job, { search: { askedMonoMs: transition.at.monoMs, bids: [] } })
   const audience = transition.audience(job)
-  sendOffers(transition, job, gang, audience ?? job.plan.map(({ peer }) => peer))
+  sendOffers(transition, job, gang, audience ?? [...new Set(job.plan.map(({ peer, pool }) => pool ?? peer))])
   if (audience !== undefined) return
   const needs = payingNeeds(transition, forNewcomer(job, gang))
   transition.effects.push({
@@ -145,6 +168,13 @@ export function onRecruitCandidates(transition: Transition, report: Extract<Repo
   const found = activeSearch(transition, report.job, report.attempt)
   const peers = report.peers.map(({ peer }) => peer)
   if (found !== undefined) sendOffers(transition, found.job, found.gang, peers)
+}
+
+export function onRecruitPool(transition: Transition, { from, body }: MessageOf<'poolStatus'>): void {
+  const found = activeSearch(transition, body.job, body.attempt - 1)
+  if (found === undefined || !transition.allows(found.job, from)) return
+  transition.updateLive(body.job, { pools: { ...transition.live(body.job).pools, [from]: body } })
+  sendOffers(transition, found.job, found.gang, [...body.idle, ...body.busy])
 }
 
 export function onRecruitBid(transition: Transition, { from: peer, body: bid }: MessageOf<'bid'>): void {

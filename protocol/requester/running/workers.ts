@@ -13,12 +13,12 @@ export function noteDemand(transition: Transition, job: Job, gang: Gang, { from,
     transition.updateLive(job.job, { nodesWanted: body.nodesWanted ?? 0 })
 }
 
-export function lacksWorker(transition: Transition, job: Job, gang: Amendable): boolean {
+export function missingWorkers(transition: Transition, job: Job, gang: Amendable): number {
   const { nodesWanted = 0, unreachableSinceAt, unreachableMembers = {} } = transition.live(job.job)
   // A newcomer needs a tunnel to every member.
-  if (unreachableSinceAt !== undefined || Object.keys(unreachableMembers).length > 0) return false
+  if (unreachableSinceAt !== undefined || Object.keys(unreachableMembers).length > 0) return 0
   const target = Math.min(Math.max(job.spec.needs.nodes, nodesWanted), gang.commit.maxNodes ?? 0)
-  return presentMembers(job, gang).length < target
+  return Math.max(0, target - presentMembers(job, gang).length)
 }
 
 /** Whether a member that has left may join again. Its earlier lease must be settled first. */
