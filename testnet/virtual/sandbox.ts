@@ -57,6 +57,11 @@ export class VirtualSandbox implements WorkHandler, TransferHandler {
         return this.#start(effect)
       case 'startProgram':
         return this.#startProgram(effect)
+      case 'joinCluster': {
+        const { lease, epoch } = effect
+        const reported = { event: 'started' } as const
+        return this.#reportIfLeaseLive(WORKER_READY_MS, { type: 'syncReported', lease, epoch, reported })
+      }
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs': {

@@ -12,6 +12,7 @@ import { MAX_SKEW_MS, HEARTBEAT_EVERY_MS, MESSAGE_TTL_MS } from '../../../protoc
 import type { Heartbeat, Message, PeerId, ResourceAdvert, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerStateMachine, PeerStateMachineOptions, PeerRecord, PeerState } from '../../../protocol/peer.ts'
 import { createPeer } from '../../../protocol/peer.ts'
+import { isLost } from '../../../protocol/provider/gang/losses.ts'
 import type { Ledger } from '../../../protocol/reputation/ledger.ts'
 import type { Kernel } from '../kernel.ts'
 import type { World } from '../part.ts'
@@ -322,6 +323,11 @@ export class MachineNode {
       { type: 'report', report: { type: 'stored', lease, epoch, changes } },
       { ...this.#moment(), rng: new SimRng(0) }
     )
+  }
+
+  hasLost(lease: string, peer: PeerId): boolean {
+    const gang = this.state.provider.table.gangs[lease]
+    return gang !== undefined && isLost(gang, peer)
   }
 
   reportStep(lease: string, step: number): void {

@@ -4,10 +4,17 @@
  */
 import { advertKeys, lookupKeys, subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { advertMismatch } from '../../../protocol/fit/advert.ts'
+import { Feature } from '../../../protocol/fit/features.ts'
 import { udpNotes, type UdpReport } from '../../../protocol/fit/udp.ts'
 import { needsProblem } from '../../../protocol/provider/bidding/offer.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
-import type { Requirements, ResourceAdvert, UdpReach, UnitOffer } from '../../../protocol/messages/messages.ts'
+import type {
+  Requirements,
+  ResourceAdvert,
+  UdpReach,
+  UnitOffer,
+  Versions
+} from '../../../protocol/messages/messages.ts'
 import { REGIONS } from '../net/latency.ts'
 import { RESERVATIONS } from '../net/relays.ts'
 import { UDP_REACHES } from '../net/routes.ts'
@@ -25,6 +32,7 @@ export interface ProviderKind {
 }
 
 const VERSIONS = { swarm: '0.1.0', ray: '2.60.0', python: '3.11.2', arch: 'x64' }
+const CURRENT_VERSIONS = { ...VERSIONS, features: [Feature.elasticRay, Feature.outages] }
 const CPUS_PER_UNIT = 8
 const MEMORY_PER_UNIT_MIB = 65_536
 
@@ -66,7 +74,8 @@ export class Offers {
     if (nodeClass?.gpu === undefined) return undefined
     // In a network without NAT, providers do not report UDP reachability.
     const reach = hasRouters ? { udp: UDP_REACHES[udp[node] as number] as UdpReach, relays: this.#relayCount } : {}
-    const kind = createProviderKind(nodeClass, REGIONS[region[node] as number] ?? `region-${region[node]}`, reach)
+    const regionName = REGIONS[region[node] as number] ?? `region-${region[node]}`
+    const kind = createProviderKind(nodeClass, regionName, reach, isCurrent(scenario) ? CURRENT_VERSIONS : VERSIONS)
     this.#kinds.set(cacheKey, kind)
     return kind
   }
@@ -132,7 +141,7 @@ const NOT_OFFERING: ProviderSettings = {
   notes: {}
 }
 
-function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport): ProviderKind {
+function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport, versions: Versions): ProviderKind {
   const { model = '', vramMib = 0, units: count = 0, microPerGpuHour = 0 } = gpu ?? {}
   const units: UnitOffer[] = Array.from({ length: count }, (_, at) => ({
     unit: `GPU-${at}`,
@@ -143,8 +152,16 @@ function createProviderKind({ gpu }: NodeClass, region: string, reach: UdpReport
     cpus: CPUS_PER_UNIT,
     memoryMib: MEMORY_PER_UNIT_MIB
   }))
-  const settings = { ...NOT_OFFERING, ...reach, offering: true, units, region, priceMicroPerGpuHour: microPerGpuHour }
-  const { diskMib, versions } = settings
+  const settings = {
+    ...NOT_OFFERING,
+    ...reach,
+    offering: true,
+    units,
+    region,
+    versions,
+    priceMicroPerGpuHour: microPerGpuHour
+  }
+  const { diskMib } = settings
   const description = { name: '', region, units, diskMib, priceMicroPerGpuHour: microPerGpuHour, versions }
   const advert: ResourceAdvert = {
     type: 'resourceAdvert',

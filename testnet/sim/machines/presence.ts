@@ -10,7 +10,7 @@ import type { Peers } from './peers.ts'
 import type { PubSub } from './pubsub.ts'
 import { LEAVE_MS } from './times.ts'
 import { isCurrent } from '../scenario/revision.ts'
-import { reportAsSlow } from './slow-peers.ts'
+import { reportAsGone, reportAsSlow } from './liveness.ts'
 
 /** The components that `Presence` updates. */
 export interface PresenceOptions {
@@ -121,7 +121,9 @@ export class Presence {
 
   #stopNode(node: number): void {
     const { peers, host, jobMetrics } = this.#options
-    peers.existingMachine(node)?.crash()
+    const machine = peers.existingMachine(node)
+    if (machine?.isAlive === true && isCurrent(this.#world.scenario)) reportAsGone(host, machine)
+    machine?.crash()
     host.programs.onDown(peers.idOf(node), false)
     jobMetrics().onDown(node)
   }

@@ -90,6 +90,10 @@ export class Programs {
     this.#workByJob.set(job, { plan, savedMs: 0, checkpoints: 0, holders: [], lostMs: 0, pace: 1, current: undefined })
   }
 
+  isRunning(lease: LeaseKey): boolean {
+    return this.#running.has(lease)
+  }
+
   planOf(job: JobId): JobPlan | undefined {
     return this.#workByJob.get(job)?.plan
   }
@@ -129,6 +133,17 @@ export class Programs {
     this.#host.later(node, restoreMs + 1, () => {
       if (this.#running.get(lease) === program) this.#report(program)
     })
+  }
+
+  /** Adds a Ray worker to a running program, which loses no work by that. */
+  addMember(lease: LeaseKey, peer: PeerId): void {
+    const program = this.#running.get(lease)
+    if (program === undefined || program.members.includes(peer) || program.node.hasLost(lease, peer)) return
+    this.#rebase(program)
+    program.members.push(peer)
+    this.#programsOf(peer).add(program)
+    this.#schedule(program)
+    this.#slowOthers(program)
   }
 
   /**

@@ -65,6 +65,8 @@ export class Sandbox {
         return this.#start(effect)
       case 'startProgram':
         return this.#startProgram(effect)
+      case 'joinCluster':
+        return this.#joinCluster(effect)
       case 'stopWork':
         return this.#stop(effect)
       case 'keepOutputs':
@@ -127,7 +129,20 @@ export class Sandbox {
     if (role === 'head') this.#reportAfter(HEAD_LISTENING_MS, { type: 'headListening', lease, epoch })
     const rayMs = role === 'head' ? HEAD_READY_MS : WORKER_READY_MS
     const usesRay = this.#host.world.scenario.workload.jobs?.usesRay ?? true
-    this.#reportAfter(usesRay ? rayMs : PLAIN_READY_MS, { type: 'workReady', lease, epoch })
+    // A worker that is added to a running program starts Ray only when it joins the cluster.
+    const startsRay = usesRay && !this.#host.programs.isRunning(lease)
+    this.#reportAfter(startsRay ? rayMs : PLAIN_READY_MS, { type: 'workReady', lease, epoch })
+  }
+
+  #joinCluster({ lease, epoch }: Extract<Effect, { type: 'joinCluster' }>): void {
+    this.#host.later(this.#node, this.#jitter(WORKER_READY_MS), () => {
+      if (this.#workTable.live({ lease, epoch }) === undefined) return
+      this.#host.programs.addMember(lease, this.#node.self)
+      this.#node.input({
+        type: 'report',
+        report: { type: 'syncReported', lease, epoch, reported: { event: 'started' } }
+      })
+    })
   }
 
   #startProgram({ lease, epoch }: Extract<Effect, { type: 'startProgram' }>): void {

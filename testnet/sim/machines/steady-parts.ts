@@ -5,6 +5,7 @@
 import type { Heartbeat, JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
+import { isLost } from '../../../protocol/provider/gang/losses.ts'
 import { LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 
@@ -128,7 +129,7 @@ export class SteadyLease {
   }
 
   #hasLost(peer: PeerId): boolean {
-    return this.gang?.lost?.some((loss) => loss.peer === peer) === true
+    return this.gang !== undefined && isLost(this.gang, peer)
   }
 
   /** Whether the program is running and all remaining members have confirmed that. `driver` is the job's lead. */
@@ -137,7 +138,7 @@ export class SteadyLease {
     if (row?.commit === undefined || row.startedMono === undefined || row.phase !== LeasePhase.running) return false
     const { driver, members } = row.commit
     if (members.some(({ peer }) => peer === row.requester) || (driver === self) !== (gang !== undefined)) return false
-    if (gang === undefined) return true
+    if (gang === undefined) return this.#member?.goneMono?.[driver] === undefined
     const { confirmed, cutOff, heard } = this.#member
     const isUndecided = gang.outcome === undefined && gang.held === undefined && (gang.exits ?? []).length === 0
     return (
@@ -164,7 +165,7 @@ export class SteadyLease {
   }
 }
 
-/** A requester's job. It is steady if it is running and no member is leaving or being replaced. */
+/** A requester's job. It is steady if it is running and no member is unreachable, leaving or being replaced. */
 export class SteadyJob {
   readonly isSteady: boolean
   /** The job's lead. */
@@ -180,6 +181,8 @@ export class SteadyJob {
   #state: PeerState
   /** The members of the current attempt that have not been lost. */
   #members: ReadonlySet<PeerId>
+  /** The members that have confirmed their link to the lead since the last flush. */
+  #linked: PeerId[] = []
 
   /** @param previous the cache of the same job from an earlier state */
   constructor(state: PeerState, id: JobId, previous: SteadyJob | undefined) {
@@ -189,7 +192,13 @@ export class SteadyJob {
     this.#job = jobs[id] as Requester['jobs'][JobId]
     this.#live = live[id] as JobLive
     const gang = this.#job?.gangs[this.#job.attempt]
-    const { heard = {}, leadSeenMonoMs = 0, leaving = {} } = this.#live ?? {}
+    const {
+      heard = {},
+      leadSeenMonoMs = 0,
+      leaving = {},
+      unreachableSinceAt,
+      unreachableMembers = {}
+    } = this.#live ?? {}
     this.heard = heard
     this.leadSeenMonoMs = leadSeenMonoMs
     this.driver = gang?.driver ?? ''
@@ -202,6 +211,8 @@ export class SteadyJob {
       gang !== undefined &&
       gang.replacing === undefined &&
       Object.keys(leaving).length === 0 &&
+      unreachableSinceAt === undefined &&
+      Object.keys(unreachableMembers).length === 0 &&
       !this.#isAlsoProvider(state)
   }
 
@@ -215,9 +226,14 @@ export class SteadyJob {
   }
 
   /** Whether this is a routine heartbeat that has no effects. */
-  expects(from: PeerId, { attempt, stored }: Heartbeat): boolean {
+  expects(from: PeerId, { attempt, stored, givesUp }: Heartbeat): boolean {
+    if (givesUp === true) return false
     if (this.#job.attempt !== attempt || !this.#members.has(from) || this.heard[from] === undefined) return false
     return stored === undefined || stored === this.#live.stored || from !== this.#job.gangs[attempt]?.head
+  }
+
+  noteLinked(peer: PeerId): void {
+    if (this.#live.unlinkedMonoMs?.[peer] !== undefined) this.#linked.push(peer)
   }
 
   /** Returns the requester state with the buffered heartbeats applied. */
@@ -225,6 +241,11 @@ export class SteadyJob {
     const { heard, leadSeenMonoMs } = this
     this.isNoted = false
     this.#live = { ...this.#live, heard, leadSeenMonoMs } as JobLive
+    if (this.#linked.length > 0) {
+      const unlinked = Object.entries(this.#live.unlinkedMonoMs ?? {}).filter(([peer]) => !this.#linked.includes(peer))
+      this.#live.unlinkedMonoMs = Object.fromEntries(unlinked)
+      this.#linked = []
+    }
     return { ...requester, live: { ...requester.live, [this.#id]: this.#live } }
   }
 

@@ -45,17 +45,24 @@ function scenario({ revision, ...jobs }: Pick<Scenario, 'revision'> & Partial<Jo
 for (const variant of [{}, { calls: true }, { revision: 'current' }, { revision: 'current', minNodesPart: 0 }] as const)
   test(`a run is the same with and without the shortcut for heartbeats, with ${JSON.stringify(variant)}`, (t) => {
     t.log(`seed ${seed}`)
-    const run = (notesHeartbeats: boolean): { result: ReturnType<Run['finish']>; transitions: number } => {
-      const part = new MachinesPart({ notesHeartbeats })
+    const run = (
+      notesHeartbeats: boolean
+    ): { result: ReturnType<Run['finish']>; transitions: number; events: string[] } => {
+      const events: string[] = []
+      const part = new MachinesPart({
+        notesHeartbeats,
+        onLine: (line) => events.push(`${line.t} ${line.node} ${line.event}`)
+      })
       const made = new Run(scenario(variant), seed, { parts: [part] })
       made.advance(30 * MINUTE)
-      return { result: made.finish(), transitions: part.transitions }
+      return { result: made.finish(), transitions: part.transitions, events }
     }
     const quick = run(true)
     const whole = run(false)
     t.is(quick.result.traceHash, whole.result.traceHash)
     t.deepEqual(quick.result.metrics, whole.result.metrics)
     t.deepEqual(quick.result.ends, whole.result.ends)
+    t.deepEqual(quick.events, whole.events)
     t.is(quick.transitions, whole.transitions)
     t.true((quick.result.metrics.counters['jobs_completed'] ?? 0) > 0)
   })

@@ -21,6 +21,8 @@ export interface Beat {
 
 /** The number of cached jobs at which a node starts evicting. */
 const MAX_CACHED_JOBS = 64
+/** Once a worker has been added, the state machine sends a SyncStatus with one heartbeat in this many. */
+const SYNC_EVERY_BEATS = 5
 
 /** One node's heartbeat updates that have not been flushed to its state machine yet. */
 export class HeartbeatFastPath {
@@ -59,6 +61,7 @@ export class HeartbeatFastPath {
     this.#markDirty(job)
     job.heard[from] = monoMs
     if (body.hearsLead === true && from !== job.driver) job.leadSeenMonoMs = monoMs
+    if (body.hearsLead === true) job.noteLinked(from)
     return true
   }
 
@@ -69,6 +72,7 @@ export class HeartbeatFastPath {
     const { row, gang, stored, targets } = lease
     const silentMs = monoMs - lease.oldestHeardMono()
     if (gang !== undefined && silentMs >= LOST_MS) return undefined
+    if (row.commit?.amendment !== undefined && lease.beats % SYNC_EVERY_BEATS === 1) return undefined
     const toRequester = lease.beats % 2 === 1
     this.#markDirty(lease)
     lease.beats++

@@ -35,7 +35,9 @@ export function submitJob({ host, directory, source, table, pastRuns }: Submitte
   host.programs.add(job, plan)
   const learns = scenario.workload.jobs?.speeds?.learns === true
   const family = learns ? source.speeds?.families[plan.program?.family ?? -1] : undefined
-  const spec = isCurrent(scenario) ? currentSpecOf(plan, family) : specOf(plan, [], 1, family)
+  const spec = isCurrent(scenario)
+    ? currentSpecOf(plan, family, scenario.workload.jobs?.usesRay)
+    : specOf(plan, [], 1, family)
   const machine = host.machine(node)
   if (isCurrent(scenario)) reportPastFailures(machine, EPOCH_AT + host.kernel.now)
   if (pastRuns !== undefined)

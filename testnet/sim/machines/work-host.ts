@@ -12,6 +12,8 @@ export interface ProgramNode {
   readonly isUp: boolean
   /** `sharing` returns the number of leases running on this lease's units, itself included. */
   readonly sandbox: { sharing(lease: LeaseKey): number }
+  /** Whether this node, as the lead, has declared a member lost. */
+  hasLost(lease: LeaseKey, peer: PeerId): boolean
   /** Reports the steps that a program has done, as it would with `swarm.report`. */
   reportStep(lease: LeaseKey, step: number): void
 }

@@ -47,11 +47,18 @@ export class Partitions {
    * @param fraction the probability that a node is on the smaller side
    */
   begin(index: number, fraction: number): void {
+    this.split(
+      index,
+      (node) => new Stream(this.#seed, Purpose.topology, -1000 * (index + 1) - node).uniform() < fraction
+    )
+  }
+
+  /** Begins a partition with given sides. */
+  split(index: number, isOnSmallerSide: (node: number) => boolean): void {
     const bit = 1 << index
     for (let node = 0; node < this.#sides.length; node++) {
-      const isOnSmallerSide = new Stream(this.#seed, Purpose.topology, -1000 * (index + 1) - node).uniform() < fraction
       const sides = this.#sides[node] as number
-      this.#sides[node] = isOnSmallerSide ? sides | bit : sides & ~bit
+      this.#sides[node] = isOnSmallerSide(node) ? sides | bit : sides & ~bit
     }
     this.#active |= bit
   }

@@ -1,5 +1,6 @@
 /** Generates the jobs of a workload: their arrival times, node counts, durations and checkpointing. */
 import { hash } from 'node:crypto'
+import { NO_RAY } from '../../../protocol/fit/versions.ts'
 import { jobIdOf } from '../../../protocol/job-id.ts'
 import type { JobSpec } from '../../../protocol/job-spec.ts'
 import { type JobId, type PeerId, PLAIN_PROGRAM } from '../../../protocol/messages/messages.ts'
@@ -139,13 +140,14 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
 }
 
 /** The specification as today's nodes submit it. With a time limit, that is all that a scheduler knows of its duration. */
-export function currentSpecOf(plan: JobPlan, family = ''): JobSpec {
+export function currentSpecOf(plan: JobPlan, family = '', usesRay = true): JobSpec {
   const { needs, ...spec } = specOf(plan, [], plan.gpus, family)
   const times =
     plan.limitMs === undefined
       ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
       : { termMs: Math.min(MAX_TERM_MS, plan.limitMs), durationMs: 0 }
-  return { ...spec, needs: { ...needs, ...times }, outlastsSilence: plan.minNodes === 0, prices: [] }
+  const ray = usesRay ? '' : NO_RAY
+  return { ...spec, needs: { ...needs, ...times, ray }, outlastsSilence: plan.minNodes === 0, prices: [] }
 }
 
 /** Derives the job id and trace id from the requester and the job's number. */
