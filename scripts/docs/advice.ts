@@ -75,7 +75,7 @@ export function flagProblems(message: string): string[] {
 }
 
 function valueParsersFor(flag: string, name: string, value: string): Array<() => unknown> {
-  if (name === 'gpus') return [() => readNeeds({ gpus: value })]
+  if (name === 'gpus' || name === 'nodes') return [() => readNeeds({ [name]: value })]
   const kind = FIELDS[name]?.kind
   return [
     ...(kind === undefined ? [] : [() => kind.read && readAs(kind, name, value as never)]),
