@@ -37,7 +37,7 @@ function viewWith(added: GangMember, changes: Partial<Gang> = {}, live: Partial<
   const commit = { maxNodes: 4, members: [] } as unknown as Commit
   const gang = { ...first, commit, members: [...first.members, added], ...changes }
   const requester = { ...script.state, live: { [JOB]: { ...liveOf(script.state, JOB), ...live } } }
-  return jobView({ requester } as PeerState, { ...script.job(), gangs: { 1: gang } }, undefined)
+  return jobView({ requester } as unknown as PeerState, { ...script.job(), gangs: { 1: gang } }, undefined)
 }
 
 test("an added worker's files are missing only if it has worked and was not returned", (t) => {

@@ -53,3 +53,29 @@ test('each new path and the last metrics that members report are stored, and not
   t.deepEqual(known, [{ attempt: 1, peer: 'alice', pair: pairTo('bob', 7) }])
   t.like(untold, [{ peer: 'eve' }])
 })
+
+test('a job that grows from one provider has each member followed once', (t) => {
+  const gang = { members: members.slice(0, 1) }
+  const growing = { requester: { jobs: { [JOB]: { gangs: { 1: gang } } } } } as unknown as PeerState
+  const asked: string[] = []
+  let onEvent = (_: LogEvent): void => {}
+  const subscribe = (listener: typeof onEvent) => {
+    onEvent = listener
+    return () => {}
+  }
+  async function* followPaths(member: string): AsyncGenerator<PairView[]> {
+    asked.push(member)
+    yield []
+  }
+  const follower = new PathFollower({
+    client: { followPaths },
+    events: { emit() {}, subscribe },
+    stateOf: () => growing
+  })
+  t.teardown(() => follower.stop())
+  for (const [position, event] of ['job:committed', 'job:member-added', 'job:member-added'].entries()) {
+    gang.members = members.slice(0, position + 1)
+    onEvent({ event, job: JOB, attempt: 1, t: 0, mono: 0, node: '' })
+  }
+  t.deepEqual(asked, ['alice', 'bob', 'eve'])
+})

@@ -20,6 +20,8 @@ const MAX_TRIES = 8
 const GRACE_MS = 10_000
 /** The maximum number of events per member and attempt. Further path changes are kept only in memory. */
 const MAX_EVENTS = 200
+/** After these, an attempt may have members that are not followed yet. */
+const MEMBER_EVENTS = ['job:committed', 'job:resumed', 'job:member-added', 'job:member-joined']
 
 export interface PathFollowerOptions {
   client: Pick<TransferClient, 'followPaths'>
@@ -69,7 +71,7 @@ export class PathFollower {
 
   #onEvent({ event, job, attempt }: LogEvent): void {
     if (job === undefined || attempt === undefined) return
-    if (event === 'job:committed' || event === 'job:resumed' || event === 'job:member-added') this.#begin(job, attempt)
+    if (MEMBER_EVENTS.includes(event)) this.#begin(job, attempt)
     if (event === 'job:ended' || event === 'job:attempt-failed' || event === 'job:attempt-lost')
       setTimeout(() => this.#attempts.get(`${job}/${attempt}`)?.stop.abort(), GRACE_MS).unref()
   }

@@ -31,7 +31,9 @@ export function Job({ job }: { job: string }): JSX.Element {
   // Fetching the timeline (the endpoint is named "road") queries every member, so it is polled slowly. This key in the
   // URL forces a refetch when the job's state changes.
   const stateKey =
-    view === undefined ? '' : `${view.phase}-${view.attempt}-${view.members.map(({ lost, added, unreachableSinceAt }) => lost?.at ?? unreachableSinceAt ?? added).join('')}`
+    view === undefined
+      ? ''
+      : `${view.phase}-${view.attempt}-${view.members.map(({ lost, added, unreachableSinceAt }) => lost?.at ?? unreachableSinceAt ?? added).join('')}`
   const { data: timeline } = useLive<TimelineView>(
     view === undefined ? undefined : `jobs/${job}/road?at=${stateKey}`,
     TIMELINE_POLL_MS
@@ -157,7 +159,10 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
   )
 }
 
-function requestedResourcesText({ nodes, maxNodes }: JobView, { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>): string {
+function requestedResourcesText(
+  { nodes, maxNodes }: JobView,
+  { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>
+): string {
   const perProvider = [
     gpus === undefined ? 'no GPU' : `GPUs ${gpus}`,
     ...(cpus > 0 ? [count(cpus, 'core')] : []),

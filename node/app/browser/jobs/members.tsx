@@ -21,8 +21,8 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
         label="Providers"
         heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
         rows={view.members.map((member) => {
-const { peer, name, units: leased, region, relation, lost } = member
-const state = memberStateText(member)
+          const { peer, name, units: leased, region, relation, lost } = member
+          const state = memberStateText(member)
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const primaryMeter = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
           const utilizationPct = primaryMeter?.now.utilisationPct ?? primaryMeter?.mean.utilisationPct
@@ -31,7 +31,11 @@ const state = memberStateText(member)
               <UntrustedText>{name}</UntrustedText> <span class="muted">{region}</span>
             </>,
             relation ?? '–',
-            lost !== undefined && !isReturned(lost) ? <span class="state bad">{state}</span> : state || roleNames(member).join(', '),
+            lost !== undefined && !isReturned(lost) ? (
+              <span class="state bad">{state}</span>
+            ) : (
+              state || roleNames(member).join(', ')
+            ),
             units(leased),
             utilizationPct === undefined ? (
               '–'
