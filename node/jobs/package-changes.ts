@@ -6,6 +6,7 @@ import { CHANGES_NOTE, PROJECT_NOTE } from '../lease/environment/layer-names.ts'
 import type { JobView } from './job.ts'
 import type { SwarmNode } from './node.ts'
 import { differencesIn } from '../../protocol/older-texts.ts'
+import { GAP_PATTERN } from '../core/text/log-gap.ts'
 
 type JobLogReader = Pick<SwarmNode, 'logs' | 'findJob'>
 
@@ -71,6 +72,7 @@ async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<strin
   const decoder = new TextDecoder()
   let rest = ''
   let isCheckPending = false
+  let hasGap = false
   try {
     for await (const { bytes } of node.logs(job)) {
       const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n')
@@ -78,6 +80,7 @@ async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<strin
       for (const line of lines.map((each) => each.replace(RANK_PREFIX, ''))) {
         if (line === CHECK_DONE) return notes
         isCheckPending ||= line === CHECK_PENDING
+        hasGap ||= GAP_PATTERN.test(line)
         if (line.startsWith(NOTE)) notes.push(line)
       }
       if (!isCheckPending) return [...notes, rest]
@@ -85,5 +88,5 @@ async function notesOf(node: Pick<SwarmNode, 'logs'>, job: JobId): Promise<strin
   } catch {
     // The job has no log, or it was deleted to free space for newer ones.
   }
-  return notes
+  return hasGap ? [...notes, `${CHANGES_NOTE}unknown, since the log has no result of their check`] : notes
 }

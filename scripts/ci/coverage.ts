@@ -113,6 +113,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
   'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
   'node/files/storage': local('storage', 'elastic', 'leaving'),
+  'node/files/logs': ['testnet/guarantees/output.system.test.ts'],
   'node/files/transfer': [...local('uploads', 'attach', 'ports'), 'node/app/cli/job', differential('run')],
   'node/files/transfer/unshared': local('unshared'),
   'node/files/web': [...local('images', 'proxy'), ...cli('run/buckets')],

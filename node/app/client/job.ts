@@ -11,6 +11,7 @@ import { JobFailedError } from './job-failed.ts'
 import { changeWarnings } from '../job-text/package-changes.ts'
 import { acrossRestarts, restartHandler } from './restarts.ts'
 import type { Job } from './swarm.ts'
+import { LogCursor } from '../../core/text/log-gap.ts'
 
 export type Warn = (warnings?: readonly string[]) => void
 
@@ -56,11 +57,11 @@ export function jobOf(client: ApiClient, id: string, warn: Warn): Job {
 
 async function* streamLog(client: ApiClient, job: string): AsyncGenerator<Uint8Array> {
   const onError = restartHandler()
-  for (let offset = 0; ; ) {
+  for (const cursor = new LogCursor(); ; ) {
     try {
-      const query = { follow: 'true', offset: String(offset) } as const
+      const query = { follow: 'true', offset: String(cursor.offset) } as const
       for await (const chunk of responseBytes(client.jobs[':job'].logs.$get({ param: { job }, query }))) {
-        offset += chunk.length
+        cursor.advance(chunk)
         yield chunk
       }
       return

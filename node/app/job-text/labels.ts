@@ -2,6 +2,7 @@
 import type { JobMember, JobView } from '../../jobs/job.ts'
 import { coloured, plain, SGR_SOURCE } from '../format/text.ts'
 import type { Sink } from '../terminal/output.ts'
+import { LogCursor } from '../../core/text/log-gap.ts'
 
 /**
  * Ray's prefix for lines of other processes: `(name pid=12, ip=100.64.0.2)`, which may be coloured. Without `ip`, the process
@@ -111,20 +112,20 @@ export function jobLogPrinter(
   form: LogForm
 ): LogPrinter {
   let sources: readonly LogSource[] = []
-  let writtenBytes = 0
+  const cursor = new LogCursor()
   const printer = logPrinter(sink, () => sources, form)
   return {
     write(bytes) {
       const { members = [], logParts = [] } = view() ?? {}
       for (let rest = bytes; rest.length > 0; ) {
-        const part = logParts.findLast(({ offset }) => offset <= writtenBytes)
-        const next = logParts.find(({ offset }) => offset > writtenBytes)
+        const part = logParts.findLast(({ offset }) => offset <= cursor.offset)
+        const next = logParts.find(({ offset }) => offset > cursor.offset)
         // An attempt may have been stopped in the middle of a line.
-        if (part?.offset === writtenBytes) printer.end()
+        if (part?.offset === cursor.offset) printer.end()
         sources = part?.members ?? members
-        const chunk = next === undefined ? rest : rest.subarray(0, next.offset - writtenBytes)
+        const chunk = next === undefined ? rest : rest.subarray(0, next.offset - cursor.offset)
         printer.write(chunk)
-        writtenBytes += chunk.length
+        cursor.advance(chunk)
         rest = rest.subarray(chunk.length)
       }
     },

@@ -13,13 +13,17 @@ import type { JobId, Output } from '../../../protocol/messages/messages.ts'
 import type { ReportTo } from '../../network/interpreter/world.ts'
 import { isTransient } from './errors.ts'
 import type { JobRecord, LogPart } from './job-files.ts'
-import { copyLogFile, missingLines } from './log-marks.ts'
+import { MissingLines } from '../logs/log-marks.ts'
 import { type OutputFetcherOptions, OutputFetcher } from './output-fetcher.ts'
 import { outputFolderName, placeLog, type Provider } from './output-folder.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { findUnshared } from './unshared/compare.ts'
+import { gapBytes, MISSING_END_LINE, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
+import { LiveLog } from '../logs/live-log.ts'
+import { copyLogFile, LogWriter, segmentsOf, storedLog } from '../logs/log-segments.ts'
+import { openFinalLog } from '../logs/sparse-log.ts'
 
 type FollowLogs = Extract<Effect, { type: 'followLogs' }>
 type FetchResult = Extract<Effect, { type: 'fetchResult' }>
@@ -27,7 +31,7 @@ type FetchResult = Extract<Effect, { type: 'fetchResult' }>
 /** The delay before requesting the log again. It doubles up to `MAX_RETRY_MS`. */
 const RETRY_MS = 100
 const MAX_RETRY_MS = 3_000
-/** The maximum log size. The lead stops a program at 64 MiB of log, so only a dishonest provider sends more. */
+/** The maximum size of a final log. The lead keeps about 64 MiB, so only a dishonest provider sends more. */
 const MAX_LOG_BYTES = 256 * 1024 * 1024
 /**
  * The base timeout for one round of fetching, extended by the time that the outputs take at
@@ -35,7 +39,7 @@ const MAX_LOG_BYTES = 256 * 1024 * 1024
  * download.
  */
 const FETCH_TIMEOUT_MS = 600_000
-const INCOMPLETE_LOG_NOTICE = '\n[swarm: the end of this log could not be downloaded]\n'
+const INCOMPLETE_LOG_NOTICE = `\n${MISSING_END_LINE}\n`
 export interface CollectorOptions extends OutputFetcherOptions {
   report: ReportTo
   /** Uploads a result to its bucket, if it has one. */
@@ -70,6 +74,8 @@ export class Collector {
   #fetching = new Set<JobId>()
   /** The digest of each job's fully downloaded log, so that later rounds do not fetch it again. */
   #completeLogDigests = new Map<JobId, string>()
+  /** How far a new lead's log was merged into each log. A log with gaps does not show that. */
+  #merges = new WeakMap<LiveLog, { attempt: number; lead: string | undefined; lines: MissingLines }>()
   /** Serializes log copies, because a late result can arrive during one. */
   #logCopies = new KeyedQueue()
   #stopping = new AbortController()
@@ -104,25 +110,45 @@ export class Collector {
   async #follow({ job, attempt, from }: FollowLogs, signal: AbortSignal): Promise<void> {
     const { client, files, emit } = this.#options
     const startOffset = await files.beginLog(job, attempt, this.#options.membersOf?.(job, attempt))
-    const file = files.logFile(job)
     const log = files.log(job)
     for (let tries = 0; !signal.aborted && !log.isComplete; tries++) {
       try {
-        let { size } = await stat(file)
-        const read = (offset = 0): AsyncIterable<Uint8Array> => client.followLog(from, job, attempt, offset, signal)
-        const hasNewLead = this.#options.hasNewLead?.(job, attempt) === true
-        for await (const chunk of hasNewLead ? missingLines(file, startOffset, read) : read(size - startOffset)) {
-          size += chunk.length
-          if (size > MAX_LOG_BYTES) return emit({ event: 'log:cut', job, attempt, peer: from, sizeBytes: size })
-          await appendFile(file, chunk)
-          log.wake()
-          tries = 0
-        }
+        await this.#append({ job, attempt, holders: [from] }, startOffset, async function* (offset) {
+          for await (const chunk of client.followLog(from, job, attempt, offset, signal)) {
+            yield chunk
+            tries = 0
+          }
+        })
         if (!signal.aborted) return
       } catch (error) {
         if (tries === 3) emit({ event: 'log:interrupted', job, attempt, peer: from, reason: (error as Error).message })
       }
       await delay(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 6)), undefined, { signal })
+    }
+  }
+
+  /**
+   * Appends what the stored log lacks of the lead's. After a change of the lead, the lines of lost members stay.
+   * @param startOffset where the attempt begins in the stored log
+   */
+  async #append(
+    { job, attempt, holders }: Pick<FetchResult, 'job' | 'attempt' | 'holders'>,
+    startOffset: number,
+    read: (offset: number) => AsyncIterable<Uint8Array>
+  ): Promise<void> {
+    const log = this.#options.files.log(job)
+    const writer = await LogWriter.open(log.file)
+    let lines: MissingLines | undefined
+    if (this.#options.hasNewLead?.(job, attempt) === true) {
+      const merge = this.#merges.get(log)
+      const canResume = !writer.isOneFile && merge?.attempt === attempt && merge.lead === holders[0]
+      lines = canResume ? merge.lines : await MissingLines.after(storedLog(log.file).read(startOffset))
+      this.#merges.set(log, { attempt, lead: holders[0], lines })
+    }
+    for await (const chunk of read(lines?.offset ?? writer.end - startOffset)) {
+      const gap = lines === undefined ? gapBytes(chunk, writer.end - startOffset) : undefined
+      await (gap === undefined ? writer.append(lines?.take(chunk) ?? chunk) : writer.skip(gap))
+      log.wake()
     }
   }
 
@@ -203,9 +229,17 @@ export class Collector {
       let isLogVerified = log.sizeBytes > 0 && log.sizeBytes <= MAX_LOG_BYTES && log.sha256 !== ''
       const downloadInto = async (tempFile: string): Promise<void> =>
         await client.fetchBlob({ kind: 'blob', job, attempt, blob: log }, holders, tempFile, signal)
-      const finish = this.#options.hasNewLead?.(job, attempt) === true ? continueLog : completeLog
+      const finish = async (): Promise<void> => {
+        const isWhole = log.sizeBytes <= WHOLE_LOG_BYTES && (await segmentsOf(file)).length === 1
+        if (isWhole && this.#options.hasNewLead?.(job, attempt) !== true)
+          return await completeLog(file, startOffset, downloadInto)
+        const final = new LiveLog(`${file}.tail`, true, openFinalLog)
+        await using _ = { [Symbol.asyncDispose]: async () => await rm(final.file, { force: true }) }
+        await downloadInto(final.file)
+        await this.#append({ job, attempt, holders }, startOffset, (offset) => final.read(offset))
+      }
       if (isLogVerified)
-        await finish(file, startOffset, downloadInto).catch((error: unknown) => {
+        await finish().catch((error: unknown) => {
           isLogVerified = false
           isInterrupted = isTransient(error)
           this.#reportFailure({ job, attempt }, error, log.sha256)
@@ -235,7 +269,7 @@ export class Collector {
   async #copyLog(file: string, record: JobRecord, outputs: readonly Provider[]): Promise<void> {
     const { output, logName, hasLogMarks = false } = record
     await makeFolder(output)
-    await syncToDisk(file)
+    for (const { path } of await segmentsOf(file)) await syncToDisk(path)
     if (logName !== undefined) {
       await copyLogFile(file, join(output, logName), hasLogMarks)
       return await syncToDisk(join(output, logName))
@@ -271,22 +305,6 @@ async function completeLog(
     const { size } = await stat(tempFile)
     if ((await stat(file)).size > startOffset + size) await truncate(file, startOffset + size)
     await pipeline(createReadStream(tempFile), createWriteStream(file, { flags: 'r+', start: startOffset }))
-  } finally {
-    await rm(tempFile, { force: true })
-  }
-}
-
-/** Appends the lines that only the new lead's log has, keeping the lines of lost members. */
-async function continueLog(
-  file: string,
-  startOffset: number,
-  downloadInto: (into: string) => Promise<void>
-): Promise<void> {
-  const tempFile = `${file}.tail`
-  try {
-    await downloadInto(tempFile)
-    for await (const chunk of missingLines(file, startOffset, () => createReadStream(tempFile)))
-      await appendFile(file, chunk)
   } finally {
     await rm(tempFile, { force: true })
   }

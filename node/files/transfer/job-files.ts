@@ -13,8 +13,8 @@ import type { JobData } from '../data/own-sets.ts'
 import type { JobImage } from '../images/own-images.ts'
 import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import type { MemberUsage } from '../../core/usage/view.ts'
-import { LiveLog } from './live-log.ts'
-import { unmarkedSize } from './log-marks.ts'
+import { LiveLog } from '../logs/live-log.ts'
+import { LogWriter, openSegments, segmentsOf } from '../logs/log-segments.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
@@ -295,7 +295,7 @@ export class JobFiles {
 
   /** The growing log. All callers get the same object. */
   log(job: JobId): LiveLog {
-    const log = this.#logs.get(job) ?? new LiveLog(this.logFile(job))
+    const log = this.#logs.get(job) ?? new LiveLog(this.logFile(job), false, openSegments)
     this.#logs.set(job, log)
     return log
   }
@@ -305,8 +305,9 @@ export class JobFiles {
     const record = this.#records.get(job)
     if (record === undefined) return 0
     if (record.logAttempt === attempt) return record.logBase ?? 0
-    const { size: logBase } = await stat(this.logFile(job))
-    const offset = record.hasLogMarks === true ? await unmarkedSize(this.logFile(job)) : logBase
+    const writer = await LogWriter.open(this.logFile(job))
+    const logBase = writer.end
+    const offset = record.hasLogMarks === true ? await writer.unmarkedEnd() : logBase
     const logParts = [...(record.logParts ?? []), ...(members === undefined ? [] : [{ offset, members }])]
     await this.save({ ...record, logAttempt: attempt, logBase, logParts })
     return logBase
@@ -333,7 +334,9 @@ export class JobFiles {
 
   /** The disk usage of a job's files, rounded up to whole blocks. */
   async diskBytes(job: JobId): Promise<number> {
-    const { size } = await stat(this.logFile(job)).catch(() => ({ size: 0 }))
+    let size = 0
+    for (const { path } of await segmentsOf(this.logFile(job)).catch(() => []))
+      size += (await stat(path).catch(() => ({ size: 0 }))).size
     return (1 + Math.ceil(size / BLOCK_BYTES)) * BLOCK_BYTES
   }
 

@@ -19,6 +19,7 @@ import { ResultHolder } from './result-holder.ts'
 import { resultOwner } from './output-fetcher.ts'
 import { unpackToNewFolder } from './output-folder.ts'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
+import { gapLine } from '../../core/text/log-gap.ts'
 
 const JOB = 'j-0123456789abcdef'
 const OWNER = `${JOB}/1`
@@ -203,6 +204,22 @@ test('a lead that is lost is not asked for its log any more once the job has end
   } as unknown as TransferClient
   await new Collector({ ...parts, client }).follow({ type: 'followLogs', job: JOB, attempt: 1, from: 'lead' })
   t.is(asked, 2)
+})
+
+test('a follower resumes after a gap, also in a later attempt', async (t) => {
+  const { files, parts } = await setUp(t)
+  const archive = { sha256: '', sizeBytes: 0 }
+  await files.create({ job: JOB, output: '', archive, files: 1, logAttempt: 1, unpacked: [] }, {})
+  await writeFile(files.logFile(JOB), 'old\n')
+  const followLog: TransferClient['followLog'] = async function* (_lead, _job, _attempt, offset) {
+    if (offset > 0) return yield Buffer.from(` from ${offset}`)
+    yield* ['one', gapLine(3, 5000), 'two'].map((text) => Buffer.from(text))
+    throw new Error('cut')
+  }
+  const client = { followLog } as TransferClient
+  await new Collector({ ...parts, client }).follow({ type: 'followLogs', job: JOB, attempt: 2, from: 'lead' })
+  files.log(JOB).complete()
+  t.is((await Array.fromAsync(files.log(JOB).read(0))).join(''), `old\none${gapLine(7, 5004)}two from 5003`)
 })
 
 test('a log overwrites no file of the user, and keeps its name when it is fetched again', async (t) => {

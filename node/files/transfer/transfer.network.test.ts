@@ -10,7 +10,7 @@ import { outputFolderName } from './output-folder.ts'
 import { UsageFeed } from '../../core/usage/feed.ts'
 import { Meter } from '../../core/usage/meter.ts'
 import { PairFeed } from './pair-feed.ts'
-import { LiveLog } from './live-log.ts'
+import { LiveLog } from '../logs/live-log.ts'
 import { checkRequest, sendLine, StreamReader } from './wire.ts'
 
 const OWNER = `${JOB}/1`

@@ -1,12 +1,10 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import test from 'ava'
 import type { SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { rayInheritableVariables, driverSpec, followDriver, summariseExit, threadVariables } from './driver.ts'
-
-const MIB = 1024 * 1024
 
 test('variables that could break Ray or run code in it reach actors through the job config', (t) => {
   const env = {
@@ -87,30 +85,28 @@ test('metadata reaches Ray with and without variables', (t) => {
 })
 
 test('the summary says how a program ended, and names limits before exit codes', (t) => {
-  const exit = { code: 1, signal: null, oomKilled: false, logLimitHit: false }
-  t.is(summariseExit(exit, 800, MIB), 'exit code 1')
-  t.is(summariseExit({ ...exit, oomKilled: true }, 800, MIB), 'out of memory: limit 800 MiB')
+  const exit = { code: 1, signal: null, oomKilled: false }
+  t.is(summariseExit(exit, 800), 'exit code 1')
+  t.is(summariseExit({ ...exit, oomKilled: true }, 800), 'out of memory: limit 800 MiB')
   t.is(
-    summariseExit({ ...exit, code: 0, oomKilled: true }, 800, MIB),
+    summariseExit({ ...exit, code: 0, oomKilled: true }, 800),
     'exit code 0',
     'an actor was killed, but the program succeeded'
   )
-  t.is(summariseExit({ ...exit, code: null, signal: 'SIGTERM' }, 800, MIB), 'ended by SIGTERM')
-  t.is(summariseExit({ ...exit, logLimitHit: true }, 800, MIB), 'its log grew beyond 1 MiB')
+  t.is(summariseExit({ ...exit, code: null, signal: 'SIGTERM' }, 800), 'ended by SIGTERM')
 })
 
-test('a program that ends before its long log is noticed is reported as killed for it', async (t) => {
+test('a program with a long log ends with its own exit code and last lines', async (t) => {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-driver-'))
   t.teardown(async () => await rm(dir, { recursive: true }))
   const logFile = join(dir, 'program.log')
-  await writeFile(logFile, 'one\ntwo\n')
-  const end = async (maxLogBytes: number) => {
-    const exited = Promise.resolve({ code: 0, signal: null, oomKilled: false })
-    const running: SandboxProcess = { pid: 1, stdin: new PassThrough(), exited, kill: () => {} }
-    return await followDriver(running, { argv: [], env: {}, headAddress: '', logFile, maxLogBytes }, 800).exited
-  }
-  t.like(await end(8), { code: 0, logLimitHit: false })
-  t.like(await end(7), { code: null, signal: 'SIGKILL', logLimitHit: true, summary: 'its log grew beyond 0 MiB' })
+  await writeFile(logFile, '')
+  await truncate(logFile, 2 ** 32)
+  await writeFile(logFile, '\nlast\n', { flag: 'a' })
+  const exited = Promise.resolve({ code: 0, signal: null, oomKilled: false })
+  const running: SandboxProcess = { pid: 1, stdin: new PassThrough(), exited, kill: () => {} }
+  const driver = followDriver(running, { argv: [], env: {}, headAddress: '', logFile }, 800)
+  t.like(await driver.exited, { code: 0, lastLines: ['last'] })
 })
 
 test('if Ray killed an actor for lack of memory, its message tells where', async (t) => {

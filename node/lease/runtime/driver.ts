@@ -2,19 +2,17 @@
  * Runs a job's program, called the driver as in Ray. It is an ordinary process in the lead's sandbox, and finds Ray
  * through RAY_ADDRESS.
  */
-import { statSync } from 'node:fs'
-import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
 import { failureExcerpt } from '../../core/text/last-words.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { SandboxPaths, serviceVariables } from '../sandbox/spec.ts'
-import { watchFile } from '../../core/disk/watch-file.ts'
-import { withoutMarks } from '../../files/transfer/log-marks.ts'
+import { withoutMarks } from '../../files/logs/log-marks.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { hostPort } from './ray/arguments.ts'
 import { RayPort } from './ray/ports.ts'
 import { shutDown, type StartHelper } from './shutdown.ts'
 import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
+import { keepTrimmed } from './log-trim.ts'
 
 /** How to start a program. */
 export interface DriverOptions {
@@ -43,8 +41,6 @@ export interface DriverOptions {
   metadata?: Record<string, string>
   /** Variables for this process only, not for its actors, such as its rank. `env` overrides them. */
   own?: Record<string, string>
-  /** The log size limit. The program is killed if it exceeds it. Default 64 MiB. */
-  maxLogBytes?: number
   /**
    * Prestarts the program, possibly before Ray is up. It runs its imports and then waits for `begin`. `argv` must name
    * a Python script in the job's environment, and `env` must pass `isStartupSafeEnv`. Default false.
@@ -77,8 +73,6 @@ export interface DriverExit {
    * exit code 143.
    */
   hasHandledStop?: boolean
-  /** Whether it was killed because its log grew beyond `maxLogBytes`. */
-  logLimitHit: boolean
   /** Up to 20 log lines that explain the exit: the last ones, plus an earlier error if they only refer to it. */
   lastLines: string[]
   /** How it ended in a few words, such as `exit code 3` or `out of memory: limit 800 MiB`. */
@@ -101,10 +95,6 @@ export interface Driver {
   stop(graceMs?: number, isSignaled?: boolean): Promise<DriverExit>
 }
 
-/** The largest size of a program's log. A program that writes more is killed, and the rest of its log is ignored. */
-export const MAX_LOG_BYTES = 64 * 1024 * 1024
-/** The exit status reported for a program whose log grew too large. */
-const KILLED = { code: null, signal: 'SIGKILL' } as const
 /** The grace period of a program that has nothing to save. Only its first process gets SIGTERM. */
 export const SHORT_GRACE_MS = 1500
 /**
@@ -251,7 +241,7 @@ export function isStartupSafeEnv(env: Record<string, string>): boolean {
   return !Object.keys(env).some((name) => UNSAFE_FOR_RAY_VARIABLES.test(name))
 }
 
-/** Watches a started program until it ends, and kills it if its log grows too large. */
+/** Watches a started program until it ends, and bounds the disk space of its log. */
 export function followDriver(
   running: SandboxProcess,
   options: DriverOptions,
@@ -261,26 +251,15 @@ export function followDriver(
   const deadline = Promise.withResolvers<void>()
   let shutdown: Promise<boolean> | undefined
   let firstExit: Pick<DriverExit, 'signal'> | undefined
-  let logLimitHit = false
-  const maxBytes = options.maxLogBytes ?? MAX_LOG_BYTES
   const { stderrFile } = options
-  // Check stderr's file too, since a flood of output can grow it faster than it is copied to the log.
-  const stderrBytes = (): number => (stderrFile === undefined ? 0 : sizeOf(stderrFile))
-  const stopWatching = watchFile(options.logFile, () => {
-    if (logLimitHit || Math.max(sizeOf(options.logFile), stderrBytes()) <= maxBytes) return
-    logLimitHit = true
-    running.kill('SIGKILL')
-    deadline.resolve()
-  })
-  const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile, maxBytes)
+  const stopTrimming = keepTrimmed(options.logFile)
+  const endCopy = stderrFile === undefined ? undefined : copyStderr(stderrFile, options.logFile)
   const exited = running.exited.then(async (exit) => {
     firstExit = exit
     // Child processes may still be saving and printing.
     const hasHandledStop = await shutdown
-    stopWatching()
     await endCopy?.()
-    // The program may exit before its oversized log is noticed. The rest of the log is lost either way.
-    logLimitHit ||= sizeOf(options.logFile) > maxBytes
+    stopTrimming()
     const markedLines = await lastLines(options.logFile, Infinity, LOG_TAIL_BYTES)
     const log = markedLines.map(withoutMarks).filter((line) => line !== '')
     const lines = log.slice(-RAY_MESSAGE_LINES)
@@ -289,13 +268,11 @@ export function followDriver(
     const oomKilled = exit.oomKilled || isOomKilledByRay
     const exitStatus = {
       ...exit,
-      ...(logLimitHit ? KILLED : {}),
-      logLimitHit,
       oomKilled,
       starvedAddress,
       ...(hasHandledStop && { hasHandledStop })
     }
-    return { ...exitStatus, lastLines: failureExcerpt(log), summary: summariseExit(exitStatus, memoryMib, maxBytes) }
+    return { ...exitStatus, lastLines: failureExcerpt(log), summary: summariseExit(exitStatus, memoryMib) }
   })
   return {
     pid: running.pid,
@@ -314,30 +291,13 @@ export function followDriver(
   }
 }
 
-/**
- * Returns a file's size, or 0 if it cannot be read. Synchronous because it runs for every log line, and a trip through
- * libuv's thread pool would cost more than the `stat`.
- */
-function sizeOf(file: string): number {
-  try {
-    return statSync(file).size
-  } catch {
-    return 0
-  }
-}
-
 /** The message for a lease in which the kernel killed a process for lack of memory. */
 export function outOfMemoryText(memoryMib: number): string {
   return `out of memory: limit ${memoryMib} MiB`
 }
 
 /** Summarises how a program exited. A limit that Swarm enforced takes precedence over the exit code. */
-export function summariseExit(
-  exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled' | 'logLimitHit'>,
-  memoryMib: number,
-  maxLogBytes: number
-): string {
-  if (exit.logLimitHit) return `its log ${LOG_LIMIT_TEXT} ${Math.floor(maxLogBytes / 1024 / 1024)} MiB`
+export function summariseExit(exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled'>, memoryMib: number): string {
   if (exit.oomKilled && exit.code !== 0) return outOfMemoryText(memoryMib)
   if (exit.signal !== null) return `ended by ${exit.signal}`
   return `exit code ${exit.code}`

@@ -2,14 +2,14 @@
 import { appendFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { aborted } from 'node:util'
-import { LOG_LIMIT_TEXT } from '../../../protocol/limits.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import { MAX_LOG_BYTES } from './driver.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { LiveLog } from '../../files/transfer/live-log.ts'
-import { markAsStderr, StreamSplitter } from '../../files/transfer/log-marks.ts'
+import { LiveLog } from '../../files/logs/live-log.ts'
+import { markAsStderr, StreamSplitter } from '../../files/logs/log-marks.ts'
 import { LineSplitter } from './tail.ts'
 import { Queue } from '../../core/queues.ts'
+import { gapBytes, MISSING_END_LINE } from '../../core/text/log-gap.ts'
+import { keepTrimmed } from './log-trim.ts'
 
 /** A member with its rank, which is its index in the signed member list, and its mesh address. */
 export interface RankMember {
@@ -37,6 +37,8 @@ const LAST_LINES = 20
  * the lines need time to arrive.
  */
 const DRAIN_MS = 4000
+/** A backlog extends that wait up to this limit, while it keeps arriving. */
+const MAX_DRAIN_MS = 15_000
 
 export interface RankLogsOptions {
   self: PeerId
@@ -52,10 +54,6 @@ export interface RankLogsOptions {
   client: Pick<TransferClient, 'followLog'>
   /** Called with the latest lines of another member. If that member is lost, they are all that remains of its log. */
   onLastLines: (peer: PeerId, lastLines: string[]) => void
-  /** Called when the merged log has reached its size limit. Nothing more is written to it. */
-  onFull: (message: string) => void
-  /** The largest size of the merged log. Default 64 MiB. */
-  maxBytes?: number
 }
 
 /** Merges the logs of all members at the lead, line by line, with the prefix of the rank before each line. */
@@ -68,13 +66,15 @@ export class RankLogs {
   #draining = new AbortController()
   #followers = new Map<PeerId, Promise<void>>()
   #writing = new Queue()
-  #bytes = 0
+  #stopTrimming: () => void
   #lastLines = new Map<PeerId, { lines: string[]; isReported: boolean }>()
   #timer: NodeJS.Timeout
+  #drainTimer: NodeJS.Timeout | undefined
 
   constructor(options: RankLogsOptions) {
     this.#options = options
     this.merged = new LiveLog(options.file)
+    this.#stopTrimming = keepTrimmed(options.file)
     this.#timer = setInterval(() => this.#reportLastLines(), REPORT_MS).unref()
     this.add(options.members)
   }
@@ -96,13 +96,16 @@ export class RankLogs {
   }
 
   /** Waits for the last lines of the stopping processes, and completes the merged log. */
-  async drain(timeoutMs: number = DRAIN_MS): Promise<void> {
-    using _ = setTimeout(() => this.#stop.abort(), timeoutMs)
+  async drain(timeoutMs: number = DRAIN_MS, maxMs: number = MAX_DRAIN_MS): Promise<void> {
+    using idle = setTimeout(() => this.#stop.abort(), timeoutMs)
+    using _ = setTimeout(() => this.#stop.abort(MISSING_END_LINE), maxMs)
+    this.#drainTimer = idle
     this.#draining.abort()
     await Promise.all(this.#followers.values())
     clearInterval(this.#timer)
     this.#stop.abort()
     await this.#writing.idle()
+    this.#stopTrimming()
     this.merged.complete()
   }
 
@@ -113,9 +116,12 @@ export class RankLogs {
     const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
     try {
       if (member.peer !== this.#options.self) return await this.#followOther(member.peer, splitter)
-      for await (const chunk of this.#options.own.read(0, this.#stop.signal)) splitter.write(chunk)
+      let offset = 0
+      for await (const chunk of this.#options.own.read(0, this.#stop.signal))
+        offset += await this.#merge(chunk, offset, splitter)
     } finally {
       for (const each of [splitter, stdout, stderr]) each.end()
+      if (this.#stop.signal.reason === MISSING_END_LINE) stdout.write(Buffer.from(`${MISSING_END_LINE}\n`))
     }
   }
 
@@ -129,8 +135,7 @@ export class RankLogs {
       const startOffset = offset
       try {
         for await (const chunk of client.followLog(peer, job, attempt, offset, signal)) {
-          offset += chunk.length
-          splitter.write(chunk)
+          offset += await this.#merge(chunk, offset, splitter)
           tries = 0
         }
         return
@@ -141,19 +146,25 @@ export class RankLogs {
     }
   }
 
+  /** Returns by how much the chunk advances its log. Waits for the disk, so that a flood does not pile up in memory. */
+  async #merge(chunk: Buffer, offset: number, splitter: StreamSplitter): Promise<number> {
+    const gap = gapBytes(chunk, offset)
+    if (gap !== undefined) splitter.reset()
+    splitter.write(chunk)
+    await this.#writing.run(async () => {})
+    this.#drainTimer?.refresh()
+    return gap ?? chunk.length
+  }
+
   async #pause(ms: number): Promise<void> {
     await delay(ms, undefined, { signal: this.#draining.signal }).catch(() => {})
   }
 
   #onLines(peer: PeerId, prefix: Buffer, lines: Buffer[], isStderr: boolean): void {
-    const { self, file, onFull, maxBytes = MAX_LOG_BYTES } = this.#options
+    const { self, file } = this.#options
     if (peer !== self) this.#keepLastLines(peer, lines)
-    if (this.#bytes > maxBytes) return
     const prefixed = Buffer.concat(lines.flatMap((line) => [prefix, line, NEW_LINE]))
     const text = isStderr ? markAsStderr(prefixed) : prefixed
-    this.#bytes += text.length
-    if (this.#bytes > maxBytes)
-      onFull(`the logs of all ranks together ${LOG_LIMIT_TEXT} ${Math.floor(maxBytes / 1024 / 1024)} MiB`)
     // Readers watch the file, which batches the lines of many ranks. The directory may be gone if the lease has ended.
     void this.#writing.run(async () => await appendFile(file, text)).catch(() => {})
   }

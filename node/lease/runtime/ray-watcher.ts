@@ -60,7 +60,7 @@ export class RayWatcher {
 
   onSandboxEnd(exit: Pick<DriverExit, 'code' | 'signal' | 'oomKilled'>, memoryMib: number): void {
     const code = exit.oomKilled ? RayErrorCode.outOfMemory : RayErrorCode.died
-    const reason = summariseExit({ ...exit, logLimitHit: false }, memoryMib, 0)
+    const reason = summariseExit(exit, memoryMib)
     this.sandboxEndReported = this.onComponentExit('sandbox', code, reason)
   }
 

@@ -195,15 +195,6 @@ real(
     })
     t.like(await hungry.exited, { oomKilled: true, summary: 'out of memory: limit 900 MiB' })
 
-    const chatty = await member.ray.startDriver({
-      argv: ['yes', 'line'],
-      env: {},
-      headAddress: HEAD,
-      logFile: member.log('chatty.log'),
-      maxLogBytes: 1024 * 1024
-    })
-    t.like(await chatty.exited, { logLimitHit: true, summary: 'its log grew beyond 1 MiB' })
-
     await killRaylet(made, member.name)
     t.like(await made.event('died'), { key: member.key, part: 'raylet' })
     t.regex(await readFile(member.log('ray.log'), 'utf8'), /^raylet: .*\n(.*\n)*swarm-launcher .*died/m)

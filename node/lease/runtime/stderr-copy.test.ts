@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { watchFile } from '../../core/disk/watch-file.ts'
-import { withoutMarks } from '../../files/transfer/log-marks.ts'
+import { withoutMarks } from '../../files/logs/log-marks.ts'
 import { copyStderr } from './stderr-copy.ts'
 
 test('a line of stderr that is written in parts stays whole in the log, and a last one needs no line break', async (t) => {
@@ -16,7 +16,7 @@ test('a line of stderr that is written in parts stays whole in the log, and a la
   writeFileSync(stderr, 'first\nwarning')
   const copied = Promise.withResolvers<void>()
   t.teardown(watchFile(log, () => void (logged() !== '' && copied.resolve())))
-  const end = copyStderr(stderr, log, 1000)
+  const end = copyStderr(stderr, log)
   await copied.promise
   appendFileSync(log, 'stdout\n')
   appendFileSync(stderr, ' 2\nlast')

@@ -1,15 +1,17 @@
 /** Copies a program's stderr from a separate file into its log, with markers that identify it as stderr. */
 import { appendFile } from 'node:fs/promises'
 import { watchFile } from '../../core/disk/watch-file.ts'
-import { LiveLog } from '../../files/transfer/live-log.ts'
-import { markAsStderr } from '../../files/transfer/log-marks.ts'
+import { LiveLog } from '../../files/logs/live-log.ts'
+import { markAsStderr } from '../../files/logs/log-marks.ts'
+import { keepTrimmed } from './log-trim.ts'
 
 /** A longer unfinished line, such as a progress bar, is copied without waiting for its end. */
 const MAX_PENDING_BYTES = 4096
 
 /** Returns a function that copies the remainder and stops. That function never rejects. */
-export function copyStderr(stderrFile: string, logFile: string, maxBytes: number): () => Promise<void> {
-  const source = new LiveLog(stderrFile, false, maxBytes)
+export function copyStderr(stderrFile: string, logFile: string): () => Promise<void> {
+  const source = new LiveLog(stderrFile)
+  const stopTrimming = keepTrimmed(stderrFile)
   // Copy without batching, so that stderr lines stay close to the stdout lines written at the same time.
   const stopWatching = watchFile(stderrFile, () => source.wake())
   const copy = async (): Promise<void> => {
@@ -28,6 +30,7 @@ export function copyStderr(stderrFile: string, logFile: string, maxBytes: number
   const copied = copy().catch(() => {})
   return async () => {
     stopWatching()
+    stopTrimming()
     source.complete()
     await copied
   }

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -95,14 +95,15 @@ test('a program that fails on a full disk is told so at once, also while the fil
   t.is(disk.failed, '')
 })
 
-test('a lease is ended if a log becomes too large, where a sparse file counts with the space that it takes', async (t) => {
-  const { disk, logDir, full, moreChecks } = await watch(t, () => 0)
-  await writeFile(join(logDir, 'sparse.log'), 'x')
-  await truncate(join(logDir, 'sparse.log'), 2 ** 40)
-  await moreChecks(5)
+const onLinux = process.platform === 'linux' ? test : test.skip
+
+onLinux('[needs Linux] any large log is trimmed, and its lease continues', async (t) => {
+  const { disk, logDir, moreChecks } = await watch(t, () => 0)
+  const file = join(logDir, 'ray.log')
+  await writeFile(file, Array<Buffer>(MAX_LOG_MIB + 1).fill(Buffer.alloc(2 ** 20, 1)))
+  await moreChecks(3)
   t.is(disk.failed, '')
-  await writeFile(join(logDir, 'ray.log'), Buffer.alloc((MAX_LOG_MIB + 1) * 1024 * 1024, 1))
-  t.is(await full(), `ray.log grew beyond ${MAX_LOG_MIB} MiB`)
+  t.true((await stat(file)).blocks * 512 < 73 * 2 ** 20)
 })
 
 test('while the files of a lease that filled the disk are removed, other leases are not ended', async (t) => {

@@ -7,13 +7,11 @@ import { join } from 'node:path'
 import { diskSpace, type DiskSpace, getOwnerReserveMib, reserveMibOf } from '../../core/disk/disk-space.ts'
 import type { Privileged } from '../../machine/privileged/verbs.ts'
 import type { JobName } from '../../machine/privileged/names.ts'
+import { trimLog } from '../runtime/log-trim.ts'
 
 const MIB = 1024 * 1024
 const CHECK_MS = 1000
-/**
- * The size limit of each of a lease's log files, such as Ray's. The program's own log has a limit of 64 MiB, which is
- * checked elsewhere.
- */
+/** The size limit of a log file whose middle cannot be freed. */
 export const MAX_LOG_MIB = 256
 /** The minimum free space. With less, a program cannot even write its log. */
 const MIN_FREE_MIB = 1
@@ -113,8 +111,11 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
     return { usedMib, error: new Error(`${fullMessage}, and this lease uses ${usedMib} MiB of it`) }
   }
   const check = async (): Promise<Error | undefined> => {
-    const log = await largestLog(options.logDir)
-    if (log.mib > MAX_LOG_MIB) return new Error(`${log.name} grew beyond ${MAX_LOG_MIB} MiB`)
+    const log = await trimLogs(options.logDir)
+    if (log.mib > MAX_LOG_MIB)
+      return new Error(
+        `${log.name} grew beyond ${MAX_LOG_MIB} MiB, and \`fallocate --punch-hole\` fails on this provider: redirect the output to a file`
+      )
     let space = await spaceOf(dir)
     if (isFull(space) && options.makeRoom !== undefined && performance.now() >= watches.clearingUntil) {
       await options.makeRoom()
@@ -149,11 +150,16 @@ async function watchDisk(options: DiskWatchOptions): Promise<DiskWatch> {
   }
 }
 
-/** The largest log file. A sparse file counts with the space that it takes. */
-async function largestLog(dir: string): Promise<{ name: string; mib: number }> {
+/** Trims all logs, and returns the largest for which that fails. */
+async function trimLogs(dir: string): Promise<{ name: string; mib: number }> {
   const names = await readdir(dir).catch(() => [])
   const logs = await Promise.all(
     names.map(async (name) => {
+      const isTrimmed = await trimLog(join(dir, name)).then(
+        () => true,
+        () => false
+      )
+      if (isTrimmed) return { name, mib: 0 }
       const { blocks, size } = await stat(join(dir, name)).catch(() => ({ blocks: 0, size: 0 }))
       return { name, mib: Math.min(size, blocks * 512) / MIB }
     })

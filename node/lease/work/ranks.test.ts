@@ -2,11 +2,12 @@ import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { LiveLog } from '../../files/transfer/live-log.ts'
+import { LiveLog } from '../../files/logs/live-log.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
 import { RankLogs } from '../runtime/rank-logs.ts'
 import { LineSplitter } from '../runtime/tail.ts'
 import { hostNames, jobName } from './names.ts'
+import { gapLine } from '../../core/text/log-gap.ts'
 
 test('members find each other by host name and rank, and by the provider’s name if it is valid and unique', (t) => {
   const member = (peer: string, name: string, rank: number) => ({ peer, name, rank, address: `100.64.0.${rank + 1}` })
@@ -34,7 +35,7 @@ test('lines are split at their ends, however the pieces arrive, and when they ar
 })
 
 /** Merges the logs of two ranks: a file of this member, and the pieces that `follow` returns for the other one. */
-async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterable<Buffer>, maxBytes?: number) {
+async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterable<Buffer>) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-ranks-'))
   // A step that was under way when the test ended may still write there: then it is tried again.
   t.teardown(() => rm(dir, { recursive: true, force: true, maxRetries: 20 }))
@@ -43,7 +44,6 @@ async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterab
   await Promise.all([writeFile(ownFile, ''), writeFile(file, '')])
   const own = new LiveLog(ownFile)
   const reported: Array<[string, string[]]> = []
-  const full: string[] = []
   const ranks = new RankLogs({
     self: 'me',
     job: JOB,
@@ -57,16 +57,13 @@ async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterab
     client: {
       followLog: (_peer, _job, _attempt, offset) => follow(offset) as AsyncGenerator<Buffer>
     },
-    onLastLines: (peer, lines) => reported.push([peer, lines]),
-    onFull: (message) => full.push(message),
-    ...(maxBytes === undefined ? {} : { maxBytes })
+    onLastLines: (peer, lines) => reported.push([peer, lines])
   })
   return {
     ranks,
     own,
     ownFile,
     reported,
-    full,
     lines: async () => (await readFile(file, 'utf8')).split('\n').slice(0, -1)
   }
 }
@@ -124,24 +121,35 @@ test('readers of the merged log get several lines at a time', async (t) => {
   const reading = (async () => {
     for await (const piece of ranks.merged.read(0, new AbortController().signal)) pieces.push(String(piece))
   })()
-  await ranks.drain()
+  await ranks.drain(600_000, 600_000)
   await reading
   t.is(pieces.join('').split('\n').length - 1, 200)
   t.true(pieces.length <= 3 + (performance.now() - startedAt) / 100, `${pieces.length} pieces`)
 })
 
-test('the merged log has a limit', async (t) => {
-  const { ranks, own, full, lines } = await logs(
-    t,
-    async function* () {
-      for (let at = 0; at < 10; at++) yield Buffer.from(`${'x'.repeat(500)}\n`)
-    },
-    2000
-  )
+test("a gap in a rank's log is reported, and a broken connection resumes after it", async (t) => {
+  const { ranks, own, lines } = await logs(t, async function* (offset) {
+    if (offset > 0) return yield Buffer.from(`from ${offset}`)
+    yield* ['one', gapLine(3, 5000), 'two\n'].map((text) => Buffer.from(text))
+    throw new Error('cut')
+  })
   own.complete()
   await ranks.drain()
-  t.is(full.length, 1)
-  t.true((await lines()).length < 6)
+  const expected = ['one', gapLine(3, 5000).trim(), 'two', 'from 5004']
+  t.deepEqual(
+    await lines(),
+    expected.map((line) => `(rank 1, ip=100.64.0.2) ${line}`)
+  )
+})
+
+test('a backlog that does not arrive in time is reported', async (t) => {
+  const { ranks, own, lines } = await logs(t, async function* () {
+    yield Buffer.from('line\n')
+    throw new Error('cut')
+  })
+  own.complete()
+  await ranks.drain(60_000, 20)
+  t.true((await lines()).includes('(rank 1, ip=100.64.0.2) [swarm: the end of this log could not be downloaded]'))
 })
 
 test('with `--per-node` the program gets its rank, and the lead keeps the merged log', async (t) => {
@@ -151,7 +159,7 @@ test('with `--per-node` the program gets its rank, and the lead keeps the merged
   start()
   await reported('workReady')
   work.handle({ type: 'startProgram', lease, epoch, command: ['torchrun', 'x.py'], requester: 'asker', rank: 0 })
-  exit({ code: 0, signal: null, oomKilled: false, logLimitHit: false, lastLines: [], summary: 'exit code 0' })
+  exit({ code: 0, signal: null, oomKilled: false, lastLines: [], summary: 'exit code 0' })
   await reported('programExited')
   stop(true)
   t.is((await reported('stopped')).log?.sha256, 'log')

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { systemClock } from '../../core/clock.ts'
-import { MAX_LOG_BYTES } from '../runtime/driver.ts'
 import { RayError, RayErrorCode } from '../runtime/errors.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
 import { LeaseFiles } from './parts/files.ts'
@@ -29,7 +28,7 @@ async function runToEnd(world: Awaited<ReturnType<typeof testWork>>): Promise<vo
   start()
   await reported('workReady')
   work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  exit({ code: 0, signal: null, oomKilled: false, logLimitHit: false, lastLines: [], summary: 'exit code 0' })
+  exit({ code: 0, signal: null, oomKilled: false, lastLines: [], summary: 'exit code 0' })
   await reported('programExited')
 }
 
@@ -43,7 +42,7 @@ test('the steps of a lease come in order, its output and log are kept, and no fi
   start()
   await reported('workReady')
   work.handle({ type: 'startProgram', lease, epoch, command: ['python', 'main.py'], requester: 'asker' })
-  exit({ code: 3, signal: null, oomKilled: false, logLimitHit: false, lastLines: ['last'], summary: 'exit code 3' })
+  exit({ code: 3, signal: null, oomKilled: false, lastLines: ['last'], summary: 'exit code 3' })
   const { outcome } = await reported('programExited')
   t.like(outcome, { cause: 'failed', exitCode: 3, detail: 'exit code 3', lastLines: ['last'], peer: 'me' })
   stop(true)
@@ -124,7 +123,7 @@ test('a stopped program that fills the disk while it saves its work is ended at 
   freeMib = 10
   while (world.graces.length === 1) await new Promise((resolve) => setImmediate(resolve))
   t.deepEqual(world.graces, [30_000, 0])
-  world.exit({ code: null, signal: 'SIGKILL', oomKilled: false, logLimitHit: false, lastLines: [], summary: 'killed' })
+  world.exit({ code: null, signal: 'SIGKILL', oomKilled: false, lastLines: [], summary: 'killed' })
   await world.reported('stopped')
   t.like(
     world.events.find(({ event }) => event === 'work:disk-full'),
@@ -138,7 +137,7 @@ test('a program that fails on a full disk is not blamed for it', async (t) => {
   await runProgram(world)
   freeMib = 0
   const lastLines = ['OSError: [Errno 28] No space left on device']
-  world.exit({ code: 1, signal: null, oomKilled: false, logLimitHit: false, lastLines, summary: 'exit code 1' })
+  world.exit({ code: 1, signal: null, oomKilled: false, lastLines, summary: 'exit code 1' })
   const { cause, detail, lastLines: said } = await world.reported('workFailed')
   t.is(cause, 'runtime-failed')
   t.regex(detail, /^the disk of this host is full/)
@@ -183,7 +182,7 @@ test('a log that the job made longer than any disk is kept up to its limit', asy
   await files.make()
   await files.beginLog(files.programLog)
   await truncate(files.programLog, 2 ** 40)
-  t.is((await files.keepLog()).sizeBytes, MAX_LOG_BYTES)
+  t.is((await files.keepLog()).sizeBytes >> 20, 64)
 })
 
 test('effects that come before the network exists wait for it', async (t) => {
@@ -295,7 +294,7 @@ test('the deadline of a paid lease kills a program that is still saving', async 
   world.work.handle({ type: 'stopWork', lease, epoch, pack: true, graceMs: 600_000, withinMs: 50 })
   while (world.graces.length < 2) await new Promise((resolve) => setImmediate(resolve))
   t.is(world.graces[1], 0)
-  world.exit({ code: null, signal: 'SIGKILL', oomKilled: false, logLimitHit: false, lastLines: [], summary: 'killed' })
+  world.exit({ code: null, signal: 'SIGKILL', oomKilled: false, lastLines: [], summary: 'killed' })
   await world.reported('stopped')
 })
 
@@ -308,7 +307,7 @@ test('a payment moves the deadline, and the end of the program is reported', asy
   do await new Promise((resolve) => setTimeout(resolve, 2))
   while (world.graces.length === 0)
   t.deepEqual(world.graces, [50_000])
-  world.exit({ code: 0, signal: null, oomKilled: false, logLimitHit: false, lastLines: [], summary: 'saved' })
+  world.exit({ code: 0, signal: null, oomKilled: false, lastLines: [], summary: 'saved' })
   await world.reported('graceOver')
   await world.reported('stopped')
 })

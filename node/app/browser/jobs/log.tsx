@@ -7,6 +7,7 @@ import { count } from '../../format/units.ts'
 import { labelLine } from '../../job-text/labels.ts'
 import { Card, Empty } from '../parts/layout.tsx'
 import { LogLines } from './log-lines.ts'
+import { LogCursor } from '../../../core/text/log-gap.ts'
 
 const POLL_INTERVAL_MS = 1000
 const LINE_PX = 20
@@ -63,7 +64,7 @@ function withProviderLabel(line: string, { members }: JobView): string {
 /** Fetches the log, then polls for new output every second. `version` changes whenever the log grows. */
 function useLog({ job, phase }: JobView): { lines: { current: LogLines; version: number }; error: string } {
   const lines = useRef(new LogLines())
-  const offset = useRef(0)
+  const cursor = useRef(new LogCursor())
   const decoder = useRef(new TextDecoder())
   const [version, setVersion] = useState(0)
   const [error, setError] = useState('')
@@ -73,19 +74,21 @@ function useLog({ job, phase }: JobView): { lines: { current: LogLines; version:
     let timer: ReturnType<typeof setTimeout> | undefined
     const read = async (): Promise<void> => {
       if (!document.hidden) {
-        const response = await fetch(`v1/jobs/${job}/logs?offset=${offset.current}`, { signal: controller.signal })
+        const response = await fetch(`v1/jobs/${job}/logs?offset=${cursor.current.offset}`, {
+          signal: controller.signal
+        })
         if (!response.ok) setError(((await response.json()) as { message: string }).message)
         const reader = response.ok ? response.body?.getReader() : undefined
         let sliceStart = performance.now()
         for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {
-          offset.current += part.value.length
+          cursor.current.advance(part.value)
           lines.current.add(decoder.current.decode(part.value, { stream: true }))
           if (performance.now() - sliceStart < TIME_SLICE_MS) continue
-          setVersion(offset.current)
+          setVersion(cursor.current.offset)
           await yieldToEventLoop()
           sliceStart = performance.now()
         }
-        setVersion(offset.current)
+        setVersion(cursor.current.offset)
       }
       if (!hasEnded) timer = setTimeout(() => void read().catch(() => {}), POLL_INTERVAL_MS)
     }

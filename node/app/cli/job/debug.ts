@@ -12,6 +12,7 @@ import { logPrinter } from '../../job-text/labels.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { connectToJob } from '../../connection/resolve-job.ts'
+import { LogCursor } from '../../../core/text/log-gap.ts'
 
 export async function debugJob(invocation: Invocation<{ rank?: string }>): Promise<number> {
   const { out, err, json } = invocation.output
@@ -66,19 +67,21 @@ async function followLog(
   sink: Sink,
   signal: AbortSignal
 ): Promise<void> {
+  const cursor = new LogCursor()
   const read = (follow: 'true' | 'false'): AsyncIterable<Uint8Array> =>
     responseBytes(
-      client.jobs[':job'].logs.$get({ param: { job }, query: { follow, keepWaiting: 'true' } }, { init: { signal } })
+      client.jobs[':job'].logs.$get(
+        { param: { job }, query: { follow, offset: String(cursor.offset), keepWaiting: 'true' } },
+        { init: { signal } }
+      )
     )
-  let bytesToSkip = 0
-  for await (const chunk of read('false')) bytesToSkip += chunk.length
+  for await (const chunk of read('false')) cursor.advance(chunk)
   session.search()
   const printer = logPrinter(sink, () => [], 'unlabelled')
   const announcesBreakpoint = breakpointDetector()
   for await (const chunk of read('true')) {
     if (announcesBreakpoint(chunk)) session.search()
-    session.console.prompt.above(() => printer.write(chunk.subarray(bytesToSkip)))
-    bytesToSkip = Math.max(0, bytesToSkip - chunk.length)
+    session.console.prompt.above(() => printer.write(chunk))
   }
   printer.end()
 }

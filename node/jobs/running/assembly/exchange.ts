@@ -22,7 +22,7 @@ import type { LogPart } from '../../../files/transfer/job-files.ts'
 import { withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
 import { logWriters } from '../../member-view.ts'
-import { LiveLog } from '../../../files/transfer/live-log.ts'
+import { LiveLog } from '../../../files/logs/live-log.ts'
 import type { LocalResources } from '../../../files/transfer/local.ts'
 import { NodeBlobs } from '../../../files/transfer/node-blobs.ts'
 import { trashFolder } from '../host/host.ts'
@@ -38,6 +38,7 @@ import { isSuccess, ResultUploads } from '../result-uploads.ts'
 import { TransferError, TransferErrorCode } from '../../../files/transfer/errors.ts'
 import type { HostPolicy } from '../../../files/web/host-policy.ts'
 import { dataHostsFor } from '../../../core/offering/data-hosts.ts'
+import { openFinalLog } from '../../../files/logs/sparse-log.ts'
 
 /** How often the requester copies checkpoints from a job's only provider. Anything newer is lost with that provider. */
 const COPY_SAVED_EVERY_MS = 1_000
@@ -226,7 +227,7 @@ function localParts(
     blob: (sha256) => (blobs.sizeOf(sha256) === undefined ? undefined : blobs.path(sha256)),
     liveLog(job, attempt) {
       const stored = stateOf().provider.table.gangs[attemptOwner(job, attempt)]?.log
-      const storedLog = stored === undefined ? undefined : new LiveLog(blobs.path(stored.sha256), true)
+      const storedLog = stored === undefined ? undefined : new LiveLog(blobs.path(stored.sha256), true, openFinalLog)
       return work().lease(job, attempt)?.program.log ?? storedLog
     },
     lease: (job, attempt) => work().lease(job, attempt)

@@ -3,10 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import { scratch, writeSet } from '../../../files/data/_sets.ts'
-import { LiveLog } from '../../../files/transfer/live-log.ts'
-import { markAsStderr } from '../../../files/transfer/log-marks.ts'
+import { LiveLog } from '../../../files/logs/live-log.ts'
+import { markAsStderr } from '../../../files/logs/log-marks.ts'
 import { type LogOptions, readLog } from './logs.ts'
 import type { FoundJob } from './event-history.ts'
+import { gapLine } from '../../../core/text/log-gap.ts'
+import { LogWriter } from '../../../files/logs/log-segments.ts'
 
 test('readers of a log with marks neither see nor count them, unless they ask for them', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-logs-'))
@@ -43,4 +45,23 @@ test('what may be the start of a mark is held back only while the log can grow',
     const found = { view: { job: 'j-1', phase }, record: { hasLogMarks: true } } as unknown as FoundJob
     t.is(Buffer.concat(await Array.fromAsync(readLog(found, files, {}), ({ bytes }) => bytes)).toString(), expected)
   }
+})
+
+test('offsets without marks stay valid when the middle of a log is dropped', async (t) => {
+  const file = join(await writeSet(await scratch(t), { log: '' }), 'log')
+  const writer = await LogWriter.open(file)
+  const marked = markAsStderr(Buffer.alloc(2 ** 20, 'x'))
+  // Each chunk ends inside a mark.
+  const chunk = Buffer.concat([marked.subarray(-4), marked.subarray(0, -4)])
+  await writer.append(marked.subarray(0, -4))
+  for (let mib = 1; mib < 140; mib++) await writer.append(chunk)
+  await writer.append(Buffer.from(`${String(marked.subarray(-4))}last`))
+  const found = { view: { job: 'j-1', phase: 'ended' }, record: { hasLogMarks: true } } as unknown as FoundJob
+  const files = { log: () => new LiveLog(file), logFile: () => file }
+  const read = async (offset: number) => await Array.fromAsync(readLog(found, files, { offset }), ({ bytes }) => bytes)
+  t.is((await read(140 << 20)).join(''), 'last')
+  const [gap, ...rest] = await read(30 << 20)
+  const keptBytes = rest.reduce((sum, { length }) => sum + length, 0)
+  t.is(String(gap), gapLine(30 << 20, (140 << 20) + 4 - keptBytes))
+  t.true(keptBytes > 48 << 20 && keptBytes < 65 << 20)
 })

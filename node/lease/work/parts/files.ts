@@ -1,5 +1,5 @@
 /** The private folder of a lease on this host. It has the working directory, the logs and the packed output. */
-import { appendFile, chmod, mkdir, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
 import { beginScan } from '../../../files/archive/inspect.ts'
@@ -9,12 +9,12 @@ import { moveEntries, unpackArchive } from '../../../files/archive/unpack.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { removeFolder } from '../../../machine/privileged/host/remove-folder.ts'
-import { MAX_LOG_BYTES } from '../../runtime/driver.ts'
 import { attemptOwner, type BlobStore } from '../../../files/transfer/blobs.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { LOST_NOTE } from '../../../files/transfer/output-folder.ts'
 import type { ReceivedUpload, UploadCache } from '../../../files/transfer/upload/cache.ts'
 import type { LeaseContext } from './context.ts'
+import { finalLog } from '../../../files/logs/sparse-log.ts'
 
 /** The minimum download size for measuring bandwidth. Smaller downloads are dominated by round trips. */
 const MIN_MEASURED_BYTES = 1 << 20
@@ -174,13 +174,9 @@ export class LeaseFiles {
     return await this.keepOutput({ file, sha256, bytes })
   }
 
-  /**
-   * Keeps the program's log as a blob of the attempt, truncated to the size limit. A job can make it a sparse file
-   * larger than any disk.
-   */
+  /** Keeps the program's log as a blob of the attempt. */
   async keepLog(): Promise<Blob> {
-    if ((await stat(this.programLog)).size > MAX_LOG_BYTES) await truncate(this.programLog, MAX_LOG_BYTES)
-    return await this.#options.blobs.copyIn(this.programLog, this.#owner, this.#options.clock.wallMs())
+    return await this.#options.blobs.copyIn(await finalLog(this.programLog), this.#owner, this.#options.clock.wallMs())
   }
 
   get #owner(): string {

@@ -22,7 +22,6 @@ function testProgram(
       code: 0,
       signal: null,
       oomKilled: false,
-      logLimitHit: false,
       lastLines: [],
       summary: 'exit code 0',
       ...exit

@@ -7,19 +7,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Feature } from '../../../../protocol/fit/features.ts'
 import { isGpu } from '../../../../protocol/fit/units.ts'
 import type { Effect } from '../../../../protocol/effects.ts'
-import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../protocol/messages/messages.ts'
-import {
-  isStartupSafeEnv,
-  type Driver,
-  type DriverExit,
-  type DriverOptions,
-  MAX_LOG_BYTES
-} from '../../runtime/driver.ts'
+import { EndCause, type Outcome, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { isStartupSafeEnv, type Driver, type DriverExit, type DriverOptions } from '../../runtime/driver.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { TransferClient } from '../../../files/transfer/client.ts'
 import { isTransient, TransferError } from '../../../files/transfer/errors.ts'
-import { LiveLog } from '../../../files/transfer/live-log.ts'
-import { STDOUT_MARK } from '../../../files/transfer/log-marks.ts'
+import { LiveLog } from '../../../files/logs/live-log.ts'
+import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
@@ -91,8 +85,6 @@ export class LeaseProgram {
   #merging: Promise<void> | undefined
   /** With `--per-node`, this member's rank. */
   #rank: number | undefined
-  /** Why this member killed its process, or ''. */
-  #killReason = ''
   #hasHandledStop = false
   /** The prestarted process, if any. */
   #prestarted: Promise<Driver | undefined> | undefined
@@ -216,9 +208,8 @@ export class LeaseProgram {
     this.watchdog.close()
     this.#hasHandledStop = exit.hasHandledStop === true
     await this.#options.onExit?.()
-    const reason = this.#killReason
     const peer = (exit.starvedAddress === undefined ? undefined : network.peerAt(exit.starvedAddress)) ?? self
-    const outcome = outcomeOf(reason === '' ? exit : { ...exit, logLimitHit: true, summary: reason }, peer)
+    const outcome = outcomeOf(exit, peer)
     emit('program:ended', { exitCode: outcome.exitCode, cause: outcome.cause, ...rank })
     return outcome
   }
@@ -229,7 +220,7 @@ export class LeaseProgram {
     const line = `swarm: killed the program on this provider, because ${summary}`
     await this.say(line).catch(() => {})
     void this.#driver?.stop(0, true)
-    return { code: null, signal: 'SIGKILL', oomKilled: false, logLimitHit: false, summary, lastLines: [line] }
+    return { code: null, signal: 'SIGKILL', oomKilled: false, summary, lastLines: [line] }
   }
 
   async #openLog({ rank }: StartProgram): Promise<void> {
@@ -237,7 +228,7 @@ export class LeaseProgram {
     this.#rank = rank
     const logFile = this.#logFile(rank)
     await files.beginLog(logFile)
-    this.#localLog = new LiveLog(logFile, false, MAX_LOG_BYTES)
+    this.#localLog = new LiveLog(logFile)
     // The requester polls until there is a log. The lead must not serve its own rank's log first, or the requester
     // would resume the merged log at a wrong offset.
     if (rank !== undefined && info()?.driver === self) await (this.#merging ??= this.#mergeLogs(this.#localLog))
@@ -328,10 +319,6 @@ export class LeaseProgram {
     const { job, attempt } = effect
     this.#log = undefined
     await files.beginLog(files.programLog)
-    const onFull = (message: string): void => {
-      this.#killReason = message
-      void this.#driver?.stop(0)
-    }
     const file = files.programLog
     this.#rankLogs = new RankLogs({
       self,
@@ -342,7 +329,6 @@ export class LeaseProgram {
       file,
       client,
       onLastLines,
-      onFull,
       lost: this.#lostPeers
     })
     this.#log = this.#rankLogs.merged
@@ -376,15 +362,14 @@ export class LeaseProgram {
 
 /** Converts a program's exit into an outcome. `peer` is the provider on which the cause occurred. */
 function outcomeOf(exit: DriverExit, peer: PeerId): Outcome {
-  const { code, signal, oomKilled, logLimitHit, summary, lastLines } = exit
-  const cause = code === 0 ? EndCause.succeeded : oomKilled && !logLimitHit ? EndCause.outOfMemory : EndCause.failed
+  const { code, signal, oomKilled, summary, lastLines } = exit
+  const cause = code === 0 ? EndCause.succeeded : oomKilled ? EndCause.outOfMemory : EndCause.failed
   return {
     cause,
     exitCode: code ?? KILLED_EXIT_CODE,
     signal: signal ?? '',
     peer,
     detail: cause === EndCause.succeeded ? '' : summary,
-    ...(logLimitHit && cause === EndCause.failed && { reasonCode: ReasonCode.logLimit }),
     lastLines
   }
 }

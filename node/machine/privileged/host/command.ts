@@ -22,6 +22,7 @@ const PACKAGES: Record<string, string> = {
   setpriv: 'util-linux',
   unshare: 'util-linux',
   prlimit: 'util-linux',
+  fallocate: 'util-linux',
   mknod: 'coreutils',
   wg: 'wireguard-tools',
   sh: 'dash',

@@ -17,6 +17,9 @@ from urllib.parse import quote, urlencode
 from swarm._client import place
 
 _CHUNK = 1 << 16
+# Stands for the dropped middle of a long log, which offsets still count.
+_GAP_LINE = re.compile(rb"\n\[swarm: (\d{1,15}) bytes of this log are missing after byte (\d{1,15})\]\n")
+_MAX_GAP_LINE = 100
 # So long a node may be away that was started again, such as for an update.
 _AWAY_S = 60
 _AWAY = (ConnectionError, http.client.HTTPException)
@@ -82,6 +85,7 @@ def wait_for(path: str, timeout: float | None = None, **query: Any) -> Any:
 def read_log(job: str) -> Iterator[bytes]:
     """The bytes of a log as they come. If the node is started again meanwhile, this goes on where it was."""
     at = 0
+    recent = b""
     patience = _Patience()
     while True:
         try:
@@ -91,13 +95,22 @@ def read_log(job: str) -> Iterator[bytes]:
                     data = response.read1(_CHUNK)
                     if not data:
                         return
-                    at += len(data)
+                    text = recent + data
+                    at = _offset_after(text, at - len(recent))
+                    recent = text[-_MAX_GAP_LINE:]
                     yield data
             finally:
                 connection.close()
         except _AWAY:
             if patience.is_over():
                 raise
+
+
+def _offset_after(text: bytes, start: int) -> int:
+    for gap in _GAP_LINE.finditer(text):
+        if start + gap.start() == int(gap[2]):
+            start += int(gap[1]) - len(gap[0])
+    return start + len(text)
 
 
 class _Patience:

@@ -12,7 +12,7 @@ import threading
 from typing import BinaryIO, Callable
 
 MAX_LOG = 64 << 10
-# Programs print into the job's log up to this size. A provider ends a job whose log reaches 64 MiB.
+# Programs print into the job's log up to this size. Providers up to 0.6.0 end a job at 64 MiB of log.
 MAX_ECHO = 16 << 20
 # At least the capacity of a pipe, so that one read empties it.
 PIPE_BYTES = 1 << 20

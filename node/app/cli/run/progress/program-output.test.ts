@@ -1,5 +1,5 @@
 import test from 'ava'
-import { markAsStderr } from '../../../../files/transfer/log-marks.ts'
+import { markAsStderr } from '../../../../files/logs/log-marks.ts'
 import { byStream, programOutput } from './program-output.ts'
 
 test("the program's bytes are printed without notes and ranks, however the log is cut", (t) => {

@@ -2,7 +2,7 @@
  * Extracts the program's own output from a job's log, byte for byte, so that it can be piped. The log also contains
  * notes: status messages that the provider inserts.
  */
-import { StreamSplitter } from '../../../../files/transfer/log-marks.ts'
+import { StreamSplitter } from '../../../../files/logs/log-marks.ts'
 import { DEBUGGER_NOTE, HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from '../../../job-text/labels.ts'

@@ -38,6 +38,7 @@ import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished
 import { Outage } from './outage.ts'
 import { CostMeter } from './cost-meter.ts'
 import { causeText } from '../../../../core/text/end-cause.ts'
+import { LogCursor } from '../../../../core/text/log-gap.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -92,7 +93,16 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const { stderr } = options
   const merged =
     options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, 'labelled')
-  const printer = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
+  const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
+  // Piped output is a result, so a gap in it is a failure.
+  const piped = stderr !== undefined && !logSink.isTerminal ? new LogCursor() : undefined
+  const printer: LogPrinter = {
+    write(bytes) {
+      piped?.advance(bytes)
+      streams.write(bytes)
+    },
+    end: () => streams.end()
+  }
   const deferral = new Deferral({ ...options, steps })
   using outage = new Outage({ ...options, steps })
   try {
@@ -118,7 +128,12 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     }).finally(() => breakpoints.close())
     meter.show(view)
     throwIfRefused(view)
-    return await printEnd(options, view, outage.hasCanceled)
+    const exitCode = await printEnd(options, view, outage.hasCanceled)
+    if (piped?.hasGap !== true) return exitCode
+    output.err.line(
+      'the output is incomplete: it was printed faster than it was read. Write it to a file in $SWARM_OUTPUT'
+    )
+    return exitCode === ExitCode.ok ? ExitCode.badResult : exitCode
   } catch (error) {
     if (!interruptSignal.aborted) throw error
     steps.close()

@@ -14,6 +14,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseFiles } from '../files.ts'
 import type { LeaseProgram } from '../program.ts'
 import { withProgress } from '../reports.ts'
+import { finalLog } from '../../../../files/logs/sparse-log.ts'
 
 const STAGES = ['conda', 'sources', 'project'] as const
 export type PreparationStage = (typeof STAGES)[number]
@@ -137,10 +138,11 @@ export class LeasePreparation {
       timedOut = { code: null, summary: `it did not end within ${timeoutMs / 1000} s` }
       void running.stop()
     }, timeoutMs)
-    const { code, summary, lastLines, logLimitHit } = await running.exited
+    const { code, summary, lastLines } = await running.exited
     signal.throwIfAborted()
-    const output = command.isLogged === true && !logLimitHit ? await readFile(logFile, 'utf8') : ''
+    const finalFile = await finalLog(logFile)
+    const output = command.isLogged === true ? await readFile(finalFile, 'utf8') : ''
     if (output !== '') this.note(output.replace(/\n$/, ''))
-    return { code, summary, lastLines, logFile, ...timedOut }
+    return { code, summary, lastLines, logFile: finalFile, ...timedOut }
   }
 }

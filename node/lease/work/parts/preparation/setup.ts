@@ -3,7 +3,7 @@
  * Started message, as the first part of the program, so it is billed and counts towards the time limit. Members that do
  * not run the program themselves start the script when the lead first polls their progress.
  */
-import { appendFile, open, stat, writeFile } from 'node:fs/promises'
+import { appendFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
 import { EndCause, type Outcome, type PeerId, ReasonCode } from '../../../../../protocol/messages/messages.ts'
@@ -13,16 +13,17 @@ import { ByteReader } from '../../../../files/blob/byte-reader.ts'
 import { JobApiRefusal, queryOf, reply } from '../../../../files/job-api/route.ts'
 import type { LeaseCheck } from './check.ts'
 import type { LeaseVolumes } from './volumes.ts'
-import { markAsStderr } from '../../../../files/transfer/log-marks.ts'
+import { markAsStderr } from '../../../../files/logs/log-marks.ts'
 import { decodeFields } from '../../private-fields.ts'
 import { SETUP_FAILURE } from '../../../../files/transfer/log-notes.ts'
 import { release } from '../../../../files/web/web-client.ts'
-import { MAX_LOG_BYTES } from '../../../runtime/driver.ts'
 import type { LeaseShared } from '../../../shared/shared.ts'
 import type { LeaseParts } from '../parts.ts'
 import { type RankMember, rankPrefix } from '../../../runtime/rank-logs.ts'
 import { type SetupFailure, SetupScript, type SetupScriptOptions } from './setup-script.ts'
 import { reasonCodeOf } from '../../../../../protocol/older-texts.ts'
+import { gapBytes, gapLine } from '../../../../core/text/log-gap.ts'
+import { LiveLog } from '../../../../files/logs/live-log.ts'
 
 const POLL_MS = 250
 const CHUNK_BYTES = 256 * 1024
@@ -73,7 +74,7 @@ export class LeaseSetup {
         const { isRunning, isPerNode } = options.info() ?? {}
         if (!this.isWanted || isRunning !== true) throw new JobApiRefusal(503, 'the setup has not started')
         if (isPerNode !== true) this.#begin()
-        const [from] = /^\d{1,9}$/.exec(queryOf(request).get('from') ?? '') ?? []
+        const [from] = /^\d{1,15}$/.exec(queryOf(request).get('from') ?? '') ?? []
         reply(response, 200, await this.#progress(from === undefined ? undefined : Number(from)))
       }
     })
@@ -157,17 +158,10 @@ export class LeaseSetup {
       const { output, isOver, failure } = await this.#fetchProgress(member, from)
       if (isOver) return failure
       if (output === '') continue
-      from += output.length
+      from += gapBytes(Buffer.from(output, 'latin1'), from) ?? output.length
       const lines = output.replace(/\n$/, '').split('\n')
       const bytes = Buffer.from(lines.map((line) => `${prefix}${line}\n`).join(''), 'latin1')
       await appendFile(logFile, marksStderr ? markAsStderr(bytes) : bytes)
-      if ((await stat(logFile)).size > MAX_LOG_BYTES)
-        return {
-          code: null,
-          summary: `its log grew beyond ${MAX_LOG_BYTES >> 20} MiB`,
-          lastLines: [],
-          oomKilled: false
-        }
     }
   }
 
@@ -221,9 +215,15 @@ export class LeaseSetup {
   async #read(from: number): Promise<string> {
     // Stop at the script's end: a background process that it started could write forever.
     const length = Math.max(0, Math.min(CHUNK_BYTES, (this.#result?.logBytes ?? Infinity) - from))
-    await using file = await open(this.#logFile, 'a+', 0o600)
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, from)
-    return buffer.toString('latin1', 0, bytesRead)
+    let text = ''
+    for await (const chunk of length === 0 ? [] : new LiveLog(this.#logFile, true).read(from)) {
+      // A gap line is sent alone, and the unfinished line before it joins the gap.
+      const gap = gapBytes(chunk, from + text.length)
+      if (gap !== undefined) return text.includes('\n') ? text : gapLine(from, from + text.length + gap)
+      text += chunk.toString('latin1')
+      if (text.length >= length) break
+    }
+    return text.slice(0, length)
   }
 }
 

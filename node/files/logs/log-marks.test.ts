@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import test from 'ava'
-import { markAsStderr, StreamSplitter, missingLines } from './log-marks.ts'
+import { markAsStderr, StreamSplitter, MissingLines } from './log-marks.ts'
+import { gapLine } from '../../core/text/log-gap.ts'
 
 test('both streams keep their bytes, wherever the log is cut', (t) => {
   const out = ['{"a":', '\x1b[1m\xff\x1b', '\x1b_swarm:3\n\x1b_swa']
@@ -32,9 +33,19 @@ test('the log of a new lead adds each missing line once, however it is ordered, 
   await writeFile(file, known)
   const warning = markAsStderr(Buffer.from(line(1, 'é'))).toString()
   const merged = Buffer.from(line(2, 'a') + warning + line(1, 'same') + line(1, 'same'))
-  const byBytes = (): Readable => Readable.from([...merged].map((byte) => Buffer.of(byte)))
   for (const _ of [1, 2]) {
-    for await (const piece of missingLines(file, earlier.length, byBytes)) await appendFile(file, piece)
+    const lines = await MissingLines.after(Readable.from([(await readFile(file)).subarray(earlier.length)]))
+    for (const byte of merged) await appendFile(file, lines.take(Buffer.of(byte)))
     t.is(await readFile(file, 'utf8'), `${known} [cut off: the lead was lost]\n${warning}${line(1, 'same')}`)
   }
+})
+
+test("after a gap in a new lead's log, no new line is taken for a known one", async (t) => {
+  const lines = await MissingLines.after(Readable.from([Buffer.from(line(1, 'old').repeat(9))]))
+  const chunks = [gapLine(0, 900), line(1, 'new')]
+  t.deepEqual(
+    chunks.map((chunk) => String(lines.take(Buffer.from(chunk)))),
+    chunks
+  )
+  t.is(lines.offset, 900 + line(1, 'new').length)
 })

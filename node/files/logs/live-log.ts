@@ -1,8 +1,8 @@
 /** A growing log file that can be read from any offset. Readers are notified when it is complete. */
-import { open } from 'node:fs/promises'
 import { watchFile } from '../../core/disk/watch-file.ts'
+import { gapLine } from '../../core/text/log-gap.ts'
+import { type LogPiece, openSparseLog } from './sparse-log.ts'
 
-const CHUNK_BYTES = 64 * 1024
 /**
  * After each chunk, new output is batched for this long. A line in a quiet log is sent immediately. In a busy log,
  * batching avoids waking three nodes for every line, which costs 7 ms of CPU in total.
@@ -13,14 +13,14 @@ const BATCH_MS = 250
 export class LiveLog {
   readonly file: string
   #complete = false
-  #maxBytes: number
+  #open: typeof openSparseLog
   #wakers = new Set<() => void>()
 
-  /** @param maxBytes bytes past this offset are not read: a program can create a sparse file larger than any disk */
-  constructor(file: string, complete = false, maxBytes = Infinity) {
+  /** @param open reads the format in which the log is stored */
+  constructor(file: string, complete = false, open = openSparseLog) {
     this.file = file
     this.#complete = complete
-    this.#maxBytes = maxBytes
+    this.#open = open
   }
 
   get isComplete(): boolean {
@@ -38,16 +38,18 @@ export class LiveLog {
     for (const waker of this.#wakers) waker()
   }
 
-  /**
-   * The bytes from `offset` on, until the log is complete or the signal aborts. A job can truncate its log through its
-   * own descriptor; readers then get nothing until the file is longer again.
-   */
-  async *read(offset: number, signal: AbortSignal): AsyncGenerator<Buffer> {
-    const handle = await open(this.file, 'r').catch((error: NodeJS.ErrnoException) => {
+  /** The bytes from `offset` on, until the log is complete or the signal aborts. A gap line is a chunk of its own. */
+  read(offset: number, signal?: AbortSignal): AsyncGenerator<Buffer> {
+    return withGapLines(this.pieces(offset, signal), offset)
+  }
+
+  /** Like `read`, but a gap shows as a jump in the offsets. */
+  async *pieces(offset: number, signal = new AbortController().signal): AsyncGenerator<LogPiece> {
+    await using reader = await this.#open(this.file).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT' && this.#complete) return undefined
       throw error
     })
-    if (handle === undefined) return
+    if (reader === undefined) return
     let woken = Promise.withResolvers<void>()
     let batchEndsAt = 0
     let batchTimer: NodeJS.Timeout | undefined
@@ -61,29 +63,42 @@ export class LiveLog {
     })
     this.#wakers.add(waker)
     signal.addEventListener('abort', waker, { once: true })
-    const buffer = Buffer.allocUnsafe(CHUNK_BYTES)
     let position = offset
     try {
       while (!signal.aborted) {
         const wasComplete = this.#complete
         woken = Promise.withResolvers<void>()
-        const { bytesRead } = await handle.read(buffer, 0, Math.min(CHUNK_BYTES, this.#maxBytes - position), position)
-        position += bytesRead
-        if (bytesRead > 0) {
+        const piece = await reader.readAt(position)
+        const end = piece.offset + piece.bytes.length
+        if (end > position) {
+          position = end
           batchEndsAt = performance.now() + BATCH_MS
-          yield Buffer.from(buffer.subarray(0, bytesRead))
-        } else if (wasComplete) return
-        if (position >= this.#maxBytes) return
-        // A full buffer means that more data is available. Otherwise wait for the next batch, however slow the reader
-        // is.
-        if (!wasComplete && bytesRead < CHUNK_BYTES) await woken.promise
+          yield piece
+        } else if (wasComplete && !piece.hasMore) return
+        // Wait for the next batch, however slow the reader is.
+        if (!wasComplete && !piece.hasMore) await woken.promise
       }
     } finally {
       stopWatching()
       clearTimeout(batchTimer)
       this.#wakers.delete(waker)
       signal.removeEventListener('abort', waker)
-      await handle.close()
     }
+  }
+}
+
+/** Yields the bytes from offset `from` on, and a gap line for each jump. */
+export async function* withGapLines(
+  pieces: AsyncIterable<Pick<LogPiece, 'offset' | 'bytes'>>,
+  from: number
+): AsyncGenerator<Buffer> {
+  let position = from
+  for await (const { offset, bytes } of pieces) {
+    const unread = bytes.subarray(Math.max(0, position - offset))
+    // Gaps in a row become one line.
+    if (unread.length === 0) continue
+    if (offset > position) yield Buffer.from(gapLine(position, offset))
+    yield unread
+    position = offset + bytes.length
   }
 }

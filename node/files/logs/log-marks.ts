@@ -2,9 +2,9 @@
  * If a job requests it, its providers put markers around the program's stderr output. The log is transferred and stored
  * with the markers, so they need no separate transfer. Readers get the log without them, and offsets exclude them.
  */
-import { createReadStream, createWriteStream } from 'node:fs'
-import { constants, copyFile } from 'node:fs/promises'
-import { pipeline } from 'node:stream/promises'
+import { createReadStream } from 'node:fs'
+import { GAP_PATTERN, gapBytes } from '../../core/text/log-gap.ts'
+import type { LogPiece } from './sparse-log.ts'
 
 /** Each marker names the stream of the bytes after it. Terminals show neither, and both have the same length. */
 const STDERR_MARK = Buffer.from('\x1b_swarm:2\x1b\\')
@@ -49,6 +49,12 @@ export class StreamSplitter {
     this.#partialMark = all.subarray(to)
   }
 
+  /** Call this at a gap, which may have swallowed a marker or a part of one. */
+  reset(): void {
+    this.#partialMark = Buffer.alloc(0)
+    this.#isStderr = false
+  }
+
   end(): void {
     this.#emit(this.#partialMark)
     this.#partialMark = Buffer.alloc(0)
@@ -60,36 +66,34 @@ export class StreamSplitter {
 }
 
 /**
- * Yields the log with its markers removed.
+ * Yields a log from its start, with its markers removed from the bytes and the offsets.
  * @param isComplete called at the end: a log that is still growing may end in the middle of a marker
  */
 export async function* unmarked(
-  log: AsyncIterable<Uint8Array>,
+  log: AsyncIterable<LogPiece>,
   isComplete: () => boolean = () => true
-): AsyncGenerator<Buffer> {
+): AsyncGenerator<Pick<LogPiece, 'offset' | 'bytes'>> {
   const parts: Buffer[] = []
   const splitter = new StreamSplitter((bytes) => void parts.push(bytes))
-  for await (const chunk of log) {
-    splitter.write(chunk)
-    if (parts.length > 0) yield Buffer.concat(parts.splice(0))
+  let offset = 0
+  for await (const piece of log) {
+    if (piece.unmarkedOffset !== undefined) splitter.reset()
+    offset = piece.unmarkedOffset ?? offset
+    splitter.write(piece.bytes)
+    const bytes = Buffer.concat(parts.splice(0))
+    yield { offset, bytes }
+    offset += bytes.length
   }
   if (isComplete()) splitter.end()
-  yield* parts
+  yield { offset, bytes: Buffer.concat(parts) }
 }
 
 export async function unmarkedSize(file: string): Promise<number> {
   let size = 0
-  for await (const bytes of unmarked(createReadStream(file))) size += bytes.length
+  const splitter = new StreamSplitter((bytes) => (size += bytes.length))
+  for await (const chunk of createReadStream(file)) splitter.write(chunk as Buffer)
+  splitter.end()
   return size
-}
-
-/** Copies a stored log for the user, without markers. With `isNew`, rejects with EEXIST if the target exists. */
-export async function copyLogFile(file: string, target: string, hasMarks: boolean, isNew = false): Promise<void> {
-  if (!hasMarks) return await copyFile(file, target, isNew ? constants.COPYFILE_EXCL : 0)
-  await pipeline(
-    unmarked(createReadStream(file)),
-    createWriteStream(target, { flags: isNew ? 'wx' : 'w', mode: 0o600 })
-  )
 }
 
 const RANK_PREFIX = /^\(rank \d{1,3}, ip=[\d.]{1,15}\) /
@@ -123,27 +127,38 @@ class RankLines {
 
 /**
  * When the lead is lost, a new lead merges the ranks' logs again, in a different order. Each rank's own lines keep
- * their order, so counting them shows which are missing. Yields the lines of `merged` to append to `file`, in which the
- * attempt begins at offset `base`.
+ * their order, so counting them shows which are missing. Lines cannot be counted across a gap, so some then repeat.
  */
-export async function* missingLines(
-  file: string,
-  base: number,
-  merged: () => AsyncIterable<Uint8Array>
-): AsyncGenerator<Buffer> {
-  const counts = new Map<string, number>()
-  const existingLines = new RankLines((source) => counts.set(source, (counts.get(source) ?? 0) + 1))
-  for await (const chunk of createReadStream(file, { start: base })) existingLines.splitter.write(chunk as Buffer)
-  // The old lead may have stopped in the middle of a line or of stderr output.
-  if (existingLines.rest !== '') yield Buffer.from(`${CUT_OFF_SUFFIX}\n`)
-  const missing: Buffer[] = existingLines.isStderr ? [STDOUT_MARK] : []
-  const { splitter } = new RankLines((source, bytes) => {
-    const count = counts.get(source) ?? 0
-    if (count === 0) missing.push(bytes)
-    else counts.set(source, count - 1)
+export class MissingLines {
+  /** How far the new lead's log has been read. */
+  offset = 0
+  readonly #counts = new Map<string, number>()
+  readonly #missing: Buffer[] = []
+  readonly #merged = new RankLines((source, bytes) => {
+    if (this.#counts.size > 0 && GAP_PATTERN.test(bytes.toString('latin1'))) this.#counts.clear()
+    const count = this.#counts.get(source) ?? 0
+    if (count === 0) this.#missing.push(bytes)
+    else this.#counts.set(source, count - 1)
   })
-  for await (const chunk of merged()) {
-    splitter.write(chunk)
-    if (missing.length > 0) yield Buffer.concat(missing.splice(0))
+
+  /** @param existing what the requester has of the attempt's log */
+  static async after(existing: AsyncIterable<Uint8Array>): Promise<MissingLines> {
+    const result = new MissingLines()
+    const counts = result.#counts
+    const lines = new RankLines((source) => counts.set(source, (counts.get(source) ?? 0) + 1))
+    for await (const chunk of existing) lines.splitter.write(chunk)
+    // The old lead may have stopped in the middle of a line or of stderr output.
+    if (lines.rest !== '') result.#missing.push(Buffer.from(`${CUT_OFF_SUFFIX}\n`))
+    if (lines.isStderr) result.#missing.push(STDOUT_MARK)
+    return result
+  }
+
+  /** Takes the next chunk of the new lead's log, and returns what to append. */
+  take(chunk: Uint8Array): Buffer {
+    const gap = gapBytes(chunk, this.offset)
+    this.offset += gap ?? chunk.length
+    if (gap !== undefined) this.#merged.splitter.reset()
+    this.#merged.splitter.write(chunk)
+    return Buffer.concat(this.#missing.splice(0))
   }
 }
