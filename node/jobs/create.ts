@@ -291,6 +291,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   trust.refresh()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))
+  p2p.onPeerGone((peer) => interpreter.report({ type: 'peerGone', peer }))
   p2p.onPeerSlow((peer) => interpreter.report({ type: 'peerSlow', peer }))
   p2p.handleStream(async (stream, from) => await server.serve(stream, from))
   p2p.handleBlobStream(async (stream, from) => await bulk.serve(stream, from))

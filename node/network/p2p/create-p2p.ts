@@ -35,6 +35,7 @@ import { createPeerMemory } from './peers/memory.ts'
 import { createPeerStore } from './peers/store.ts'
 import { createPeerViews } from './peers/views.ts'
 import { PROFILES } from './profile.ts'
+import { watchDepartures } from './connections/departures.ts'
 import { createPulse } from './connections/pulse.ts'
 import { createPublicPeers, TUNNEL_RELAY_PROTOCOL } from './relay/public-peers.ts'
 import { createReach } from './reach/reach.ts'
@@ -112,6 +113,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
   const handlers = {
     envelope: (_envelope: Uint8Array, _from: PeerId, _via: 'gossip' | 'direct'): Verdict => 'ignore',
     peerDown: (_peer: PeerId): void => undefined,
+    peerGone: (_peer: PeerId): void => undefined,
     peerSlow: (_peer: PeerId): void => undefined,
     reachChanged: (): void => undefined,
     stream: async (stream: Stream, _from: PeerId): Promise<void> => stream.abort(new Error('this node serves no jobs')),
@@ -168,12 +170,15 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     handle: (envelope, from) => handlers.envelope(envelope, from, 'gossip')
   })
   const livenessMonitor = createPulse(node, [JOB_PROTOCOL, BLOB_PROTOCOL], (peer) => handlers.peerSlow(peer))
+  const noteHeard =
+    relayTransport && watchDepartures(node, { mayDial: rules.mayDial, onGone: (peer) => handlers.peerGone(peer) })
   const channels = createChannels(node, {
     limiter,
     bans,
     openStream,
     handle: (envelope, from) => {
       livenessMonitor.heard(from)
+      noteHeard?.(from)
       return handlers.envelope(envelope, from, 'direct')
     }
   })
@@ -290,6 +295,9 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
     },
     onPeerDown: (handler) => {
       handlers.peerDown = handler
+    },
+    onPeerGone: (handler) => {
+      handlers.peerGone = handler
     },
     onPeerSlow: (handler) => {
       handlers.peerSlow = handler

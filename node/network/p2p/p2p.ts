@@ -74,6 +74,8 @@ export interface P2p {
    */
   onEnvelope(handler: (envelope: Uint8Array, from: PeerId, via: 'gossip' | 'direct') => Verdict): void
   onPeerDown(handler: (peer: PeerId) => void): void
+  /** Calls `handler` when a peer's node has died: it closed its connection, and refuses a new one. */
+  onPeerGone(handler: (peer: PeerId) => void): void
   /** Calls `handler` every second for a peer whose messages are overdue, although it or its kernel still responds. */
   onPeerSlow(handler: (peer: PeerId) => void): void
   /**
