@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import type { ExecSpec, SandboxSpec } from '../../machine/privileged/verbs.ts'
 import type { ImageSettings } from '../image/settings.ts'
+import { outageVariables } from '../sandbox/outage-variables.ts'
 import {
   DATA_ENVIRONMENT,
   ELASTIC_ENVIRONMENT,
@@ -34,6 +35,7 @@ export class ProcessSpecs {
   readonly #root: string
   #inheritedEnv: Record<string, string> = {}
   #elasticEnv: Readonly<Record<string, string>> = {}
+  #outageEnv: Readonly<Record<string, string>> = {}
   /** Assumed if the job may bring its own Ray, until its packages are known. */
   usesJobsOwnRay: boolean
 
@@ -63,6 +65,7 @@ export class ProcessSpecs {
   configure(start: StartOptions): void {
     this.#inheritedEnv = rayInheritableVariables(start.env ?? {})
     this.#elasticEnv = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
+    this.#outageEnv = start.ridesOutOutages === true ? outageVariables(this.#inheritedEnv) : {}
   }
 
   sandbox(): SandboxSpec {
@@ -92,6 +95,7 @@ export class ProcessSpecs {
       ...this.#inheritedEnv,
       ...this.#envForRayVersion(this.#elasticEnv),
       ...message.env,
+      ...this.#outageEnv,
       ...(start.importsDataAhead === true ? this.#envForRayVersion(DATA_ENVIRONMENT) : {}),
       ...(start.workerAhead === false ? NO_WORKER_PRESTART : {}),
       ...(start.perNode === true ? PER_NODE_ENVIRONMENT : {})
@@ -132,7 +136,7 @@ export class ProcessSpecs {
   #environment(): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
     const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root))
-    return { ...common, ...gpuEnvironment(gpus, gpuCount, this.#root) }
+    return { ...common, ...this.#outageEnv, ...gpuEnvironment(gpus, gpuCount, this.#root) }
   }
 
   #envForRayVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {

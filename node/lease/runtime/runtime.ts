@@ -50,6 +50,8 @@ export interface StartOptions {
    * timeouts. Default false.
    */
   elastic?: boolean
+  /** Whether Ray must wait for a silent member as long as Swarm does. Default false. */
+  ridesOutOutages?: boolean
   /**
    * Whether every member runs the job's command (`--per-node`). Ray then yields the CPUs to it, and starts no worker
    * until a driver connects. Default false.

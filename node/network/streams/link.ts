@@ -6,6 +6,7 @@ import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
+import { OUTAGE_TIMEOUT_MS } from '../../core/outage.ts'
 import { pause, settleWithin } from '../../core/waiting.ts'
 import { splice } from '../../machine/privileged/network/splice.ts'
 import { isRelayed } from '../p2p/addresses.ts'
@@ -30,6 +31,9 @@ const HEAD_START_MS = 300
 const REQUEST_TIMEOUT_MS = 60_000
 /** The retry interval after a direct connection has failed. */
 const RETRY_MS = 30_000
+const REOPEN_MS = 2000
+
+class RefusedError extends StreamError {}
 
 export interface LinkOptions {
   self: PeerId
@@ -38,6 +42,8 @@ export interface LinkOptions {
   /** The peer's validated endpoints. */
   endpoints: Endpoint[]
   sessions: Sessions
+  /** Whether streams wait for an unreachable peer instead of failing. */
+  ridesOutOutages: boolean
   /** Shared by all links of the member. */
   traffic: Traffic
   /** Called for each inbound stream. Resolves once this side is ready for it. */
@@ -96,8 +102,16 @@ export class Link implements Acceptor {
 
   /** Opens a stream to a port of the peer. Rejects if nothing listens there. */
   async open(target: Target, port: number): Promise<Duplex> {
-    const carrier = (await this.#dialDirect()) ?? (await (await this.#currentSession()).open())
-    return await this.#request(carrier, target, port)
+    const deadlineMs = performance.now() + (this.#options.ridesOutOutages ? OUTAGE_TIMEOUT_MS : 0)
+    for (;;) {
+      try {
+        const carrier = (await this.#dialDirect()) ?? (await (await this.#currentSession()).open())
+        return await this.#request(carrier, target, port)
+      } catch (error) {
+        if (error instanceof RefusedError || performance.now() >= deadlineMs) throw error
+        await pause(REOPEN_MS, this.signal)
+      }
+    }
   }
 
   accept(carrier: Duplex): void {
@@ -146,8 +160,8 @@ export class Link implements Acceptor {
   }
 
   async #dialSession(): Promise<Session> {
-    const { sessions, peer, onChange } = this.#options
-    const session = await sessions.dial(peer, this.#outboundKey, this.signal)
+    const { sessions, peer, onChange, ridesOutOutages } = this.#options
+    const session = await sessions.dial(peer, this.#outboundKey, this.signal, ridesOutOutages)
     this.#libp2pPath = { ...candidateOf(session), rttMs: await this.#ping(session.open) }
     this.#session = session
     onChange()
@@ -171,7 +185,7 @@ export class Link implements Acceptor {
     try {
       const [status] = await stream.readExactly(1)
       if (status === ACCEPTED) return stream
-      throw new StreamError(`nothing listens on port ${port}`)
+      throw new RefusedError(`nothing listens on port ${port}`)
     } catch (error) {
       stream.destroy()
       throw error

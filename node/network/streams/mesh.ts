@@ -24,6 +24,7 @@ export interface StreamMeshOptions extends Pick<MeshOptions, 'name' | 'vetting' 
   self: PeerId
   privileged: Pick<Privileged, 'connect' | 'routeStreams'>
   sessions: Sessions
+  ridesOutOutages?: boolean
   /** The lease's mesh port. */
   port: number
   /** This member's mesh address and role. */
@@ -61,7 +62,7 @@ export class StreamMesh {
 
   /** Adds a member on standby. @param why the reason to show the user if the pair switches to streams */
   add({ peer, ipv4, isHead, endpoints, presharedKey: secret }: StreamPeer, why: string): void {
-    const { self, sessions, vetting, onChange } = this.#options
+    const { self, sessions, vetting, onChange, ridesOutOutages = false } = this.#options
     this.#stopped.signal.throwIfAborted()
     this.#pairs.get(peer)?.link.close()
     if (isHead) this.#head = peer
@@ -70,6 +71,7 @@ export class StreamMesh {
       peer,
       secret,
       sessions,
+      ridesOutOutages,
       traffic: this.#traffic,
       endpoints: vetEndpoints(endpoints, vetting),
       onStream: async () => {

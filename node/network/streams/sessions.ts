@@ -3,22 +3,28 @@
  * a session: one libp2p stream with a nested yamux. They therefore do not count against libp2p's stream limits, and
  * cannot queue more than one window of data ahead of heartbeats.
  */
+import { randomUUID } from 'node:crypto'
 import { Duplex } from 'node:stream'
-import type { Stream, StreamMuxer } from '@libp2p/interface'
+import type { MessageStream, Stream, StreamMuxer } from '@libp2p/interface'
 import { lpStream } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { pause } from '../../core/waiting.ts'
 import { isOutdated } from '../p2p/direct/direct.ts'
 import { chunks, sendAll, WINDOW_BYTES } from '../p2p/frames.ts'
 import type { P2p } from '../p2p/p2p.ts'
 import { BUFFER_BYTES, StreamError } from './framed.ts'
+import { ResumableStream } from './resumable.ts'
 import type { Acceptor, StreamKey } from './tls.ts'
 
 /** Limit on open connections between two members. */
 export const MAX_STREAMS = 8192
 const HELLO_TIMEOUT_MS = 15_000
-const HELLO_FRAME_OPTIONS = { maxDataLength: 64 }
+const HELLO_FRAME_OPTIONS = { maxDataLength: 128 }
+const REDIAL_MS = 1000
+/** Limit per member. Without a carrier, a session does not count against libp2p's limits. */
+const MAX_RESUMABLES = 128
 
 export interface Session {
   /** The remote address of the libp2p connection. */
@@ -33,7 +39,7 @@ type Network = Pick<P2p, 'openMemberStream' | 'handleMemberStream'>
 /** Manages the sessions of all leases on a node. A session ends when its signal aborts. */
 export class Sessions {
   readonly #network: Network
-  readonly #admitted = new Map<string, Acceptor & { signal: AbortSignal }>()
+  readonly #admitted = new Map<string, Acceptor & { signal: AbortSignal; resumables: Map<string, ResumableStream> }>()
 
   constructor(network: Network) {
     this.#network = network
@@ -43,42 +49,73 @@ export class Sessions {
   /** Accepts sessions from a member. libp2p authenticates the peer, and the key's identity selects the job attempt. */
   admit(peer: PeerId, acceptor: Acceptor, signal: AbortSignal): void {
     const name = `${peer} ${acceptor.key.identity}`
-    this.#admitted.set(name, { ...acceptor, signal })
+    this.#admitted.set(name, { ...acceptor, signal, resumables: new Map() })
     signal.addEventListener('abort', () => this.#admitted.delete(name))
   }
 
-  async dial(peer: PeerId, { identity }: StreamKey, ended: AbortSignal): Promise<Session> {
+  /** @param isResumable whether the session outlives its libp2p connection. Older nodes refuse such a session. */
+  async dial(peer: PeerId, { identity }: StreamKey, ended: AbortSignal, isResumable = false): Promise<Session> {
+    const id = randomUUID()
+    const { stream, address } = await this.#greet(peer, isResumable ? `${identity} open ${id}` : identity, ended)
+    const resumable = isResumable ? new ResumableStream(stream) : undefined
+    const muxer = multiplex(resumable ?? stream, ended)
+    if (resumable !== undefined) this.#redial(resumable, peer, `${identity} resume ${id}`, ended).catch(() => {})
+    return {
+      address,
+      isCurrent: () => muxer.status === 'open' && !isOutdated(stream),
+      open: async () => duplexOf(await muxer.createStream())
+    }
+  }
+
+  async #greet(peer: PeerId, hello: string, ended: AbortSignal): ReturnType<Network['openMemberStream']> {
     const signal = AbortSignal.any([ended, AbortSignal.timeout(HELLO_TIMEOUT_MS)])
     const { stream, address } = await this.#network.openMemberStream(peer, signal)
     try {
       const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
-      await frames.write(Buffer.from(identity), { signal })
+      await frames.write(Buffer.from(hello), { signal })
       await frames.read({ signal })
-      const muxer = multiplex(frames.unwrap(), ended)
-      return {
-        address,
-        isCurrent: () => muxer.status === 'open' && !isOutdated(stream),
-        open: async () => duplexOf(await muxer.createStream())
-      }
+      ended.throwIfAborted()
+      return { stream: frames.unwrap(), address }
     } catch (error) {
       stream.abort(error as Error)
       throw error
     }
   }
 
+  /** Replaces a lost carrier. The new one is often relayed, and is replaced again once hole punching has worked. */
+  async #redial(session: ResumableStream, peer: PeerId, hello: string, ended: AbortSignal): Promise<void> {
+    for (; session.status === 'open'; await pause(REDIAL_MS, ended)) {
+      if (session.carrier !== undefined && !isOutdated(session.carrier)) continue
+      const next = await this.#greet(peer, hello, ended).catch(() => undefined)
+      if (next !== undefined) session.attach(next.stream)
+    }
+  }
+
   async #serve(stream: Stream, from: PeerId): Promise<void> {
     const signal = AbortSignal.timeout(HELLO_TIMEOUT_MS)
     const frames = lpStream(stream, HELLO_FRAME_OPTIONS)
-    const identity = Buffer.from((await frames.read({ signal })).subarray()).toString()
+    const hello = Buffer.from((await frames.read({ signal })).subarray()).toString()
+    const [identity, verb, id = ''] = hello.split(' ')
     const admitted = this.#admitted.get(`${from} ${identity}`)
     if (admitted === undefined) throw new StreamError('not a member')
     await frames.write(Uint8Array.of(1), { signal })
-    const muxer = multiplex(frames.unwrap(), admitted.signal)
+    admitted.signal.throwIfAborted()
+    const carrier = frames.unwrap()
+    const { resumables } = admitted
+    const existing = resumables.get(id)
+    if (existing !== undefined) return existing.attach(carrier)
+    const resumable = verb === undefined ? undefined : new ResumableStream(carrier)
+    if (resumable !== undefined) {
+      if (verb !== 'open' || resumables.size >= MAX_RESUMABLES) return await resumable.close()
+      resumables.set(id, resumable)
+      resumable.addEventListener('close', () => resumables.delete(id))
+    }
+    const muxer = multiplex(resumable ?? carrier, admitted.signal)
     muxer.addEventListener('stream', ({ detail }) => admitted.accept(duplexOf(detail)))
   }
 }
 
-function multiplex(stream: Stream, signal: AbortSignal): StreamMuxer {
+function multiplex(stream: MessageStream, signal: AbortSignal): StreamMuxer {
   signal.throwIfAborted()
   // Every inner stream can write one chunk before backpressure reaches it.
   stream.maxWriteBufferLength = 256 << 20

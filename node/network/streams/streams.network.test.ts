@@ -23,8 +23,13 @@ async function listen(t: ExecutionContext, serve: (socket: Socket) => void = () 
 }
 
 /** A member whose job's network is this process's loopback. */
-async function member(t: ExecutionContext, ipv4: string, isHead = false) {
-  const { p2p } = await makeNode()
+async function member(t: ExecutionContext, ipv4: string, isHead = false, ridesOutOutages = false) {
+  let hangUp = (): void => {}
+  const { p2p } = await makeNode({
+    onComposed: (node) => {
+      hangUp = () => node.getConnections().forEach((each) => each.abort(new Error('no link')))
+    }
+  })
   const sessions = new Sessions(p2p)
   await p2p.start()
   const { server, port } = await listen(t)
@@ -36,6 +41,7 @@ async function member(t: ExecutionContext, ipv4: string, isHead = false) {
     self: p2p.self,
     name: 'job',
     sessions,
+    ridesOutOutages,
     port,
     own: { ipv4, isHead },
     vetting: { allowLoopback: true, hasIpv6: false },
@@ -58,11 +64,12 @@ async function member(t: ExecutionContext, ipv4: string, isHead = false) {
     await p2p.stop()
   })
   const open = async (address: string, to: number): Promise<Duplex> => await (await routed.promise)(address, to)
-  return { peer: p2p.self, p2p, sessions, mesh, port, ipv4, isHead, asked, open, up: up.promise }
+  return { peer: p2p.self, p2p, sessions, mesh, port, ipv4, isHead, asked, open, hangUp, up: up.promise }
 }
 
-async function pair(t: ExecutionContext, carrier: 'tls' | 'libp2p') {
-  const [a, b] = await Promise.all([member(t, '100.64.0.1'), member(t, '100.64.0.2', true)])
+async function pair(t: ExecutionContext, carrier: 'tls' | 'libp2p' | 'resumable') {
+  const resumes = carrier === 'resumable'
+  const [a, b] = await Promise.all([member(t, '100.64.0.1', false, resumes), member(t, '100.64.0.2', true, resumes)])
   const presharedKey = randomBytes(32)
   const endpoints = (port: number) => (carrier === 'tls' ? [{ address: HOST, port }] : [])
   a.mesh.add({ ...b, presharedKey, endpoints: endpoints(b.port) }, '')
@@ -84,10 +91,10 @@ async function pair(t: ExecutionContext, carrier: 'tls' | 'libp2p') {
   return { a, b, presharedKey, connection }
 }
 
-for (const carrier of ['tls', 'libp2p'] as const) {
+for (const carrier of ['tls', 'libp2p', 'resumable'] as const) {
   test.serial(`${carrier}: a sender waits for its reader, and gets an answer after a half-close`, async (t) => {
     const { a, b, connection } = await pair(t, carrier)
-    t.like(a.mesh.pairs(), [{ peer: b.peer, state: 'up', streams: carrier }])
+    t.like(a.mesh.pairs(), [{ peer: b.peer, state: 'up', streams: carrier === 'tls' ? 'tls' : 'libp2p' }])
     const [client, server] = await connection()
     const block = randomBytes(1 << 20)
     let blocks = 1
@@ -135,11 +142,28 @@ for (const carrier of ['tls', 'libp2p'] as const) {
     t.is(received, 'last words')
 
     const ends = (await connection()).map((end) => t.throwsAsync(buffer(end), { code: 'ECONNRESET' }))
-    if (carrier === 'tls') await b.mesh.close(a.peer)
+    if (carrier !== 'libp2p') await b.mesh.close(a.peer)
     else await b.p2p.stop()
     await Promise.all(ends)
   })
 }
+
+test.serial('resumable: every byte arrives once, although the connection breaks during the transfer', async (t) => {
+  const { a, b, connection } = await pair(t, 'resumable')
+  const [client, server] = await connection()
+  server.pipe(server)
+  const sent = randomBytes(24 << 20)
+  const received: Buffer[] = []
+  let bytes = 0
+  let breaks = 0
+  for await (const chunk of client.end(sent) as AsyncIterable<Buffer>) {
+    received.push(chunk)
+    bytes += chunk.length
+    if (bytes > (breaks + 1) * (5 << 20)) (breaks++ % 2 === 0 ? a : b).hangUp()
+  }
+  t.is(breaks, 4)
+  t.true(Buffer.concat(received).equals(sent))
+})
 
 test.serial('only the other member of this attempt gets in', async (t) => {
   const { a, b, presharedKey } = await pair(t, 'tls')

@@ -8,11 +8,12 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect, createSecureContext, createServer, type SecureContext, type TLSSocket } from 'node:tls'
 import type { Endpoint, PeerId } from '../../../protocol/messages/messages.ts'
+import { OUTAGE_TIMEOUT_MS } from '../../core/outage.ts'
 import { StreamError } from './framed.ts'
 
 const OPTIONS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
 const HANDSHAKE_MS = 10_000
-/** TCP keepalives preserve NAT mappings and detect dead hosts. */
+/** TCP keepalives preserve NAT mappings and, after `OUTAGE_TIMEOUT_MS`, detect dead hosts. */
 const KEEPALIVE_MS = 25_000
 /** Limit on pending handshakes per source address. */
 const MAX_HANDSHAKES = 1024
@@ -94,5 +95,5 @@ export async function listenTls(
 function configureSocket(socket: TLSSocket): TLSSocket {
   socket.allowHalfOpen = true
   socket.on('error', () => {})
-  return socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_MS)
+  return socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_MS, KEEPALIVE_MS, OUTAGE_TIMEOUT_MS / KEEPALIVE_MS)
 }

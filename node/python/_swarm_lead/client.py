@@ -7,6 +7,7 @@ import io
 import os
 import select
 import socket
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -46,11 +47,21 @@ class Client:
                 connection.close()
             return connection
         try:
-            connection = Connection(socket.create_connection(self._address, TIMEOUT_S))
+            connection = Connection(self._connect())
         except OSError as error:
             raise ConnectionError(f"cannot reach the files of the job's lead: {error}") from error
         connection.send(secret())
         return connection
+
+    def _connect(self) -> socket.socket:
+        # The kernel gives up after two minutes, and an outage may last longer.
+        deadline = time.monotonic() + TIMEOUT_S
+        while True:
+            try:
+                return socket.create_connection(self._address, TIMEOUT_S)
+            except TimeoutError:
+                if time.monotonic() >= deadline:
+                    raise
 
     def release(self, connection: Connection) -> None:
         self._idle.append(connection)

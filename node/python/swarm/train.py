@@ -12,6 +12,7 @@ Requires `ray[train]` and torch:
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
 # How long the workers wait for each other before they treat one as lost.
@@ -62,10 +63,14 @@ def scaling_config(fewest: int, most: int, **settings: Any) -> Any:
 
 
 def torch_config(**settings: Any) -> Any:
-    """Returns a `TorchConfig` that makes workers detect a lost member after 10 s instead of 30 minutes."""
+    """Returns a `TorchConfig` that makes workers detect a lost member after 10 s instead of 30 minutes.
+
+    In a job that rides out outages, they wait 15 minutes.
+    """
     from ray.train.torch import TorchConfig
 
-    return TorchConfig(**{"timeout_s": _TORCH_TIMEOUT_S, **settings})
+    timeout_s = int(os.environ.get("SWARM_OUTAGE_TIMEOUT_S", _TORCH_TIMEOUT_S))
+    return TorchConfig(**{"timeout_s": timeout_s, **settings})
 
 
 def metrics_callback() -> Any:

@@ -102,6 +102,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
       compute: row.grant.units.flatMap((unit) => unit.compute || [])
     },
     isElastic,
+    ridesOutOutages: (commit?.terms.outageMs ?? 0) > 0,
     isRunning: isRunning(row.phase),
     hasSetup: needs.features?.includes(Feature.setup) === true,
     termMs: commit && Math.min(commit.terms.termMs, state.provider.live.settings?.maxTermMs ?? Infinity),

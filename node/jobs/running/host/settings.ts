@@ -89,6 +89,7 @@ export function hostSettings(
         ...(levelHas(isolation.sandbox, 'copies') ? [] : [Feature.mpi]),
         ...(canPack ? [Feature.packing] : []),
         Feature.otherRay,
+        Feature.outages,
         Feature.paidGrace,
         Feature.advance,
         Feature.rayOnDemand,

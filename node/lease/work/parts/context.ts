@@ -55,6 +55,8 @@ export interface LeaseInfo {
   architectures?: readonly string[] | undefined
   /** Whether the job can continue with fewer members. */
   isElastic?: boolean
+  /** Whether the members wait minutes for a silent one. */
+  ridesOutOutages?: boolean
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
   /** This member's role in a job with `--sync`. */

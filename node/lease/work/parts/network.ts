@@ -66,6 +66,7 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   natTraversal?: NatTraversal
   /** Default: WireGuard alone. */
   meshMode?: MeshMode
+  info?: LeaseContext['info']
   onUp: (peer: PeerId) => void
   /** Called when WireGuard found no path to a peer, and streams are tried instead. */
   onReopened?: (peer: PeerId) => void
@@ -273,7 +274,15 @@ export class LeaseNetwork {
     const assigned = this.#mesh.join(own, own.isHead)
     const onStart = async (peer: PeerId): Promise<void> => void (await Promise.all([assigned, this.#mesh.close(peer)]))
     if (this.#mode.streams !== 'never' && sessions !== undefined && !signal.aborted)
-      this.#streams ??= new StreamMesh({ ...this.#meshOptions, self, sessions, own, onStart, port: this.#port ?? 0 })
+      this.#streams ??= new StreamMesh({
+        ...this.#meshOptions,
+        self,
+        sessions,
+        own,
+        onStart,
+        port: this.#port ?? 0,
+        ridesOutOutages: this.#options.info?.()?.ridesOutOutages
+      })
     await assigned
   }
 

@@ -123,6 +123,7 @@ export class LeaseRay {
       provider: self,
       labels,
       elastic: isElastic,
+      ridesOutOutages: info()?.ridesOutOutages,
       perNode: isPerNode,
       importsDataAhead,
       leadFiles: this.#leadFiles(callerOptions.env),

@@ -10,7 +10,7 @@ import { useBbr } from './congestion.ts'
 import { configureDevice, type DeviceKind, statsOf } from './device.ts'
 import { PrivilegedError } from '../error.ts'
 import { NetShell } from './net-shell.ts'
-import { setAddresses } from './netns.ts'
+import { capTcpBackoff, setAddresses } from './netns.ts'
 import { type Names, TUNNEL_LINK } from '../names.ts'
 import { TunnelPaths } from './path.ts'
 import { endpointText, hexKey, peerLines } from './peers.ts'
@@ -57,6 +57,7 @@ export class JobTunnel {
     await this.#liveShell().run([setAddresses(cidrs, removedCidrs)])
     // Without BBR the job keeps the host's congestion control, and `swarm doctor` warns.
     await this.#shell.run([useBbr(cidrs)]).catch(() => {})
+    await this.#shell.run(capTcpBackoff()).catch(() => {})
   }
 
   /** Makes these the peers of the device, and removes all others. */

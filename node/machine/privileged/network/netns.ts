@@ -26,6 +26,18 @@ export function setAddresses(cidrs: readonly string[], removedCidrs: readonly st
   return { argv: ['ip', '-batch', '-'], input: lines.join('\n') }
 }
 
+/**
+ * Caps TCP's backoff at 15 s instead of 120, so that connections continue soon after an outage. More retries keep the
+ * usual timeouts: 15 minutes for data, and two for connecting. Before Linux 6.15 the first command fails.
+ */
+export function capTcpBackoff(): ShellCommand[] {
+  const settings = { rto_max_ms: 15_000, retries2: 67, orphan_retries: 67, syn_retries: 11 }
+  return Object.entries(settings).map(([name, value]) => ({
+    argv: ['tee', `/proc/sys/net/ipv4/tcp_${name}`],
+    input: String(value)
+  }))
+}
+
 /** Names of all jobs of this owner that have a namespace. */
 export async function namespacesOf(owner: string): Promise<JobName[]> {
   const prefix = namespacePrefix(owner)

@@ -14,7 +14,8 @@ import { type JobSockets, systemError } from './sockets.ts'
 import type { StateFile } from './state-file.ts'
 
 const MESSAGE_BYTES = 8
-const OPEN_TIMEOUT_MS = 60_000
+/** A job that rides out outages waits this long for a stream. In other jobs, opening one fails earlier by itself. */
+const OPEN_TIMEOUT_MS = 900_000
 /** How long a program may take to send its request, or to connect after the reply. */
 const PROGRAM_TIMEOUT_MS = 30_000
 

@@ -173,6 +173,7 @@ static int request_stream(Endpoint target, bool is_blocking, Endpoint *real) {
     time_t deadline = time(NULL) + CONTROL_TIMEOUT_S;
     while (poll(&(struct pollfd){fd, POLLIN, 0}, 1, 1000) <= 0 && time(NULL) < deadline) {}
     if (recv(fd, &reply, sizeof reply, MSG_DONTWAIT) == sizeof reply) error = reply.detail;
+    else if (time(NULL) >= deadline) error = ETIMEDOUT;
   }
   reset_on_close(fd, true);
   close(fd);
