@@ -25,6 +25,7 @@ const ENGINE_TESTS = [
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const INTEROP_TEST = 'testnet/examples/py-libp2p'
 const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
+const OUTAGE_TEST = 'testnet/guarantees/outages.system.test.ts'
 const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
 const RAY_TESTS = [
   ...local('job', 'ray-libraries', 'ray-on-demand', 'ray-versions', 'launchers', 'world'),
@@ -153,7 +154,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],
   'node/machine/privileged/monitor': local('confined-offer'),
 
-  'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST],
+  'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST, OUTAGE_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [
@@ -162,7 +163,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     'testnet/virtual',
     INTEROP_TEST
   ],
-  'node/network/streams': [...local('streams'), ...rootless('shared-network', 'training'), 'testnet/gpu/nccl'],
+  'node/network/streams': [
+    ...local('streams'),
+    ...rootless('shared-network', 'training'),
+    'testnet/gpu/nccl',
+    OUTAGE_TEST
+  ],
 
   'node/python': [...local('job'), ...rootless('features')],
   'node/python/_swarm_attach': [...local('attach'), 'node/app/cli/job'],
