@@ -6050,8 +6050,8 @@ export namespace swarm {
         /** Loss reasonCode. */
         reasonCode?: (string|null);
 
-        /** Loss epoch. */
-        epoch?: (number|null);
+        /** Loss lostEpoch. */
+        lostEpoch?: (number|null);
 
         /**
          * Encodes the specified Loss message. Does not implicitly {@link swarm.Loss.verify|verify} messages.
@@ -6103,8 +6103,8 @@ export namespace swarm {
             /** Loss reasonCode */
             reasonCode?: (string|null);
 
-            /** Loss epoch */
-            epoch?: (number|null);
+            /** Loss lostEpoch */
+            lostEpoch?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -12018,7 +12018,7 @@ Loss.prototype.peer = "";
 Loss.prototype.cause = "";
 Loss.prototype.detail = "";
 Loss.prototype.reasonCode = null;
-Loss.prototype.epoch = null;
+Loss.prototype.lostEpoch = null;
 
 let $oneOfFields;
 
@@ -12029,8 +12029,8 @@ set: $util.oneOfSetter($oneOfFields)
 });
 
 // Virtual OneOf for proto3 optional field
-$Object.defineProperty(Loss.prototype, "_epoch", {
-get: $util.oneOfGetter($oneOfFields = ["epoch"]),
+$Object.defineProperty(Loss.prototype, "_lostEpoch", {
+get: $util.oneOfGetter($oneOfFields = ["lostEpoch"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -12049,8 +12049,8 @@ if (message.detail != null && $Object.hasOwnProperty.call(message, "detail") && 
 writer.uint32(26).string(message.detail);
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 writer.uint32(34).string(message.reasonCode);
-if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
-writer.uint32(40).uint64(message.epoch);
+if (message.lostEpoch != null && $Object.hasOwnProperty.call(message, "lostEpoch"))
+writer.uint32(40).uint64(message.lostEpoch);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -12121,8 +12121,8 @@ continue;
 case 5: {
 if (wireType !== 0)
 break;
-message.epoch = reader.uint64();
-message._epoch = "epoch";
+message.lostEpoch = reader.uint64();
+message._lostEpoch = "lostEpoch";
 continue;
 }
 }
@@ -12163,13 +12163,13 @@ if (message.detail != null && $Object.hasOwnProperty.call(message, "detail"))
 object.detail = message.detail;
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 object.reasonCode = message.reasonCode;
-if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
+if (message.lostEpoch != null && $Object.hasOwnProperty.call(message, "lostEpoch"))
 if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
-object.epoch = typeof message.epoch === "number" ? $BigInt(message.epoch) : $util.Long.fromBits(message.epoch.low >>> 0, message.epoch.high >>> 0, true).toBigInt();
-else if (typeof message.epoch === "number")
-object.epoch = options.longs === $String ? $String(message.epoch) : message.epoch;
+object.lostEpoch = typeof message.lostEpoch === "number" ? $BigInt(message.lostEpoch) : $util.Long.fromBits(message.lostEpoch.low >>> 0, message.lostEpoch.high >>> 0, true).toBigInt();
+else if (typeof message.lostEpoch === "number")
+object.lostEpoch = options.longs === $String ? $String(message.lostEpoch) : message.lostEpoch;
 else
-object.epoch = options.longs === $String ? $util.Long.prototype.toString.call(message.epoch) : options.longs === $Number ? new $util.LongBits(message.epoch.low >>> 0, message.epoch.high >>> 0).toNumber(true) : message.epoch;
+object.lostEpoch = options.longs === $String ? $util.Long.prototype.toString.call(message.lostEpoch) : options.longs === $Number ? new $util.LongBits(message.lostEpoch.low >>> 0, message.lostEpoch.high >>> 0).toNumber(true) : message.lostEpoch;
 return object;
 };
 

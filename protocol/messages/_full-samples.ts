@@ -109,7 +109,7 @@ function full(body: Message): Message {
     case 'leaseEnd':
       return { ...body, reasonCode: 'of-newer-version' }
     case 'members':
-      return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent', epoch: 7 })) }
+      return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent', lostEpoch: 7 })) }
     case 'exited':
       return { ...body, sync }
     case 'result':

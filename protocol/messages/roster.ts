@@ -20,7 +20,7 @@ export function isReturned(loss: Pick<Loss, 'reasonCode'> | undefined): boolean 
 
 /** Whether a loss concerns the lease with this epoch, and not an earlier one of the same provider. */
 export function isLossOf(loss: Loss, epoch: number | undefined): boolean {
-  return loss.epoch === undefined || loss.epoch === epoch
+  return loss.lostEpoch === undefined || loss.lostEpoch === epoch
 }
 
 /** Adds members. One that joins again takes the place of its earlier entry. */

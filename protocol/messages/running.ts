@@ -91,7 +91,7 @@ export interface Loss extends Reason {
   peer: PeerId
   cause: EndCause
   /** With `Commit.maxNodes`: the epoch of the lost lease, because its provider may join again. */
-  epoch?: number
+  lostEpoch?: number
 }
 
 /**

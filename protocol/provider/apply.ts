@@ -232,7 +232,7 @@ function withLoss(gang: Gang, loss: Loss): Gang {
   const { lost = [], commit } = gang
   const epoch = commit.maxNodes && commit.members.find(({ peer }) => peer === loss.peer)?.grant.body.epoch
   if (lost.some((each) => each.peer === loss.peer && isLossOf(each, epoch))) return gang
-  return { ...gang, lost: [...lost, epoch ? { ...loss, epoch } : loss] }
+  return { ...gang, lost: [...lost, epoch ? { ...loss, lostEpoch: epoch } : loss] }
 }
 
 type MemberEnd = Pick<LeaseEnd, 'cause'> & { detail?: string; output?: Blob | undefined }

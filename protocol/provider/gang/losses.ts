@@ -106,9 +106,8 @@ export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cau
   const updatedGang = transition.gang(lease) ?? gang
   const left = remainingMembers(updatedGang).length
   const nodes = commit.members.length
-  const lostEpoch = lossOf(updatedGang, peer)?.epoch
   const fewest = commit.minNodes
-  transition.emit('member:lost', gang, { ...loss, left, nodes, fewest, ...(lostEpoch && { lostEpoch }) })
+  transition.emit('member:lost', gang, { ...loss, ...lossOf(updatedGang, peer), left, nodes, fewest })
   transition.clearTimers(lease, 'members')
   sendMemberList(transition, updatedGang, peer)
   repeatMemberList(transition, lease)
@@ -163,7 +162,8 @@ function applyMemberList(transition: Transition, row: LeaseRow, { from, body }: 
     return endLease(transition, row, EndCause.released, 'the driver’s member counts this provider as lost', { used })
   }
   // The list may have overtaken the amendment that adds one of its members. The lead must then repeat it.
-  if (body.lost.every(({ peer, epoch = 0 }) => epoch <= (epochOf(commit, peer) ?? 0))) transition.send(from, body)
+  if (body.lost.every(({ peer, lostEpoch = 0 }) => lostEpoch <= (epochOf(commit, peer) ?? 0)))
+    transition.send(from, body)
   noteLosses(transition, lease, body.lost)
 }
 

@@ -1,13 +1,13 @@
 /** Ray jobs that replace lost workers, grow and shrink. */
 import test from 'ava'
-import { createRng } from '../rng.ts'
-import { FEATURES, outage, PEERS, runLongJob, upgraded } from './_long-jobs.ts'
-import { hash, ONE_SEED, SEEDS, Totals } from './_seeds.ts'
-import { simulatePaid } from './payment/run.ts'
-import { drawPaidScenario } from './payment/scenario.ts'
-import { simulate } from './run.ts'
-import { drawScenario, type JobPlan, pick, type Scenario } from './scenario.ts'
-import { poolNode, scenarioWith } from './pool-scenario.ts'
+import { createRng } from '../../rng.ts'
+import { FEATURES, outage, PEERS, runLongJob, upgraded } from './_runs.ts'
+import { hash, ONE_SEED, SEEDS, Totals } from '../_seeds.ts'
+import { simulatePaid } from '../payment/run.ts'
+import { drawPaidScenario } from '../payment/scenario.ts'
+import { simulate } from '../run.ts'
+import { drawScenario, type JobPlan, pick, type Scenario } from '../scenario.ts'
+import { poolNode, scenarioWith } from '../pool-scenario.ts'
 
 const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
 const CONTINUED = { cause: 'succeeded', starts: 1 }
@@ -134,7 +134,9 @@ const RUNS = {
 for (const [kind, run] of Object.entries(RUNS))
   test.serial(`all invariants hold for ${kind} jobs with growth, shrinking and outages`, (t) => {
     const totals = new Totals()
-    const seen = new Map(['joined', 'returned', 'lost', 'reachable'].map((what) => [`job:member-${what}`, 0]))
+    const seen = new Map(
+      ['member-joined', 'member-returned', 'member-lost', 'reachable'].map((what) => [`job:${what}`, 0])
+    )
     const problems: string[] = []
     for (const seed of ONE_SEED === undefined ? Array.from({ length: SEEDS / 10 }, (_, at) => at) : [ONE_SEED]) {
       const report = run(seed)

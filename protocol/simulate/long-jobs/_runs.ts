@@ -1,13 +1,13 @@
 /** Jobs that ride out outages and add workers, on providers that support both. */
 import type { ExecutionContext } from 'ava'
-import { Feature } from '../fit/features.ts'
-import { jobIdOf } from '../job-id.ts'
-import type { JobSpec } from '../job-spec.ts'
-import type { Requirements } from '../messages/messages.ts'
-import { Revision } from '../revision.ts'
-import { hash } from './_seeds.ts'
-import { simulate } from './run.ts'
-import { type FaultPlan, gangSpec, type JobPlan, type NodePlan, providerSettings } from './scenario.ts'
+import { Feature } from '../../fit/features.ts'
+import { jobIdOf } from '../../job-id.ts'
+import type { JobSpec } from '../../job-spec.ts'
+import type { Requirements } from '../../messages/messages.ts'
+import { Revision } from '../../revision.ts'
+import { hash } from '../_seeds.ts'
+import { simulate } from '../run.ts'
+import { type FaultPlan, gangSpec, type JobPlan, type NodePlan, providerSettings } from '../scenario.ts'
 
 export const FEATURES = [Feature.outages, Feature.elasticRay]
 

@@ -1,7 +1,7 @@
 /** Members of a job that cannot restart wait for each other, until there is evidence against it. */
 import test from 'ava'
-import { type LongJob, outage, PEERS, runLongJob } from './_long-jobs.ts'
-import type { FaultPlan } from './scenario.ts'
+import { type LongJob, outage, PEERS, runLongJob } from './_runs.ts'
+import type { FaultPlan } from '../scenario.ts'
 
 for (const role of ['lead', 'worker'] as const) {
   for (const [kind, needs] of Object.entries({ Ray: {}, 'per-node': { perNode: true }, 'four-node': { nodes: 4 } }))
