@@ -121,6 +121,17 @@ test('a split whose member cannot save returns its last checkpoint', async (t) =
   await hasAdapterOf(t, lab, output, await lab.reference(), 2)
 })
 
+test('a killed training leaves the adapter of its last checkpoint, split or not', async (t) => {
+  const lab = await labOf('llama')
+  const expected = await lab.reference()
+  for (const split of [{}, { layers: [2, 2] }]) {
+    const ranks = lab.start({ ...split, env: { CHECKPOINT_SECONDS: '0', STALL_AT: 'Pipeline evaluate 3' } })
+    await ranks.at(-1)?.waitForOutput(/stalled/)
+    for (const rank of ranks) rank.signal('SIGKILL')
+    await hasAdapterOf(t, lab, join(ranks[0]!.dir, 'out'), expected, 2)
+  }
+})
+
 test('changed data and settings are refused by name, but the time in a chat template is kept', async (t) => {
   const lab = await labOf('llama')
   const template = "{{ strftime_now('%f') }}{% for m in messages %}{{ m.content }}<end>{% endfor %}"
