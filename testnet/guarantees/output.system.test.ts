@@ -21,7 +21,7 @@ interface Row extends Placement {
 const ALL_ROWS: Row[] = [
   ...SANDBOXES.map((sandbox): Row => ({ workload: 'job', sandbox, from: 'program' })),
   { workload: 'per-node', sandbox: 'full', from: 'program' },
-  { workload: 'step', sandbox: 'userns', from: 'setup script' }
+  { workload: 'job', sandbox: 'userns', from: 'setup script' }
 ]
 const titleOf = ({ workload, sandbox, from }: Row): string => `${workload}, ${sandbox}: a ${from} prints 300 MiB`
 const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
@@ -47,17 +47,19 @@ for (const [at, row] of ROWS.entries())
     t.timeout(TIMEOUT_MS)
     const name = `r${at}`
     mkdirSync(network.folderOf(name))
-    const wait = 'until [ -e go -o "$SWARM_NODE_RANK" = 1 ]; do sleep 0.2; done; echo last'
+    const wait = 'until [ -e go ]; do echo waiting $((SWARM_NODE_RANK)); sleep 0.2; done; echo last'
     const isSetup = row.from === 'setup script'
     const fields = { ray: 'none', ...(isSetup && { setup: FLOOD }) }
     await network.start(row, { name, command: isSetup ? wait : `${FLOOD}; ${wait}`, fields })
     const { job } = await network.until(async () => (await network.jobs(name))[0])
-    await network.until(async () => (await network.log(job)).includes('latest\n') || undefined)
+    const ranks = [...providersOf(row).keys()]
+    for (const rank of ranks)
+      await network.until(async () => (await network.log(job)).includes(`waiting ${rank}\n`) || undefined)
     await network.until(async () => {
       const largest = Math.max(...diskMib(providersOf(row)[0], '*/*/logs/*'))
       return (largest > 60 && largest < 80) || undefined
     })
-    await network.requester.ok('job', 'exec', job, '--', 'touch', 'go')
+    for (const rank of ranks) await network.requester.swarm('job', 'exec', `--rank=${rank}`, job, '--', 'touch', 'go')
     const ended = await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'ended'))
     t.is(ended.outcome?.cause, 'succeeded')
     t.true(diskMib('requester', `jobs/${job}/log*`).reduce((sum, mib) => sum + mib) < 128)
