@@ -8,7 +8,7 @@ Runs a program on providers, and downloads the files that it writes:
   --gpus <GPUS>       GPUs per node: A100, A100:40GB:2, 24GB.. (at least 24 GB)
   --cpus <N>          CPU cores per node (default: 1)
   --memory <SIZE>     memory per node (default: 1GB)
-  --nodes <N>         number of providers (default: 1); 1..8 autoscales Ray
+  --nodes <N>         number of providers; 1..8 autoscales Ray (default: 1)
   -e, --env <K=V>     environment variable; K alone copies it from this shell
   --data <NAME=PATH>  dataset or model, read from $SWARM_DATA/NAME
   --with <PACKAGE>    package to install in addition to the project's
