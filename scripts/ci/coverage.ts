@@ -141,6 +141,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/lease/mpi': local('world', 'launchers'),
   'node/lease/runtime': [...RAY_TESTS, differential('run'), GUARANTEE_TESTS],
   'node/lease/sandbox': ['testnet/gpu/nccl'],
+  'node/lease/scaling': local('autoscaling'),
   'node/lease/shared': [...local('shared'), ...rootless('shared-dirs')],
   'node/lease/volumes': local('volumes'),
   'node/lease/work': [
@@ -180,6 +181,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_lead': [differential('ray-files')],
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
+  'node/python/_swarm_scaling': local('autoscaling'),
   'node/python/_swarm_setup': local('setup'),
   'node/python/_swarm_shared': [...local('shared'), ...rootless('shared-dirs'), differential('shared-training')],
   'node/python/_swarm_slurm': ['testnet/clusters/slurm'],

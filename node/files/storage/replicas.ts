@@ -85,6 +85,17 @@ export class Replicas {
     }))
   }
 
+  /** Adds a member that is still starting. It counts as down until it has responded, so that no change waits for it. */
+  add(member: ReplicaMember): void {
+    this.lost(member.peer)
+    this.#startPings()
+    const longAgo = this.#options.clock.monoMs() - RETRY_MEMBER_AFTER_MS
+    const requests = new AbortController()
+    const candidate = { ...member, heardMonoMs: longAgo, givenUpMonoMs: longAgo, isSynced: false, requests }
+    this.#candidates.push(candidate)
+    void this.#ping(candidate)
+  }
+
   /** Removes a member that has left the job permanently, and aborts its requests. */
   lost(peer: PeerId): void {
     const candidate = this.#candidates.find((each) => each.peer === peer)

@@ -18,6 +18,7 @@ export interface LeaseBandwidthOptions {
   self: PeerId
   network: {
     readonly members: ReadonlyArray<{ peer: PeerId; address: string; rank: number }>
+    readonly isAlone?: boolean
     pairs: () => PairView[]
     receivedBytes: (peer: PeerId) => Promise<number>
   }
@@ -51,7 +52,7 @@ export class LeaseBandwidth {
    */
   async run(): Promise<void> {
     const { self, network, isRunning, signal } = this.#options
-    while (network.members.length > 1 && this.#probeCount < MAX_PROBES && !signal.aborted) {
+    while (!network.isAlone && this.#probeCount < MAX_PROBES && !signal.aborted) {
       await pause(POLL_MS, signal).catch(() => {})
       if (!isRunning()) continue
       const { members } = network

@@ -47,7 +47,8 @@ export class RayLease {
   #specs!: ProcessSpecs
   #logFile = ''
   #root = ''
-  /** Set if Ray starts on demand. */
+  #isOnDemand = false
+  /** Set if Ray starts only with `demand`. */
   #deferredLaunch: (() => Promise<void>) | undefined
   #onDemandStart: Promise<void> | undefined
   readonly #drivers = new Set<Driver>()
@@ -92,6 +93,7 @@ export class RayLease {
       args: headArguments(this.#nodeOptions(start, start.headAddress)),
       env: { ...HEAD_ENVIRONMENT, ...(start.elastic === true ? ELASTIC_HEAD_ENVIRONMENT : {}) },
       announce: gcs,
+      autoscaler: start.autoscaler,
       dashboardPort: RayPort.dashboardOnDemand
     })
   }
@@ -106,7 +108,7 @@ export class RayLease {
   }
 
   /**
-   * Starts Ray if `onDemand` deferred it, and resolves once it is up. The start timeout counts from this call.
+   * Starts Ray if `onDemand` or `joinsLater` deferred it, and resolves once it is up. The start timeout counts from this call.
    * Idempotent.
    */
   async demand(): Promise<void> {
@@ -209,7 +211,8 @@ export class RayLease {
     // These are set before anything else, because a prestarted (`held`) program can be started before Ray.
     this.#token = start.token
     this.#specs.configure(start)
-    if (start.onDemand !== true) return await this.#launch(start, message)
+    this.#isOnDemand = start.onDemand === true
+    if (!this.#isOnDemand && start.joinsLater !== true) return await this.#launch(start, message)
     const standingBy = this.#standBy(start, message)
     this.#deferredLaunch = async () => {
       await standingBy
@@ -258,7 +261,7 @@ export class RayLease {
   }
 
   #programSpec(options: DriverOptions): ExecSpec {
-    return this.#specs.program(options, this.#deferredLaunch !== undefined)
+    return this.#specs.program(options, this.#isOnDemand)
   }
 
   /**

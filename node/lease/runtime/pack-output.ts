@@ -64,6 +64,8 @@ export interface PackOutputOptions extends ResultFolders {
    * the result.
    */
   withoutWork?: string
+  /** Leaves large files intact, even if the disk has no room for a second copy. */
+  keepsFiles?: boolean
   /** Called with the number of bytes that were packed so far. */
   onBytes?: ((bytes: number) => void) | undefined
 }
@@ -82,6 +84,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     workdir,
     home,
     withoutWork,
+    keepsFiles: options.keepsFiles,
     maxBytes,
     maxEntries: MAX_ENTRIES
   }

@@ -299,7 +299,7 @@ sys.setrecursionlimit(5000)
 # If this takes so long that this process is killed, no file has been dug away yet.
 work, work_problem = find_work()
 with os.fdopen(1, "wb", CHUNK) as stdout:
-    archive = ResultTar(stdout, given["maxBytes"], given["maxEntries"], Digger(ROOT), notes)
+    archive = ResultTar(stdout, given["maxBytes"], given["maxEntries"], Digger(ROOT, given.get("keepsFiles", False)), notes)
     pack_safely(archive, ROOT, "", ROOT)
     pack_outward(archive)
     if os.path.isdir(given["sent"]):

@@ -62,6 +62,8 @@ export interface StartOptions {
    * false.
    */
   onDemand?: boolean
+  /** Like `onDemand`, for a worker that joins a running job. Its programs cannot start Ray. Default false. */
+  joinsLater?: boolean
   /** Whether the head has no workers. With `onDemand`, a connection to its port then reports `wanted`. */
   isAlone?: boolean
   /**
@@ -76,6 +78,7 @@ export interface StartOptions {
   workerAhead?: boolean
   /** Whether the prestarted worker imports Ray Data, if the job's environment has it. Default false. */
   importsDataAhead?: boolean
+  autoscaler?: StartMessage['autoscaler']
   leadFiles?: StartMessage['leadFiles']
   /** Further labels, such as `{'swarm/region': 'eu'}`. */
   labels?: Record<string, string>

@@ -279,7 +279,7 @@ export const ELASTIC_HEAD_ENVIRONMENT: Readonly<Record<string, string>> = {
 /**
  * Ray Train settings for all processes of an elastic job. It waits 5 s instead of 60 for a lost node, and checks its
  * workers twice a second, which also speeds up reports. `Recovery` (see `node/python`) lets it resume sooner after a
- * loss. The preemption watcher is off: Swarm never drains nodes, and starting that process would delay the first
+ * loss. The preemption watcher is off: Swarm drains only idle nodes, and that process would delay the first
  * training step by seconds of CPU time.
  */
 export const ELASTIC_ENVIRONMENT: Readonly<Record<string, string>> = {

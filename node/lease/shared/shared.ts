@@ -32,7 +32,7 @@ export interface LeaseSharedOptions {
   signal: AbortSignal
   info: () => { driver: PeerId | undefined; features?: string[] | undefined } | undefined
   privileged: Privileged
-  network: { readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
+  network: { readonly isAlone: boolean; readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
   program: { fields(): Promise<{ shared: string[] }> }
   image: { readonly workdir: string | undefined; settings(): Promise<{ folder: string } | undefined> }
   files: { readonly rayLog: string }
@@ -72,7 +72,7 @@ export class LeaseShared {
     if (dirs.length === 0) return
     const base = await this.#workingDirectory()
     const paths = dirs.map((dir) => posix.join(base, dir))
-    if (network.members.length === 1) return await this.#create(paths)
+    if (network.isAlone) return await this.#create(paths)
     // The owner's rule for shared directories was checked against the offer.
     if (info()?.features?.includes(Feature.shared) !== true) throw new Error('the job was offered without --shared')
     this.#role = info()?.driver === self ? 'server' : 'client'

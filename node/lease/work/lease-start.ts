@@ -115,6 +115,14 @@ export class LeaseStart {
     this.#reportReady()
   }
 
+  /** Makes this member a worker of a running job. Its raylet starts last, because it gets tasks at once. */
+  async joinCluster(): Promise<void> {
+    const { setup, ray, reports } = this.#options.parts
+    await setup.runHere()
+    await ray.demand()
+    reports.send({ type: 'syncReported', reported: { event: 'started' } })
+  }
+
   /** Whether the job's command is a shell, `make` or an installer, which may install packages. */
   get #mayInstallPackages(): boolean {
     return /(^|\/)((ba|da|z)?sh|make|pip3?|uv)$|\.sh$/.test(this.#options.lease.info()?.command?.[0] ?? '')
@@ -173,7 +181,7 @@ export class LeaseStart {
   #mayStartBeforeRay(): boolean {
     const { lease, parts } = this.#options
     const { isPerNode = false, wantsImage = false } = lease.info() ?? {}
-    const isAlone = parts.network.members.length === 1 && !isPerNode
+    const isAlone = parts.network.isAlone && !isPerNode
     const usesProvidersRay = lease.effect.withoutRay !== true && !wantsImage && !parts.ray.mayBeOther
     return usesProvidersRay && isAlone && lease.ray.lastStartWorked()
   }
@@ -199,9 +207,10 @@ export class LeaseStart {
       parts.jobApi.own.add(parts.rayDemand.route)
       parts.jobApi.mesh.add(parts.rayDemand.meshRoute)
     }
+    parts.scaling.open()
     await parts.jobApi.open(token, members)
     void parts.bandwidth.run()
-    const others = members.filter(({ peer }) => peer !== lease.self)
+    const others = members.filter(({ peer }) => peer !== lease.self && !lease.info()?.absent?.includes(peer))
     parts.data?.addMembers(others, () => parts.jobApi.headers)
   }
 

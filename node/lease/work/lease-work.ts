@@ -25,7 +25,7 @@ type StartWork = Extract<Effect, { type: 'startWork' }>
 type StartProgram = Extract<Effect, { type: 'startProgram' }>
 /** The state machine effects that a lease handles between its preparation and its stop. */
 export type LeaseEffect =
-  | Extract<Effect, { type: 'joinMesh' | 'changeMembers' | 'openTunnel' | 'closeTunnel' }>
+  | Extract<Effect, { type: 'joinMesh' | 'joinCluster' | 'changeMembers' | 'openTunnel' | 'closeTunnel' }>
   | StartWork
   | StartProgram
 
@@ -124,21 +124,32 @@ export class LeaseWork {
         void this.#folders.then(() => this.#fetchExtras()).catch(() => {})
         return this.parts.reports.watch(this.#meshJoined, EndCause.preparing)
       case 'changeMembers':
-        this.parts.network.change(effect)
-        this.parts.jobApi.moveStorage(effect.head)
-        return this.parts.reports.watch(this.parts.program.followMembers(), EndCause.runtimeFailed)
+        return this.parts.reports.watch(this.#changeMembers(effect), EndCause.runtimeFailed)
       case 'openTunnel':
         return void this.#openTunnel(effect).catch((error: Error) => this.parts.network.failed(effect.peer.peer, error))
       case 'closeTunnel':
         this.parts.jobApi.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
+        this.parts.scaling.lost(effect.peer)
         this.parts.program.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
       case 'startWork':
         return this.parts.reports.watch(this.#startRay(effect), EndCause.runtimeFailed)
+      case 'joinCluster':
+        return this.parts.reports.watch(this.#start.joinCluster(), EndCause.runtimeFailed)
       case 'startProgram':
         return this.parts.reports.watch(this.#startProgram(effect), EndCause.runtimeFailed)
     }
+  }
+
+  async #changeMembers(effect: Extract<Effect, { type: 'changeMembers' }>): Promise<void> {
+    const { network, jobApi, program, ray } = this.parts
+    const added = network.change(effect)
+    jobApi.moveStorage(effect.head)
+    if (this.#options.info()?.addsWorkers !== true) return await program.followMembers()
+    for (const member of added) jobApi.added(member)
+    await this.#sandbox
+    await ray.nameHosts()
   }
 
   /** Starts to fetch what the job needs besides its working directory: datasets and packages. */
@@ -232,7 +243,13 @@ export class LeaseWork {
       this.parts.reports.watch(this.parts.rayDemand.startCluster(), EndCause.runtimeFailed)
     if (event.type === 'listening') this.parts.reports.send({ type: 'headListening' })
     if (event.type === 'died' && !this.parts.ray.isStarting)
-      this.parts.reports.fail(EndCause.runtimeFailed, new Error(event.reason))
+      this.parts.reports.watch(this.#onRayExit(event), EndCause.runtimeFailed)
+  }
+
+  async #onRayExit({ part, reason }: Extract<RayEvent, { type: 'died' }>): Promise<void> {
+    const mayBeDrained = part !== 'sandbox' && this.#options.info()?.range !== undefined
+    if (mayBeDrained && (await this.parts.scaling.wasDrained())) return
+    this.parts.reports.fail(EndCause.runtimeFailed, new Error(reason))
   }
 
   /**

@@ -42,6 +42,7 @@ import { LeaseSaving } from './parts/saving.ts'
 import { LeaseSetup } from './parts/preparation/setup.ts'
 import { LeaseSourceBuilds } from '../runtime/source-builds.ts'
 import { sandboxRootOf } from '../sandbox/spec.ts'
+import { LeaseScaling } from '../scaling/scaling.ts'
 import { LeaseShared } from '../shared/shared.ts'
 import { LeaseUsage } from './parts/usage.ts'
 import type { LeaseParts, LeaseWorkOptions } from './parts/parts.ts'
@@ -57,6 +58,7 @@ export interface ConnectedParts extends LeaseParts {
   project: LeaseProject
   check: LeaseCheck
   rayDemand: RayDemand
+  scaling: LeaseScaling
 }
 
 export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSignals): ConnectedParts {
@@ -84,6 +86,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const publishPaths = (): void => paths.publish(bandwidth.pairs())
   const network = new LeaseNetwork({
     ...context,
+    mayGrow: () => options.info()?.addsWorkers === true,
     onUp: (peer: PeerId) => reports.send({ type: 'tunnelUp', peer }),
     onApart: (peer: PeerId, reason: string) => reports.send({ type: 'tunnelFailed', peer, reason }),
     onReopened: (peer: PeerId) => reports.send({ type: 'tunnelOpen', peer }),
@@ -203,7 +206,20 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     startHere: async () => await parts.ray.demand(),
     onFailed: (error) => reports.fail(EndCause.runtimeFailed, error)
   })
+  const maxOutputBytes = (): number =>
+    Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
+  const scaling = new LeaseScaling({
+    ...context,
+    network,
+    jobApi,
+    program,
+    resultFolders,
+    maxOutputBytes,
+    onWanted: (nodes) => reports.send({ type: 'nodesWanted', nodes }),
+    onDrained: (peer) => reports.send({ type: 'memberDrained', peer, index: network.indexOf(peer) })
+  })
   const parts: ConnectedParts = {
+    scaling,
     rayDemand,
     setup,
     volumes,
@@ -251,7 +267,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       files,
       reports,
       resultFolders,
-      maxOutputBytes: () => Math.min(options.maxOutputBytes(), options.info()?.resultBytes || OLD_RESULT_BYTES)
+      maxOutputBytes
     }),
     usage: new LeaseUsage({
       ...context,

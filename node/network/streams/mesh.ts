@@ -200,8 +200,10 @@ export class StreamMesh {
   }
 
   async #open(address: string, port: number): Promise<Duplex> {
-    const link = this.#pairs.get(this.#routes.get(address) ?? '')?.link
-    if (link === undefined) throw new StreamError(`no member has the address ${address}`)
+    const { link, ipv4 } = this.#pairs.get(this.#routes.get(address) ?? '') ?? {}
+    // A provider that joins again has a new address.
+    if (link === undefined || (address !== ipv4 && address !== HEAD_ADDRESS))
+      throw new StreamError(`no member has the address ${address}`)
     return await link.open(address === HEAD_ADDRESS ? Target.head : Target.member, port)
   }
 

@@ -15,7 +15,8 @@ _KEEP_SIZE, _PUNCH_HOLE = 1, 2
 class Digger:
     """Digs files away that lie on the disk of `root`."""
 
-    def __init__(self, root):
+    def __init__(self, root, keeps_files=False):
+        self._keeps_files = keeps_files
         self._root = root
         self._list = f"{root}.dug"
         # Files that an earlier try has dug away, by device and inode. Only zeros are left of them.
@@ -31,7 +32,7 @@ class Digger:
     @contextlib.contextmanager
     def open(self, path, key, size):
         """Gives a function that gives bytes of this file back, by offset and length. It does nothing if there is room."""
-        fd = self._open(path, key) if size >= _LEAST_BYTES and self._lacks_room(size) else None
+        fd = self._open(path, key) if size >= _LEAST_BYTES and not self._keeps_files and self._lacks_room(size) else None
         if fd is None:
             yield lambda *_: None
             return
@@ -56,6 +57,10 @@ class Digger:
             return None
 
     def _lacks_room(self, size):
-        disk = os.statvfs(self._root)
-        reserve = max(_RESERVE_BYTES, disk.f_blocks * disk.f_frsize * _RESERVE_SHARE)
-        return disk.f_bavail * disk.f_frsize < size + reserve
+        return lacks_room(self._root, size)
+
+
+def lacks_room(folder: str, size: int) -> bool:
+    disk = os.statvfs(folder)
+    reserve = max(_RESERVE_BYTES, disk.f_blocks * disk.f_frsize * _RESERVE_SHARE)
+    return disk.f_bavail * disk.f_frsize < size + reserve

@@ -61,6 +61,7 @@ export const TRAIN_BENCHES: Entry[] = [
     ),
     load: async () => (await import('./shared-files.ts')).bench
   },
+  { names: ['autoscaling_over_fixed'], load: async () => (await import('./autoscaling.ts')).bench },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],

@@ -12,7 +12,7 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
-import { replacementNumber } from '../../../../protocol/messages/roster.ts'
+import { addsWorkers, replacementNumber } from '../../../../protocol/messages/roster.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
 
 /**
@@ -85,7 +85,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     commit?.members.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
   // Whether Ray may be started on demand. Not for elastic multi-node jobs: a replacement member would have to find out
   // whether Ray is running, and may be an older provider.
-  const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes)
+  const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes) && !addsWorkers(needs)
+  const isAdded = replacement > 0 && addsWorkers(needs)
   return {
     requester,
     driver: commit?.driver,
@@ -110,7 +111,11 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     versions: row.grant.versions,
     isPerNode: commit?.perNode === true,
     sync: needs.sync && { mode: needs.sync, minNodes: needs.minNodes, replacement },
-    isReplacement: replacement > 0,
+    isReplacement: replacement > 0 && !isAdded,
+    addsWorkers: addsWorkers(needs),
+    addedIndex: isAdded ? commit?.members.find(({ peer }) => peer === self)?.index : undefined,
+    range: needs.maxNodes ? { minNodes: needs.nodes, maxNodes: needs.maxNodes } : undefined,
+    absent: commit?.amendment?.lost.map(({ peer }) => peer),
     refusesAttach: state.provider.live.settings?.attach === false,
     joinsTrainings:
       commit?.members.every(({ grant }) => isAtLeast(grant.body.versions.swarm, RANK_VARIABLES_SINCE)) === true,

@@ -83,6 +83,7 @@ export function hostSettings(
       forgets: true,
       features: [
         Feature.dev,
+        Feature.elasticRay,
         Feature.leadFiles,
         // mpirun needs the same paths on every member. The process sandbox, which uses `copies` instead of mounts, does
         // not give that.

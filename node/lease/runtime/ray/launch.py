@@ -293,6 +293,22 @@ def offer_lead_files(host: str, port: int, is_lead: bool) -> None:
     threading.Thread(target=serve, daemon=True).start()
 
 
+def add_autoscaler(node: types.ModuleType, settings: dict) -> None:
+    """Runs `_swarm_scaling` once the head's processes have started."""
+    sys.path.append(f"{ROOT}/swarm")
+    from _swarm_scaling.autoscaler import Autoscaler
+
+    sys.path.remove(f"{ROOT}/swarm")
+    original = node.Node.start_ray_processes
+
+    def start_ray_processes(self) -> None:
+        original(self)
+        autoscaler = Autoscaler(self.get_gcs_client(), settings["minNodes"], settings["maxNodes"], settings["idleMs"])
+        threading.Thread(target=autoscaler.run, daemon=True).start()
+
+    node.Node.start_ray_processes = start_ray_processes
+
+
 def wait_for_node_entry(services):
     """Makes Ray find a node's entry sooner. Its own function sleeps for 1 s in C++ between two tries, so it is called
     only once the entry exists. From then on drivers can connect, which `UP_FILE` tells them."""
@@ -412,6 +428,8 @@ def run_ray(messages):
     os.environ.update(message.get("env", {}))
     if lead := message.get("leadFiles"):
         offer_lead_files(lead["host"], lead["port"], lead["isLead"])
+    if "autoscaler" in message:
+        add_autoscaler(ray._private.node, message["autoscaler"])
     if message.get("givesWay"):
         os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     if "waitFor" in message:

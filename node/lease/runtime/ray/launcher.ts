@@ -35,6 +35,8 @@ export interface StartMessage {
   announce?: { host: string; port: number }
   /** For a head: the dashboard's port, used once the dashboard is requested. */
   dashboardPort?: number
+  /** For the head of a job with a range of nodes. It drains workers that have been idle for `idleMs`. */
+  autoscaler?: { minNodes: number; maxNodes: number; idleMs: number } | undefined
   /** Where the lead serves its files to Ray's libraries. By default, each member uses its own files. */
   leadFiles?: { host: string; port: number; isLead: boolean } | undefined
 }

@@ -61,8 +61,16 @@ export interface LeaseInfo {
   isPerNode?: boolean
   /** This member's role in a job with `--sync`. */
   sync?: SyncRole | undefined
-  /** Whether this member joined a running attempt. Its writes are discarded. */
+  /** Whether this member joined a running attempt with `--sync`. Its writes are discarded. */
   isReplacement?: boolean
+  /** Whether Ray workers may join the running attempt. Known before the Commit. */
+  addsWorkers?: boolean
+  /** Set if this member is such a worker: its index, which is new each time that it joins. */
+  addedIndex?: number | undefined
+  /** Set if the job autoscales. */
+  range?: { minNodes: number; maxNodes: number } | undefined
+  /** The members that the requester has listed as lost or returned. */
+  absent?: readonly PeerId[] | undefined
   /** The owner has set `--no-attach`. */
   refusesAttach?: boolean
   /** Whether all members set the variables that join their programs into one process group. Older versions do not. */

@@ -34,7 +34,10 @@ export function addHub(
     hubCache: bulk.hubCache,
     requester,
     sets: () => data.sets,
-    members: () => (members ??= network.members.filter(({ peer }) => peer !== self).map(sourceOf)),
+    members: () =>
+      (members ??= network.members
+        .filter(({ peer }) => peer !== self && !context.info()?.absent?.includes(peer))
+        .map(sourceOf)),
     askRequester: async (question) => await client.askHub(requester, { kind: 'hub', job, attempt, question }, signal),
     trafficLeftBytes: () => context.traffic?.leftBytes ?? Infinity,
     onUse: (manifest) => reports.emit('hub:file', { manifest, isCached: bulk.cache.has(manifest) }),

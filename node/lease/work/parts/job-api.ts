@@ -110,6 +110,12 @@ export class LeaseJobApi {
     this.#checkpointStorage?.moveTo(head)
   }
 
+  /** Lets a new worker hold the storage's replica. */
+  added(member: ReplicaMember): void {
+    this.#storage?.added(member)
+    this.#checkpointStorage?.added(member)
+  }
+
   /** Stops waiting for a member that is lost. */
   lost(peer: PeerId): void {
     this.#storage?.lost(peer)

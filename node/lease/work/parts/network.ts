@@ -64,6 +64,8 @@ export interface LeaseNetworkOptions extends Pick<LeaseContext, 'self' | 'job' |
   meshAddresses: () => OwnAddresses
   /** Absent in tests without NAT traversal. */
   natTraversal?: NatTraversal
+  /** Whether members may be added. Default false. */
+  mayGrow?: () => boolean
   /** Default: WireGuard alone. */
   meshMode?: MeshMode
   info?: LeaseContext['info']
@@ -143,6 +145,15 @@ export class LeaseNetwork {
       const address = memberAddresses(job, peer, index).ipv4
       return { peer, name, rank, address }
     })
+  }
+
+  /** Whether this is the attempt's only member, now and later. */
+  get isAlone(): boolean {
+    return this.members.length === 1 && this.#options.mayGrow?.() !== true
+  }
+
+  indexOf(peer: PeerId): number {
+    return this.#joinEffect?.members.find((member) => member.peer === peer)?.index ?? 0
   }
 
   /** The member that has this address in the mesh. */
@@ -286,10 +297,13 @@ export class LeaseNetwork {
     await assigned
   }
 
-  change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): void {
-    if (this.#joinEffect === undefined) return
-    for (const { peer } of members.slice(this.#joinEffect.members.length)) this.#lateMembers.set(peer, commit)
+  /** Returns the new members. A provider that joins again has a new index. */
+  change({ members, commit }: Extract<Effect, { type: 'changeMembers' }>): LeaseNetwork['members'] {
+    if (this.#joinEffect === undefined) return []
+    const added = members.filter(({ peer, index }) => index !== this.indexOf(peer)).map(({ peer }) => peer)
+    for (const peer of added) this.#lateMembers.set(peer, commit)
     this.#joinEffect = { ...this.#joinEffect, members }
+    return this.members.filter(({ peer }) => added.includes(peer))
   }
 
   /**

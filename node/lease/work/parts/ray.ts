@@ -15,6 +15,9 @@ import type { LeaseContext } from './context.ts'
 import type { LeaseNetwork } from './network.ts'
 import { hostNames, memberAddresses } from '../names.ts'
 
+/** How long a worker of a job that autoscales may be idle before it is drained. */
+const WORKER_IDLE_MS = 180_000
+
 export interface LeaseRayOptions extends Pick<LeaseContext, 'self' | 'name' | 'effect' | 'info' | 'timeStep'> {
   ray: RayNode
   privileged: Privileged
@@ -81,7 +84,8 @@ export class LeaseRay {
       withoutRay: effect.withoutRay === true,
       isRayInImage: effect.withoutRay !== true && info()?.wantsImage === true,
       mayBeOtherRay: this.mayBeOther,
-      mayBeOnDemand: this.#mayBeOnDemand
+      // Only the Commit shows whether this member joins a running job.
+      mayBeOnDemand: this.#mayBeOnDemand || info()?.addsWorkers === true
     })
     if (slot !== undefined) this.#guardMemory(slot.memoryMib, limits.memoryMib)
   }
@@ -104,9 +108,9 @@ export class LeaseRay {
     { role, ...callerOptions }: LeaseRayStart,
     startParallelSteps: () => Array<Promise<void>>
   ): Promise<void> {
-    const { ray, privileged, self, effect, network, name: jobName, info } = this.#options
+    const { ray, self, effect, network, info } = this.#options
     this.#token = callerOptions.token
-    await privileged.nameHosts(jobName, hostNames(network.members, effect))
+    await this.nameHosts()
     const { index = 0, name = self } = network.own ?? {}
     // A program can read the provider's name from the labels in `ray.nodes()`.
     const labels = { 'swarm/name': name }
@@ -126,10 +130,12 @@ export class LeaseRay {
       ridesOutOutages: info()?.ridesOutOutages,
       perNode: isPerNode,
       importsDataAhead,
+      autoscaler: this.#autoscaler(callerOptions.env),
+      joinsLater: info()?.addedIndex !== undefined,
       leadFiles: this.#leadFiles(callerOptions.env),
       timeoutMs
     }
-    const demand = { onDemand: this.isOnDemand, isAlone: network.members.length === 1 }
+    const demand = { onDemand: this.isOnDemand, isAlone: network.isAlone }
     const start = { headAddress: HEAD_ADDRESS, ...memberOptions, ...demand, ...callerOptions }
     const nodeIp = memberAddresses(effect.job, self, index).ipv4
     this.#starting = true
@@ -142,11 +148,23 @@ export class LeaseRay {
     await Promise.all([started, ...startParallelSteps()])
   }
 
+  /** Gives the sandbox the host names of the current members. */
+  async nameHosts(): Promise<void> {
+    const { privileged, name, network, effect } = this.#options
+    await privileged.nameHosts(name, hostNames(network.members, effect))
+  }
+
+  #autoscaler(env: StartOptions['env']): StartOptions['autoscaler'] {
+    const range = this.#options.info()?.range
+    const idleMs = 1000 * Number(env?.['SWARM_WORKER_IDLE_S'])
+    return range && { ...range, idleMs: Number.isFinite(idleMs) && idleMs > 0 ? idleMs : WORKER_IDLE_MS }
+  }
+
   #leadFiles(env: StartOptions['env']): StartOptions['leadFiles'] {
     const { self, network, info } = this.#options
     const { hasLeadFiles = false, isPerNode = false, driver } = info() ?? {}
     const lead = network.members.find(({ peer }) => peer === driver)
-    const isWanted = network.members.length > 1 && !isPerNode && env?.['SWARM_LEAD_FILES'] !== '0'
+    const isWanted = !network.isAlone && !isPerNode && env?.['SWARM_LEAD_FILES'] !== '0'
     if (!isWanted || !hasLeadFiles || lead === undefined) return undefined
     return { host: lead.address, port: RayPort.leadFiles, isLead: driver === self }
   }

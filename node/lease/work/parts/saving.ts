@@ -152,12 +152,12 @@ export class LeaseSaving {
   async #startSaver(): Promise<SandboxProcess> {
     const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver, sync, hasLeadFiles } = info() ?? {}
+    const { members = [], driver, sync, hasLeadFiles, addedIndex } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const settings = {
       attempt,
-      member: members.indexOf(self),
+      member: addedIndex ?? members.indexOf(self),
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,

@@ -53,6 +53,7 @@ export class LeaseStorage {
   #store: Promise<DiskStore> | undefined
   #replicas: Replicas | undefined
   readonly #lostPeers = new Set<PeerId>()
+  readonly #addedMembers = new Map<PeerId, ReplicaMember>()
   #routeForHead: ((head: PeerId, moved: AbortSignal) => JobApiRoute) | undefined
   #currentRoute: { head: PeerId; route: JobApiRoute; moved: AbortController } | undefined
   #changes = 0
@@ -106,9 +107,15 @@ export class LeaseStorage {
     current.route = this.#routeForHead(head, current.moved.signal)
   }
 
+  added(member: ReplicaMember): void {
+    this.#addedMembers.set(member.peer, member)
+    this.#replicas?.add(member)
+  }
+
   /** Stops waiting for a member that is lost. */
   lost(peer: PeerId): void {
     this.#lostPeers.add(peer)
+    this.#addedMembers.delete(peer)
     this.#replicas?.lost(peer)
   }
 
@@ -168,6 +175,7 @@ export class LeaseStorage {
       },
       silenceMs
     })
+    for (const member of this.#addedMembers.values()) this.#replicas.add(member)
     const restoreOptions: RestoreOptions = {
       job,
       attempt,

@@ -78,7 +78,7 @@ export class LeaseConda {
       env,
       rattler: RATTLER,
       hasRay: effect.withoutRay !== true,
-      members: network.members.length
+      members: info()?.range?.maxNodes ?? network.members.length
     }
     try {
       installerInput['solution'] = await this.#runAfterLead('solve', installerInput, channel)

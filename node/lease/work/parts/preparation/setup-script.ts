@@ -27,10 +27,10 @@ for path in ${root}${SCRATCH_DIR}/* ${root}${SCRATCH_DIR}/.[!.]*; do
   [ ! -e "$path" ] || [ -e "${root}/tmp/\${path##*/}" ] || ln -s "$path" ${root}/tmp/
 done`
 /**
- * The job API routes whose responses are covered by the cache key. If the script uses any other, its result is not
- * cached.
+ * The job API routes whose responses are covered by the cache key, and the autoscaler's. If the script uses any other,
+ * its result is not cached.
  */
-const COVERED_ROUTES = ['/pypi', '/data']
+const COVERED_ROUTES = ['/pypi', '/data', '/scaling']
 
 export type SetupFailure = Pick<DriverExit, 'code' | 'summary' | 'lastLines' | 'oomKilled'> & { reasonCode?: string }
 

@@ -114,6 +114,17 @@ export class LeaseSetup {
     return undefined
   }
 
+  /** Runs the script on a worker that joins a running job. Rejects if it fails. */
+  async runHere(): Promise<void> {
+    if (!this.isWanted) return
+    this.#begin()
+    await this.#running
+    if (this.#result === undefined) throw new Error('the setup script did not finish')
+    if (this.#result.failure === undefined) return
+    const { detail, lastLines, reasonCode } = outcomeOf(this.#result.failure, this.#options.self)
+    throw Object.assign(new Error([detail, ...lastLines].join('\n')), { reasonCode })
+  }
+
   /** Stops waiting for a lost member. An elastic job continues without it. */
   lost(peer: PeerId): void {
     this.#lostPeers.add(peer)
