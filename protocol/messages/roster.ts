@@ -9,8 +9,11 @@ export function survivesLosses({ sync, minNodes }: Pick<Requirements, 'sync' | '
 }
 
 /** Whether Ray workers may be added to the running job, to grow it or to replace lost ones (README, section 9.7). */
-export function addsWorkers(needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'ray'>): boolean {
-  return !needs.perNode && needs.ray !== 'none' && (needs.maxNodes ?? needs.nodes) > (needs.minNodes || needs.nodes)
+export function addsWorkers(
+  needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
+): boolean {
+  const hasFixedRanks = needs.perNode || needs.features?.includes('mpi') === true
+  return !hasFixedRanks && needs.ray !== 'none' && (needs.maxNodes ?? needs.nodes) > (needs.minNodes || needs.nodes)
 }
 
 /** Whether the member left because it was idle. The lead has its files. */

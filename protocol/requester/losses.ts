@@ -1,10 +1,11 @@
 /**
  * Tracks lost members and attempts, and which peers may hold the run's storage, where the program saves checkpoints.
  */
-import { type Loss, type Outcome, type PeerId, ReasonCode, type Reason } from '../messages/messages.ts'
-import { type Gang, type Job, memberOf, endKey, formerEndKey } from './job.ts'
+import { type Loss, type Outcome, type PeerId, ReasonCode, type Reason, type Output } from '../messages/messages.ts'
+import { type Gang, type Job, memberOf, endKey, formerEndKey, type GangMember } from './job.ts'
 import { reasonFrom } from '../messages/make.ts'
 import { reasonCodeOf } from '../older-texts.ts'
+import { isReturned } from '../messages/roster.ts'
 
 export const REPLACED: Reason = { detail: 'another provider is to take its place', reasonCode: ReasonCode.replaced }
 
@@ -84,6 +85,21 @@ export function withFormerStay(job: Job, attempt: number, peer: PeerId): Job {
     gangs: { ...job.gangs, [attempt]: { ...gang, lost, unitMs, leased, unitMsBeforeGrace, former } },
     ends: { ...ends, ...(ended && { [formerEndKey(attempt, member)]: ended }) }
   }
+}
+
+/** The name under which the files of a former stay arrive. */
+export function formerOutputName({ name, index }: Pick<GangMember, 'name' | 'index'>): string {
+  return `earlier-${index}-${name}`
+}
+
+/** What this member packed each time that it was lost, before it joined again. */
+export function formerOutputs(job: Job, { former = [], attempt }: Gang, peer: PeerId): Output[] {
+  return former.flatMap(({ member, loss }) => {
+    const blob = job.ends[formerEndKey(attempt, member)]?.end.output
+    return member.peer !== peer || blob === undefined || isReturned(loss)
+      ? []
+      : { peer, name: formerOutputName(member), blob }
+  })
 }
 
 /**

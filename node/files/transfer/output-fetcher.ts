@@ -63,7 +63,7 @@ export class OutputFetcher {
     const { job, attempt, holders, outputs } = effect
     const { peer, name, blob } = output
     const existingRow = record.unpacked.find(
-      (each) => each.peer === peer && each.sha256 === blob.sha256 && !each.missing
+      (each) => each.peer === peer && each.name === name && each.sha256 === blob.sha256 && !each.missing
     )
     if (existingRow !== undefined) return { row: existingRow, isRetryable: false }
     const baseRow = {
@@ -151,7 +151,10 @@ export class OutputFetcher {
   async #saveUnpacked(record: JobRecord, row: UnpackedOutput): Promise<void> {
     const { files } = this.#options
     const current = files.get(record.job) ?? record
-    await files.save({ ...current, unpacked: [...current.unpacked.filter(({ peer }) => peer !== row.peer), row] })
+    await files.save({
+      ...current,
+      unpacked: [...current.unpacked.filter(({ peer, name }) => peer !== row.peer || name !== row.name), row]
+    })
   }
 }
 

@@ -61,6 +61,7 @@ export function onLeaseEnd(transition: Transition, gang: Gang, { from, body }: M
       ...(output ? { output } : {})
     })
     if (!isLost(gang, from)) onMemberLost(transition, gang, from, cause, body, apart)
+    keepLostOutput(transition, lease, from)
   }
   if (transition.options.self === gang.requester) return
   transition.send(from, { type: 'leaseEndAck', job, attempt, epoch: body.epoch, signature: undefined, dispute: '' })
@@ -164,6 +165,16 @@ export function keepOutputs(transition: Transition, lease: string): void {
   const from = distinct(outputs.map(({ peer }) => peer))
   transition.effects.push({ type: 'keepOutputs', job, attempt, outputs, log, from, requester })
   transition.setTimer(timerKey('gang', lease), REFETCH_MS)
+}
+
+/** Downloads the output of a lost Ray worker at once. The job may outlast the minutes for which the worker keeps it. */
+function keepLostOutput(transition: Transition, lease: string, peer: PeerId): void {
+  const gang = transition.gang(lease)
+  if (gang?.phase !== GangPhase.running || gang.commit.maxNodes === undefined) return
+  const { job, attempt, requester } = gang
+  const outputs = outputsOf(gang).filter((output) => output.peer === peer)
+  if (outputs.length > 0)
+    transition.effects.push({ type: 'keepOutputs', job, attempt, outputs, log: undefined, from: [peer], requester })
 }
 
 function outputsOf(gang: Gang): Output[] {

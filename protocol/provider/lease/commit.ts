@@ -125,7 +125,11 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
   if (!peers.includes(driver)) return mismatch(RefusalCode.badRequest, 'driver', driver, 'a member')
   return (
     delegatesProblem(delegates, peers, driver) ??
-    termsProblem(row, terms) ??
+    // An added worker was asked only for the rest of the term.
+    termsProblem(
+      row,
+      isOriginal(selfMember) ? terms : { ...terms, termMs: Math.min(terms.termMs, row.needs.termMs) }
+    ) ??
     changedSinceAward(row, body, transition.options.self)
   )
 }

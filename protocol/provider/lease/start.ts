@@ -118,7 +118,7 @@ export function startRunningTimers(transition: Transition, row: LeaseRow): void 
   if (row.commit === undefined) return
   // The provider's `maxTermMs` caps jobs that declare no duration.
   const { maxTermMs = Infinity } = transition.state.live.settings ?? {}
-  transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, maxTermMs))
+  transition.setTimer(timerKey('phase', row.lease), Math.min(row.commit.terms.termMs, row.needs.termMs, maxTermMs))
   startRenewalTimers(transition, row)
 }
 

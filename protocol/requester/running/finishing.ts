@@ -33,6 +33,7 @@ import { isReturned } from '../../messages/roster.ts'
 import { hasNewLead } from './amendment.ts'
 import { awaitsDownload, poolOfSilentLead } from './unreachable.ts'
 import { takeScalarSummary } from './scalars.ts'
+import { formerOutputs } from '../losses.ts'
 
 /** States in which an attempt may end without ending its job. */
 const FORMING_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.withdrawing]
@@ -302,12 +303,15 @@ function takeResult(transition: Transition, job: Job, result: Result, judged: Ju
   fetchResult(transition, transition.job(job.job))
 }
 
-/** Keeps one output per member, and only members as holders, so that a Result cannot cause any other download. */
+/** Keeps one output per lease, and only members as holders, so that a Result cannot cause any other download. */
 function restrictToMembers(job: Job, { outputs, holders }: Result): Pick<Result, 'outputs' | 'holders'> {
   const gang = gangOf(job)
   const members = gang?.members.filter((member) => isFullMember(gang, member)).map(({ peer }) => peer) ?? []
   return {
-    outputs: members.flatMap((peer) => outputs.find((output) => output.peer === peer) ?? []),
+    outputs: members.flatMap((peer) => {
+      const output = outputs.find((each) => each.peer === peer)
+      return output === undefined || gang === undefined ? [] : [output, ...formerOutputs(job, gang, peer)]
+    }),
     holders: [...new Set(holders)].filter((peer) => members.includes(peer))
   }
 }

@@ -25,8 +25,9 @@ import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
 import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
 import { remainingCostMicro } from '../payment/max-cost.ts'
-import type { Reason } from '../../messages/messages.ts'
+import { type Reason, ReasonCode } from '../../messages/messages.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
+import { isOriginal } from '../../messages/roster.ts'
 
 /** Books a renewal, and returns its payment fields. Returns undefined if it must not be signed. */
 export function payRenewal(
@@ -63,7 +64,7 @@ export function onPolicy(transition: Transition, report: PolicyReport): void {
     signPending(transition, lease.job, lease.gang.attempt)
     const reason =
       isActive(lease) && isReadyToPay(transition, lease.member) ? limitReached(transition, lease, 0) : undefined
-    if (reason !== undefined) stopJob(transition, lease.job.job, reason)
+    if (reason !== undefined) stopUnpaid(transition, lease, reason)
   }
   if (report.type !== 'wallet') return
   // A restart may have lost the report of a deposit, or of a completed withdrawal.
@@ -94,9 +95,16 @@ export function onChannel(transition: Transition, report: ChannelReport): void {
  */
 function ensureFunds(transition: Transition, lease: PaidLease, addedMicro: number): boolean {
   const reason = limitReached(transition, lease, addedMicro) ?? depositUsedUp(transition, lease, addedMicro)
-  if (reason !== undefined) stopJob(transition, lease.job.job, reason)
+  if (reason !== undefined) stopUnpaid(transition, lease, reason)
   const account = accountOf(transition.state, lease.member.channel)
   return reason === undefined && (account === undefined || channelAvailableMicro(transition, account) >= addedMicro)
+}
+
+/** Stops the job, unless it can do without this added worker and still pay the others. That lease then runs out. */
+function stopUnpaid(transition: Transition, { job, gang, member }: PaidLease, reason: Reason): void {
+  const isDispensable = gang.commit?.maxNodes !== undefined && job.spec.needs.minNodes > 0 && !isOriginal(member)
+  const concernsAll = reason.reasonCode === ReasonCode.maxCost || reason.reasonCode === ReasonCode.monthlyLimit
+  if (concernsAll || !isDispensable) stopJob(transition, job.job, reason)
 }
 
 function limitReached(

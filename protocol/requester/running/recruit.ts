@@ -1,7 +1,7 @@
 /** Leases more members for a running attempt: replacements of ranks (README, section 9.6), or Ray workers (9.7). */
 import { haveCommonTransport } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
-import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS } from '../../limits.ts'
+import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS, DEFAULT_TERM_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
@@ -19,7 +19,7 @@ import { unprovenLast } from '../../payment/trust.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
-import { missingWorkers, mayRejoin } from './workers.ts'
+import { missingWorkers, mayRejoin, canKeep, remainingTermMs } from './workers.ts'
 import { Feature, needsOtherRay } from '../../fit/features.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { poolProvidersOf } from '../state.ts'
@@ -46,6 +46,7 @@ export function recruit(transition: Transition, job: Job): void {
   if (monoMs - askedMonoMs >= (hasPools ? DEMAND_EVERY_MS : BID_VALID_MS)) return search(transition, job, gang)
   requestBenchmarks(transition, job, bids)
   const usable = bids
+    .filter((bid) => canKeep(transition, job, gang, bid))
     .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
     .filter((bid) => mayJoin(transition, job, gang, bid.peer) && vacancy(transition, job, gang, bid) !== undefined)
   const ranked = unprovenLast(
@@ -117,12 +118,15 @@ function vacancy(
 }
 
 /** The job as a newcomer must run it: with the Python for which the packages were locked, and with the cluster's Ray. */
-function forNewcomer(job: Job, { commit }: Amendable): Job {
+function forNewcomer(job: Job, gang: Amendable): Job {
+  const { commit } = gang
   const { python = '', ray = '' } = commit.members[0]?.grant.body.versions ?? {}
   const needs = { ...job.spec.needs, python: minorVersion(python) }
   if (commit.maxNodes !== undefined) {
     needs.features = [...new Set([...(needs.features ?? []), Feature.elasticRay])]
     if (!needsOtherRay(needs)) needs.ray ||= ray
+    // Providers accept the default term even if they leave soon, which would end a job that cannot lose them.
+    if (needs.minNodes === 0 || needs.termMs !== DEFAULT_TERM_MS) needs.termMs = remainingTermMs(gang)
   }
   return { ...job, spec: { ...job.spec, needs } }
 }

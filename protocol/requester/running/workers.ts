@@ -1,9 +1,11 @@
 /** Decides whether a running Ray job needs another worker, and who may be it (README, section 9.7). */
 import type { PeerId, Heartbeat, Signed } from '../../messages/messages.ts'
 import { endKey, type Gang, hasJoined, type Job, memberOf } from '../job.ts'
-import { isPaid } from '../payment/accounts.ts'
+import { isPaid, costOfMs } from '../payment/accounts.ts'
 import type { Transition } from '../transition.ts'
 import { type Amendable, presentMembers } from './amendment.ts'
+import { remainingTrustMicro } from '../payment/allowance.ts'
+import type { ReceivedBid } from '../../market/bid.ts'
 
 /** A provider that has failed to join this often in a row is not asked again. */
 const MAX_FAILED_JOINS = 3
@@ -28,4 +30,15 @@ export function mayRejoin(job: Job, gang: Gang, peer: PeerId): boolean {
   const isSettled = !isPaid(member) || job.ends[endKey(gang.attempt, peer)]?.pending === false
   const stays = [...(gang.former ?? []).map((stay) => stay.member).filter((each) => each.peer === peer), member]
   return isSettled && (stays.length < MAX_FAILED_JOINS || stays.slice(-MAX_FAILED_JOINS).some(hasJoined))
+}
+
+/** The rest of the job's term. */
+export function remainingTermMs({ terms, elapsedMs }: Gang): number {
+  return Math.max(1, terms.termMs - Math.max(1, elapsedMs))
+}
+
+/** Whether this node may pay the bidder to the end, if the job could not continue without it. */
+export function canKeep(transition: Transition, job: Job, gang: Gang, { peer, bid }: ReceivedBid): boolean {
+  if (job.spec.needs.minNodes > 0 || !isPaid(bid)) return true
+  return costOfMs([bid], remainingTermMs(gang)) <= remainingTrustMicro(transition, peer, bid.payment)
 }

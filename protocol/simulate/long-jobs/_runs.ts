@@ -8,6 +8,7 @@ import { Revision } from '../../revision.ts'
 import { hash } from '../_seeds.ts'
 import { simulate } from '../run.ts'
 import { type FaultPlan, gangSpec, type JobPlan, type NodePlan, providerSettings } from '../scenario.ts'
+import type { ProviderSettings } from '../../provider-settings.ts'
 
 export const FEATURES = [Feature.outages, Feature.elasticRay]
 
@@ -35,12 +36,18 @@ export interface LongJob {
   faults?: FaultPlan[]
   /** Providers without the features. */
   older?: string[]
+  settings?: Partial<ProviderSettings>
 }
 
 /** Runs a job of 400 s, by default on two of four providers. Times are in seconds. */
-export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = [], older = [] }: LongJob) {
+export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = [], older = [], settings }: LongJob) {
   const plain = gangSpec(2, ['400000', '0', '0'])
-  const nodes = PEERS.map((self) => ({ self, settings: providerSettings(self, self !== 'r'), skewMs: 0, driftPpm: 0 }))
+  const nodes = PEERS.map((self) => ({
+    self,
+    settings: { ...providerSettings(self, self !== 'r'), ...settings },
+    skewMs: 0,
+    driftPpm: 0
+  }))
   const job = {
     ...{ atMs: 100, requester: 'r', job: jobIdOf(hash, 'r', 't'), trace: 't', stopAtMs: undefined, mayEndEarly: true },
     spec: { ...plain, outlastsSilence: true, ...spec, needs: { ...plain.needs, termMs: 1_200_000, ...needs } },

@@ -6,8 +6,10 @@ import { hash, ONE_SEED, SEEDS, Totals } from '../_seeds.ts'
 import { simulatePaid } from '../payment/run.ts'
 import { drawPaidScenario } from '../payment/scenario.ts'
 import { simulate } from '../run.ts'
-import { drawScenario, type JobPlan, pick, type Scenario } from '../scenario.ts'
+import { drawScenario, type JobPlan, pick, type Scenario, type NodePlan, providerSettings } from '../scenario.ts'
 import { poolNode, scenarioWith } from '../pool-scenario.ts'
+import { DEFAULT_TERM_MS } from '../../limits.ts'
+import { jobOf, runPaid } from '../payment/_runs.ts'
 
 const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
 const CONTINUED = { cause: 'succeeded', starts: 1 }
@@ -25,12 +27,12 @@ test('a lost worker is replaced without a restart, and the newcomer returns its 
   for (const older of [[lead], others]) t.like(runLongJob(t, { needs, faults, older }), { ...CONTINUED, outputs: 1 })
 })
 
-test('a lost worker joins again once its link is back', (t) => {
+test('a lost worker joins again once its link is back, and the files of each stay arrive', (t) => {
   const needs = { nodes: 4, minNodes: 1 }
   const { worker } = runLongJob(t, { needs })
   const faults = [20_000, 200_000].flatMap((atMs) => outage(worker, PEERS, atMs, 30_000))
   const run = runLongJob(t, { needs, faults })
-  t.like(run, { ...CONTINUED, outputs: 4 })
+  t.like(run, { ...CONTINUED, outputs: 6 })
   t.deepEqual(run.peersOf('job:member-joined'), [worker, worker])
 })
 
@@ -49,6 +51,13 @@ test('a range returns idle workers, and gets the same providers back', (t) => {
   t.is(run.peersOf('job:member-joined').length, 6)
   t.is(run.peersOf('job:member-returned').length, 5)
   t.deepEqual(run.peersOf('job:member-lost'), [])
+})
+
+test('a range adds a provider that leaves before its term only if it can lose one', (t) => {
+  const job = { demand: demandOf(2), settings: { maxTermMs: 7_200_000 } }
+  const needs = { ...RANGE, termMs: DEFAULT_TERM_MS }
+  t.is(runLongJob(t, { ...job, needs }).outputs, 1)
+  t.is(runLongJob(t, { ...job, needs: { ...needs, minNodes: 1 } }).outputs, 2)
 })
 
 test('a range grows only within its audience', (t) => {
@@ -76,6 +85,20 @@ test('a range grows on a pool, also if its audience names only the pool', (t) =>
   scenario.jobs[0]!.demand = demandOf(9)
   const { problems, outputs, clusters } = simulate(1, { hash, faulty: false, scenario })
   t.deepEqual([problems, Object.values(outputs), clusters['pool']?.starts], [[], [3], 3])
+})
+
+test('the allowance of an added worker does not end the job', (t) => {
+  // The lead is free, and the other provider is trusted for 200 s.
+  const adapt = (node: NodePlan) =>
+    upgraded(
+      node.self === 'p0' ? { ...node, settings: { ...providerSettings('p0', true), priceMicroPerGpuHour: 0 } } : node
+    )
+  for (const minNodes of [0, 1]) {
+    const job = { ...jobOf(100, 280_000, { ...RANGE, minNodes }), demand: demandOf(2) }
+    const faults = outage('p1', PEERS, 0, 10_000)
+    const { causes, receipts } = runPaid(t, [job], { providers: 2, adapt, faults, payer: { ceilingMicro: 20_000 } })
+    t.deepEqual([causes, receipts.map(({ cause }) => cause)], [['succeeded'], minNodes === 0 ? [] : ['unpaid']])
+  }
 })
 
 /** Makes a random scenario's first job a long one with changing demand, and adds outages. */

@@ -26,6 +26,7 @@ export type Setup = Partial<PaidScenario> & {
   saveMs?: number
   /** Providers of release 0.5. */
   old?: string[]
+  adapt?: (node: NodePlan) => NodePlan
   /** Problems that follow from the scenario itself. */
   excused?: RegExp
 }
@@ -34,7 +35,7 @@ export type Setup = Partial<PaidScenario> & {
 export function runPaid(
   t: ExecutionContext,
   jobs: JobPlan[],
-  { providers = 1, payer, skewMs = 0, saveMs, old = [], excused, ...more }: Setup = {}
+  { providers = 1, payer, skewMs = 0, saveMs, old = [], adapt = (node) => node, excused, ...more }: Setup = {}
 ) {
   const peers = ['r', ...Array.from({ length: providers }, (_, at) => `p${at}`)]
   const price = { currency: CURRENCY, priceMicroPerGpuHour: 360_000 }
@@ -51,7 +52,8 @@ export function runPaid(
           usesSnapshots: true
         })
       )
-      .map((node) => (old.includes(node.self) ? node : withPaidGrace(node))),
+      .map((node) => (old.includes(node.self) ? node : withPaidGrace(node)))
+      .map(adapt),
     wallets: { ...Object.fromEntries(peers.map((peer) => [peer, WALLET])), r: { ...WALLET, ...payer } },
     jobs,
     network: NO_FAULTS,

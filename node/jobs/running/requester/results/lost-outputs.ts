@@ -2,6 +2,7 @@
 import { EndCause, type Outcome } from '../../../../../protocol/messages/messages.ts'
 import { isOriginal, isReturned } from '../../../../../protocol/messages/roster.ts'
 import type { JobMember, JobResult, JobView } from '../../../job.ts'
+import { formerOutputName } from '../../../../../protocol/requester/losses.ts'
 
 type ProviderOutput = JobResult['providers'][number]
 
@@ -39,7 +40,12 @@ export function droppedOutputs(
   receivedOutputs: readonly ProviderOutput[]
 ): ProviderOutput[] {
   const earlierStays = view.members
-    .filter(({ formerStays = [] }) => formerStays.some(({ lost }) => !isReturned(lost)))
+    .filter((member) =>
+      member.formerStays?.some(
+        ({ lost, index }) =>
+          !isReturned(lost) && !receivedOutputs.some(({ name }) => name === formerOutputName({ ...member, index }))
+      )
+    )
     .map((member) =>
       missingRow(member, 'it was lost and added again; any files that tasks wrote there before are lost')
     )
