@@ -6,6 +6,8 @@ import type { Transition } from '../transition.ts'
 import { type Amendable, presentMembers } from './amendment.ts'
 import { remainingTrustMicro } from '../payment/allowance.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
+import { MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { billedGraceMs } from '../../fit/paid-grace.ts'
 
 /** A provider that has failed to join this often in a row is not asked again. */
 const MAX_FAILED_JOINS = 3
@@ -40,5 +42,6 @@ export function remainingTermMs({ terms, elapsedMs }: Gang): number {
 /** Whether this node may pay the bidder to the end, if the job could not continue without it. */
 export function canKeep(transition: Transition, job: Job, gang: Gang, { peer, bid }: ReceivedBid): boolean {
   if (job.spec.needs.minNodes > 0 || !isPaid(bid)) return true
-  return costOfMs([bid], remainingTermMs(gang)) <= remainingTrustMicro(transition, peer, bid.payment)
+  const reservedMs = MAX_UNPAID_MS + billedGraceMs(gang.terms.graceMs)
+  return costOfMs([bid], remainingTermMs(gang) + reservedMs) <= remainingTrustMicro(transition, peer, bid.payment)
 }

@@ -88,7 +88,7 @@ test('a range grows on a pool, also if its audience names only the pool', (t) =>
 })
 
 test('the allowance of an added worker does not end the job', (t) => {
-  // The lead is free, and the other provider is trusted for 200 s.
+  // The lead is free, and the other provider is trusted for 200 s. Without minNodes it joins only near the end.
   const adapt = (node: NodePlan) =>
     upgraded(
       node.self === 'p0' ? { ...node, settings: { ...providerSettings('p0', true), priceMicroPerGpuHour: 0 } } : node
@@ -97,7 +97,10 @@ test('the allowance of an added worker does not end the job', (t) => {
     const job = { ...jobOf(100, 280_000, { ...RANGE, minNodes }), demand: demandOf(2) }
     const faults = outage('p1', PEERS, 0, 10_000)
     const { causes, receipts } = runPaid(t, [job], { providers: 2, adapt, faults, payer: { ceilingMicro: 20_000 } })
-    t.deepEqual([causes, receipts.map(({ cause }) => cause)], [['succeeded'], minNodes === 0 ? [] : ['unpaid']])
+    t.deepEqual(
+      [causes, receipts.map(({ cause }) => cause)],
+      [['succeeded'], [minNodes === 0 ? 'succeeded' : 'unpaid']]
+    )
   }
 })
 
