@@ -10,7 +10,7 @@ import { Network, type Placement, providersOf } from './_network.ts'
 
 const MIB = 2 ** 20
 const TIMEOUT_MS = 600_000
-const FLOOD = 'echo first; yes $(printf %01023d 0) | head -c 300M; echo latest'
+const FLOOD = 'echo first; (yes $(printf %01023d 0) || true) | head -c 300M; echo latest'
 const GAP = /\[swarm: \d+ bytes of this log are missing after byte \d+\]\n/
 
 interface Row extends Placement {
