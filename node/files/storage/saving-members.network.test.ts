@@ -139,3 +139,32 @@ for seconds in 10, 60:
 `
   t.deepEqual(await run(t, member!, program), ['False 5', 'True 0'])
 })
+
+test("a worker that joins a later attempt gets the restored files, and completes checkpoints in a lost one's place", async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const lines = await run(
+    t,
+    member!,
+    `
+def save(step, *members):
+    for rank, each in enumerate(members):
+        each.write(f"checkpoint-{step}/{rank}.pt", mtime=step)
+        each.rest()
+save(1, Member("first"))
+lead, lost = (Member(f"m{at}", attempt=2, member=at, members=2) for at in (0, 1))
+for each in (lost, lead):
+    each.restore()
+    each.rest()
+save(2, lead, lost)
+added = Member("added", attempt=2, member=100_003, members=3)
+added.restore()
+print(added.names())
+save(3, lead, added)
+save(4, lead)
+again = Member("again", attempt=3)
+again.restore()
+print(again.names()[-2:])
+`
+  )
+  t.deepEqual(lines, ["['work/checkpoint-1/0.pt']", "['work/checkpoint-3/0.pt', 'work/checkpoint-3/1.pt']"])
+})

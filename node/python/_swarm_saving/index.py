@@ -13,6 +13,8 @@ from swarm import storage
 
 # A requester that is there asks every few seconds.
 _AWAY_MS = 30_000
+# Workers that joined a running attempt have numbers from here on, see `node/lease/work/parts/saving.ts`.
+_FIRST_ADDED = 100_000
 
 
 def write_index(attempt, member, is_lead, files):
@@ -67,6 +69,12 @@ def merge(attempt, indexes):
     return _without_begun(files, written)
 
 
+def inherited(attempt: int) -> dict:
+    """The files of earlier attempts that the lead still lists. It deletes their own lists before a later worker joins."""
+    lists = [each["files"] for each in read_indexes(attempt, attempt)[1].values() if each["lead"]]
+    return {path: entry for files in lists for path, entry in files.items() if entry["by"][0] < attempt}
+
+
 def experiments_of(indexes: dict) -> dict:
     """The lead's `~/ray_results`. The other members list that of the attempt before."""
     return max(indexes.values(), key=lambda index: index["lead"], default={}).get("experiments", {})
@@ -90,9 +98,17 @@ def unfinished(indexes, attempt, member, savers_at_least):
         mine = savers.get(member, {})
         if max(len(savers), savers_at_least) > 1:
             are_all = len(savers) >= savers_at_least
-            whole = [mine[group] for group in mine if are_all and all(group in times for times in savers.values())]
+            writers = {group: {at for at in savers if group in savers[at]} for group in set().union(*savers.values())}
+            expected = _writers_of_whole(list(writers.values()))
+            whole = [mine[group] for group in mine if are_all and len(writers[group]) == expected]
             needed |= {group for group, time in mine.items() if time >= max(whole, default=0)}
     return needed
+
+
+def _writers_of_whole(writers: "list[set[int]]") -> int:
+    """How many members write a whole checkpoint, given the writers of each. An added worker may stand for a lost one."""
+    originals = {member for each in writers for member in each if member < _FIRST_ADDED}
+    return max(map(len, [originals, *writers]))
 
 
 def _without_begun(files, written):
@@ -105,9 +121,9 @@ def _without_begun(files, written):
             writers.setdefault(group, set()).update(member for member, _ in written.get(path, []))
     begun = set()
     for groups in families.values():
-        expected = set().union(*(writers[group] for group in groups))
+        expected = _writers_of_whole([writers[group] for group in groups])
         # What nobody wrote in this attempt was whole in the one before.
-        whole = {group for group in groups if writers[group] in (expected, set())}
+        whole = {group for group in groups if len(writers[group]) in (expected, 0)}
         if whole:
             begun |= groups - whole
     return {path: entry for path, entry in files.items() if group_of(path) not in begun}

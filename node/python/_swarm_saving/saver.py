@@ -80,7 +80,7 @@ class Saver:
         Returns a text that says what that is, '' if there was nothing, and None if nothing of it could be fetched.
         """
         attempt, indexes = index.read_indexes(1, self.attempt - 1)
-        self.saved = index.merge(attempt, indexes)
+        self.saved = index.merge(attempt, indexes) if indexes else index.inherited(self.attempt)
         self.marks, problems = restore(self.watch.without_mounted(self.saved), self.watch.place_of)
         self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
         here = {path: self.saved[path] for path in self.marks}

@@ -51,11 +51,13 @@ class Group:
 
 
 def new_node(nodes: Sequence[Any]) -> Node:
-    """What a new worker is expected to have: as much as the largest of these `NodeState` messages."""
+    """What a new worker is expected to have: what all of these `NodeState` messages have, as much as the largest."""
     like = max(nodes, key=lambda node: [node.total_resources.get(name, 0) for name in ("GPU", "CPU", "memory")])
     # Placement groups appear as resources too.
-    resources = {key: value for key, value in like.total_resources.items() if not key.startswith(_UNIQUE) and "_group_" not in key}
-    return Node({**resources, **_WORKER}, {key: value for key, value in like.labels.items() if not key.startswith(_UNIQUE)})
+    names = [name for name in like.total_resources if not name.startswith(_UNIQUE) and "_group_" not in name]
+    resources = {name: like.total_resources[name] for name in names if all(name in node.total_resources for node in nodes)}
+    labels = set.intersection(*(set(node.labels.items()) for node in nodes))
+    return Node({**resources, **_WORKER}, {key: value for key, value in labels if not key.startswith(_UNIQUE)})
 
 
 def missing_nodes(state: Any, requested: list[dict[str, float]], nodes: Sequence[Any], new: Node, max_nodes: int) -> int:

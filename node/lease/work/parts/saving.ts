@@ -21,6 +21,9 @@ const FLUSH_TIMEOUT_MS = 6_000
 /** The maximum number of problems that are written to the program's log. */
 const MAX_PROBLEMS = 20
 
+/** The saver recognizes workers that joined a running attempt by their numbers, which start here. */
+const FIRST_ADDED = 100_000
+
 export interface LeaseSavingOptions
   extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'ended' | 'emit' | 'onPreparing'> {
   ray: Pick<RayNode, 'startSaver'>
@@ -157,7 +160,7 @@ export class LeaseSaving {
     saver.stdin.on('error', () => {})
     const settings = {
       attempt,
-      member: addedIndex ?? members.indexOf(self),
+      member: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,
