@@ -67,6 +67,6 @@ test(`${NEEDS} a Ray job grows, returns a worker with its files, takes it again,
     await testnet.start(worker)
   }
   t.like(await stage.waitForEnd(requester, job), { outcome: { cause: 'succeeded' } })
-  t.deepEqual((await log.ended).stdout.match(/^(began|replaced)$/gm), ['began', 'replaced'])
+  t.deepEqual((await log.ended).stdout.match(/(began|replaced)$/gm), ['began', 'replaced'])
   await stage.checkHistory(t)
 })
