@@ -114,19 +114,25 @@ export class RankLogs {
     const stdout = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines, false))
     const stderr = new LineSplitter((lines) => this.#onLines(member.peer, prefix, lines, true))
     const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
+    let isCutShort = false
     try {
-      if (member.peer !== this.#options.self) return await this.#followOther(member.peer, splitter)
       let offset = 0
-      for await (const chunk of this.#options.own.read(0, this.#stop.signal))
-        offset += await this.#merge(chunk, offset, splitter)
+      if (member.peer !== this.#options.self) isCutShort = await this.#followOther(member.peer, splitter)
+      else
+        for await (const chunk of this.#options.own.read(0, this.#stop.signal))
+          offset += await this.#merge(chunk, offset, splitter)
     } finally {
       for (const each of [splitter, stdout, stderr]) each.end()
-      if (this.#stop.signal.reason === MISSING_END_LINE) stdout.write(Buffer.from(`${MISSING_END_LINE}\n`))
+      if (isCutShort || this.#stop.signal.reason === MISSING_END_LINE)
+        stdout.write(Buffer.from(`${MISSING_END_LINE}\n`))
     }
   }
 
-  /** Streams another member's log. Retries until the log exists, and resumes at the same offset after a disconnect. */
-  async #followOther(peer: PeerId, splitter: StreamSplitter): Promise<void> {
+  /**
+   * Streams another member's log. Retries until the log exists, and resumes at the same offset after a disconnect.
+   * Returns whether a log broke off although its member is not lost.
+   */
+  async #followOther(peer: PeerId, splitter: StreamSplitter): Promise<boolean> {
     const { client, job, attempt } = this.#options
     const { signal } = this.#stop
     let offset = 0
@@ -138,12 +144,13 @@ export class RankLogs {
           offset += await this.#merge(chunk, offset, splitter)
           tries = 0
         }
-        return
+        return false
       } catch {
-        if (isLastTry && offset === startOffset) return
+        if (isLastTry && offset === startOffset) break
         await this.#pause(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 6)))
       }
     }
+    return offset > 0 && this.#options.lost?.has(peer) !== true
   }
 
   /** Returns by how much the chunk advances its log. Waits for the disk, so that a flood does not pile up in memory. */

@@ -44,6 +44,8 @@ export class LeaseScaling {
   readonly #collecting = new Queue()
   /** The members that have no raylet any more. Each controller is aborted when its member has left. */
   readonly #drained = new Map<PeerId, AbortController>()
+  /** The addresses of the members that have left. */
+  readonly #left = new Set<string>()
   #draining: readonly string[] = []
   #wanted = 0
 
@@ -72,7 +74,11 @@ export class LeaseScaling {
         this.#draining = data.draining
         const wanted = data.nodes && Math.min(data.nodes + this.#drained.size, range.maxNodes)
         if (wanted !== this.#wanted) this.#options.onWanted((this.#wanted = wanted))
-        reply(response, 204)
+        // One at a time, so that a lead without room for their files does not lose all of its workers.
+        const isBusy = network.members.some(
+          ({ address }) => data.draining.includes(address) && !this.#left.has(address)
+        )
+        reply(response, 200, { mayDrain: !isBusy })
       }
     })
     jobApi.mesh.add({
@@ -100,6 +106,7 @@ export class LeaseScaling {
   }
 
   lost(peer: PeerId): void {
+    for (const member of this.#options.network.members) if (member.peer === peer) this.#left.add(member.address)
     this.#drained.get(peer)?.abort()
     this.#drained.delete(peer)
   }

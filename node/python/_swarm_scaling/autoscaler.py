@@ -61,13 +61,13 @@ class Autoscaler:
         requested = [each.get("resources", each) for each in requested]
         missing = missing_nodes(state, requested, nodes, new, self._max_nodes)
         self._wanted.append(len(nodes) + missing if missing else 0)
-        self._report()
+        may_drain = self._report()
         self._announce(new)
         for node in alive:
             others = [each for each in nodes if each is not node]
             # Its answer was lost.
             is_unsure = node.node_ip_address in self._draining
-            is_spare = self._is_idle(node) and len(others) >= self._min_nodes
+            is_spare = may_drain and self._is_idle(node) and len(others) >= self._min_nodes
             if is_unsure or (is_spare and not missing_nodes(state, requested, others, new, self._max_nodes)):
                 return self._drain(node)
 
@@ -106,8 +106,11 @@ class Autoscaler:
         workers = node_stats(node.node_ip_address, port, include_memory_info=False).core_workers_stats
         return any(worker.num_owned_objects or worker.num_owned_actors for worker in workers)
 
-    def _report(self) -> None:
+    def _report(self) -> bool:
+        """Returns whether another worker may be drained."""
         with closing(HTTPConnection(JOB_API, timeout=_TIMEOUT_S)) as connection:
             connection.request("POST", "/scaling", json.dumps({"nodes": min(self._wanted), "draining": list(self._draining)}))
-            if (status := connection.getresponse().status) != HTTPStatus.NO_CONTENT:
-                raise ConnectionError(f"the job API answered with status {status}")
+            response = connection.getresponse()
+            if response.status != HTTPStatus.OK:
+                raise ConnectionError(f"the job API answered with status {response.status}")
+            return bool(json.load(response)["mayDrain"])

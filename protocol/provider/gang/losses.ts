@@ -45,7 +45,7 @@ export function lossOf(gang: Gang, peer: PeerId): Loss | undefined {
   return lossesOf(gang).find((loss) => loss.peer === peer && isLossOf(loss, epochOf(gang.commit, peer)))
 }
 
-/** Whether this is an added Ray worker on which no task can have run yet. */
+/** Whether this is an added Ray worker that has not reported its raylet yet. */
 export function isJoining(transition: Transition, { lease, commit }: Gang, peer: PeerId): boolean {
   return commit.maxNodes !== undefined && isReplacement(commit, peer) && !syncOf(transition, lease, peer).started
 }

@@ -27,7 +27,9 @@ export function outageLimitMs(transition: Transition, gang: Gang, peer: PeerId):
   const { terms, members } = gang.commit
   if (terms.outageMs === undefined || gang.started === undefined || firstFailure(gang) !== undefined) return 0
   const member = members.find((each) => each.peer === peer)
-  if (member === undefined || isGone(transition, gang.lease, peer) || isJoining(transition, gang, peer)) return 0
+  // Once a new worker has confirmed its start, its raylet may get tasks before the lead hears of it.
+  const isUnused = isJoining(transition, gang, peer) && !transition.member(gang.lease).confirmed.includes(peer)
+  if (member === undefined || isUnused || isGone(transition, gang.lease, peer)) return 0
   const hasAdvance = terms.advanceMs !== undefined && isOriginal(member)
   return toleratedOutageMs(terms, member.grant.body.payment !== undefined && !hasAdvance)
 }
