@@ -150,7 +150,7 @@ test('a job stops waiting for a provider that has vanished, also if its pool or 
     const faults = down.map((peer): FaultPlan => ({ type: 'crash', peer, atMs: 39_000, downMs: 20_000 }))
     const { detail, times } = run(t, [pool({ vanishesAtMs: 40_000 })], [{ ...JOB, spec }], faults)
     t.regex(detail, /no longer exists/)
-    t.true(times('job:ended')[0]! < 120_000, `${times('job:ended')}`)
+    t.true(times('job:ended')[0]! < 120_000, times('job:ended').join())
   }
 })
 

@@ -177,6 +177,7 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
             })
           case 'joinMesh':
           case 'changeMembers':
+          case 'joinCluster':
           case 'closeTunnel':
             return undefined
         }

@@ -151,7 +151,9 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       }),
       pubsub: gossipService(profile, bans, await gossipMetricsOf(options.registry)),
       upgrader: ({ upgrader }) => upgrader,
-      transports: ({ transportManager }) => ({ dial: (address, signal) => transportManager.dial(address, { signal }) }),
+      transports: ({ transportManager }) => ({
+        dial: (address: Multiaddr, signal: AbortSignal) => transportManager.dial(address, { signal })
+      }),
       storeErrors: () =>
         createStoreErrors((reason) => {
           // The store may be closed under calls that are still pending.

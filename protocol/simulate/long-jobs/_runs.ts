@@ -49,7 +49,12 @@ export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = 
     driftPpm: 0
   }))
   const job = {
-    ...{ atMs: 100, requester: 'r', job: jobIdOf(hash, 'r', 't'), trace: 't', stopAtMs: undefined, mayEndEarly: true },
+    atMs: 100,
+    requester: 'r',
+    job: jobIdOf(hash, 'r', 't'),
+    trace: 't',
+    stopAtMs: undefined,
+    mayEndEarly: true,
     spec: { ...plain, outlastsSilence: true, ...spec, needs: { ...plain.needs, termMs: 1_200_000, ...needs } },
     demand
   }

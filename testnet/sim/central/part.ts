@@ -209,7 +209,14 @@ export class CentralPart implements Part {
   #programNode(index: number): ProgramNode {
     const { identity, online } = this.#world
     const self = peerName(index, identity[index] as number)
-    return { index, self, isUp: online[index] === 1, sandbox: { sharing: () => 1 }, reportStep: () => {} }
+    return {
+      index,
+      self,
+      isUp: online[index] === 1,
+      sandbox: { sharing: () => 1 },
+      hasLost: () => false,
+      reportStep: () => {}
+    }
   }
 
   #later(afterMs: number, callback: () => void): void {

@@ -70,7 +70,10 @@ export function watchDepartures(node: SwarmLibp2p, { mayDial, onGone }: Departur
     isRelayed(remoteAddr) &&
     !node
       .getConnections()
-      .some(({ remotePeer, status }) => status === 'open' && `${remoteAddr}`.includes(`${remotePeer}/p2p-circuit`))
+      .some(
+        ({ remotePeer, status }) =>
+          status === 'open' && remoteAddr.toString().includes(`${remotePeer.toString()}/p2p-circuit`)
+      )
 
   node.addEventListener('connection:open', ({ detail: connection }) => {
     const peer = connection.remotePeer.toString()
