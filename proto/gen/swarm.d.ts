@@ -4818,6 +4818,9 @@ export namespace swarm {
         /** Heartbeat nodesWanted. */
         nodesWanted?: (number|null);
 
+        /** Heartbeat endsInMs. */
+        endsInMs?: (number|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -4894,6 +4897,9 @@ export namespace swarm {
 
             /** Heartbeat nodesWanted */
             nodesWanted?: (number|null);
+
+            /** Heartbeat endsInMs */
+            endsInMs?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -9531,6 +9531,7 @@ Heartbeat.prototype.stopping = null;
 Heartbeat.prototype.checkpointAttempt = null;
 Heartbeat.prototype.givesUp = null;
 Heartbeat.prototype.nodesWanted = null;
+Heartbeat.prototype.endsInMs = null;
 
 let $oneOfFields;
 
@@ -9576,6 +9577,12 @@ get: $util.oneOfGetter($oneOfFields = ["nodesWanted"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_endsInMs", {
+get: $util.oneOfGetter($oneOfFields = ["endsInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Heartbeat.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -9607,6 +9614,8 @@ if (message.givesUp != null && $Object.hasOwnProperty.call(message, "givesUp"))
 writer.uint32(160).bool(message.givesUp);
 if (message.nodesWanted != null && $Object.hasOwnProperty.call(message, "nodesWanted"))
 writer.uint32(168).uint32(message.nodesWanted);
+if (message.endsInMs != null && $Object.hasOwnProperty.call(message, "endsInMs"))
+writer.uint32(176).uint64(message.endsInMs);
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 writer.uint32(1360).uint32(message.checkpointAttempt);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -9742,6 +9751,13 @@ message.nodesWanted = reader.uint32();
 message._nodesWanted = "nodesWanted";
 continue;
 }
+case 22: {
+if (wireType !== 0)
+break;
+message.endsInMs = reader.uint64();
+message._endsInMs = "endsInMs";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -9831,6 +9847,13 @@ if (message.givesUp != null && $Object.hasOwnProperty.call(message, "givesUp"))
 object.givesUp = message.givesUp;
 if (message.nodesWanted != null && $Object.hasOwnProperty.call(message, "nodesWanted"))
 object.nodesWanted = message.nodesWanted;
+if (message.endsInMs != null && $Object.hasOwnProperty.call(message, "endsInMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.endsInMs = typeof message.endsInMs === "number" ? $BigInt(message.endsInMs) : $util.Long.fromBits(message.endsInMs.low >>> 0, message.endsInMs.high >>> 0, true).toBigInt();
+else if (typeof message.endsInMs === "number")
+object.endsInMs = options.longs === $String ? $String(message.endsInMs) : message.endsInMs;
+else
+object.endsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.endsInMs) : options.longs === $Number ? new $util.LongBits(message.endsInMs.low >>> 0, message.endsInMs.high >>> 0).toNumber(true) : message.endsInMs;
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 object.checkpointAttempt = message.checkpointAttempt;
 return object;

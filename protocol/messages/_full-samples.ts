@@ -103,7 +103,7 @@ function full(body: Message): Message {
     case 'tunnelAnswer':
       return { ...body, streams: 2 }
     case 'heartbeat':
-      return { ...body, stopping: true, checkpointAttempt: 2, givesUp: true, nodesWanted: 3 }
+      return { ...body, stopping: true, checkpointAttempt: 2, givesUp: true, nodesWanted: 3, endsInMs: 3_600_000 }
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':

@@ -68,6 +68,7 @@ const LATER_FIELDS: string[] = [
   'outageMs',
   'givesUp',
   'nodesWanted',
+  'endsInMs',
   'lostEpoch'
 ]
 const LATER_TYPES: MessageType[] = []

@@ -41,6 +41,8 @@ export interface Heartbeat extends LeaseRef {
   givesUp?: true
   /** From the lead to the requester: how many members Ray's pending demand needs in all. */
   nodesWanted?: number
+  /** With `nodesWanted`: how much longer the lead's owner lets its lease run. */
+  endsInMs?: number
 }
 
 /**

@@ -43,13 +43,19 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     const features = Object.values(Feature).filter((feature) => !absent.includes(feature))
     return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
+  const range = [Feature.elasticRay, Feature.outages]
   const cases = [
     {},
     // Only jobs for one provider are split, and those need no sync, MPI or mount.
-    largest(Feature.sync, Feature.mpi, Feature.shared),
+    largest(...range, Feature.sync, Feature.mpi, Feature.shared),
+    // A range has no ranks, and is no dev session or Slurm script.
+    {
+      ...largest(Feature.split, Feature.sync, Feature.mpi, Feature.dev, Feature.slurm, Feature.slurmSignal),
+      maxNodes: 256
+    },
     // A job has a conda environment or a digest of requirements.
-    largest(Feature.split, Feature.conda, Feature.pixi),
-    { ...largest(Feature.split), requirements: '' }
+    largest(...range, Feature.split, Feature.conda, Feature.pixi),
+    { ...largest(...range, Feature.split), requirements: '' }
   ]
   for (const more of cases)
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {

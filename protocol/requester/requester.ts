@@ -58,7 +58,14 @@ import { Transition } from './transition.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
-import { onRecruitBid, onRecruitCandidates, onRecruitGrant, recruit, onRecruitPool } from './running/recruit.ts'
+import {
+  onRecruitBid,
+  onRecruitCandidates,
+  onRecruitGrant,
+  recruit,
+  onRecruitPool,
+  onRecruitRefused
+} from './running/recruit.ts'
 import { repeatAmendment } from './running/amendment.ts'
 import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
@@ -174,6 +181,7 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
   const job = transition.state.jobs[message.body.job]
   if (job === undefined) return
   if (message.body.of === 'jobOffer') {
+    onRecruitRefused(transition, message)
     onQueued(transition, job, message)
     return onOfferRefused(transition, message)
   }

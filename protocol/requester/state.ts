@@ -90,6 +90,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   givenUpMonoMs?: number
   /** How many members Ray's pending demand needs in all, as the lead last reported it. */
   nodesWanted?: number
+  /** How much longer the lead could run at that time. */
+  leadEndsInMs?: number | undefined
+  /** Whether the user has been told that a provider could not stay long enough to be added. */
+  hasPassedOver?: true
   /** When an unreachable lead last became reachable again. */
   leadBackMonoMs?: number
   /** Since when other members have been reachable without hearing the lead. */

@@ -15,6 +15,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   'gpu/allocation.ts': /^--pids-limit$/,
   'engines/llama-nodes.ts': /^--ctx-size$/,
   'host/bind-fd.ts': /^--bind-fd$/,
+  'work/disk-watch.ts': /^--punch-hole$/,
   'dev/manage.ts': /^--remote$/,
   'fit/features.ts': /^--signal$/,
   'doctor/provider.ts': /^--egress says$/,

@@ -28,7 +28,9 @@ test.after.always(async () => {
 
 it(`${NEEDS} a member is killed, and the program goes on without it and succeeds`, async (t) => {
   const { requester, testnet } = stage
-  const { run, job } = await started(2)
+  // The third provider would replace the lost one.
+  const audience = stage.providers.slice(0, 2).map((provider) => stage.peerOf(provider))
+  const { run, job } = await started(2, '--only', audience.join())
   const { lead, others, program, view } = await stage.waitForProgram(requester, job)
   t.deepEqual(view.members.map(({ roles }) => roles.join()).sort(), ['', 'head,driver'])
   await run.waitFor('stdout', /round \d+ on 2 nodes/)
@@ -106,11 +108,12 @@ it(`${NEEDS} --min-nodes of 0 or above --nodes is refused`, async (t) => {
 })
 
 /** Starts `swarm run --nodes N --min-nodes 1`, and resolves when it has a job id. */
-async function started(nodes: number): Promise<{ run: Running; job: string }> {
+async function started(nodes: number, ...flags: string[]): Promise<{ run: Running; job: string }> {
   const run = stage.start(stage.requester, [
     'run',
     '--nodes',
     String(nodes),
+    ...flags,
     '--min-nodes',
     '1',
     '--cpus',

@@ -45,6 +45,8 @@ export function memberChangeText(event: LogEvent, { sync }: JobView): string {
   if (event.event === 'job:lead-changed') return `${name} is the lead now`
   if (event.event === 'job:member-unreachable') return `${name} is unreachable; the job waits for it`
   if (event.event === 'job:member-reachable') return `${name} is reachable again`
+  if (event.event === 'job:member-passed-over')
+    return `a provider is not added, because its ${event['limit'] === 'allowance' ? 'allowance' : 'time'} could run out before the job ends; a shorter --max-time or --min-nodes would admit it`
   if (event.event === 'job:member-returned')
     return `returned ${name}, which was idle; continuing with ${Number(event['left'])}`
   if (event.event === 'job:member-joined') return `${name} has joined the ${sync ? 'training' : 'cluster'}`

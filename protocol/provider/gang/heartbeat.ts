@@ -3,7 +3,7 @@
  * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
-import { EndCause, type MessageOf, type PeerId, ReasonCode } from '../../messages/messages.ts'
+import { EndCause, type MessageOf, type PeerId, ReasonCode, type Heartbeat } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
 import { timerKey, type Transition } from '../transition.ts'
@@ -68,7 +68,7 @@ function heartbeatTargets(transition: Transition, row: LeaseRow, toRequester: bo
 /** A `count` of 0 means that this member has not started yet. Only a higher one confirms Started. */
 function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void {
   const { job, attempt, epoch } = row
-  const { beats: count, stored, checkpointAttempt, nodesWanted } = transition.member(row.lease)
+  const { beats: count, stored, checkpointAttempt } = transition.member(row.lease)
   const statusFields = { ...(stored === undefined ? {} : { stored }), ...preparingField(transition, row) }
   const { settings } = transition.state.live
   const requesterFields =
@@ -79,7 +79,7 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
           ...inspectionField(transition, row),
           ...hearsLeadField(transition, row),
           ...givesUpField(transition, row),
-          ...(nodesWanted ? { nodesWanted } : {}),
+          ...demandFields(transition, row),
           ...(settings && leavingField(settings, transition.at.wallMs))
         }
   const leadFields = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
@@ -93,6 +93,18 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
     ...requesterFields,
     ...leadFields
   })
+}
+
+function demandFields(
+  transition: Transition,
+  { lease, startedMono = 0 }: LeaseRow
+): Pick<Heartbeat, 'nodesWanted' | 'endsInMs'> {
+  const { nodesWanted } = transition.member(lease)
+  const { settings } = transition.state.live
+  if (!nodesWanted || settings === undefined) return {}
+  const { monoMs, wallMs } = transition.at
+  const leftMs = Math.min(startedMono + settings.maxTermMs - monoMs, (settings.leasesEndAt ?? Infinity) - wallMs)
+  return { nodesWanted, endsInMs: Math.max(0, Math.floor(leftMs)) }
 }
 
 /**

@@ -4,7 +4,7 @@ import { minorVersion } from '../../fit/versions.ts'
 import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS, DEFAULT_TERM_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
 import { bidFault, type ReceivedBid } from '../../market/bid.ts'
-import { EndCause, type Loss, type MessageOf, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type Loss, type MessageOf, type PeerId, RefusalCode } from '../../messages/messages.ts'
 import { byRank } from '../../messages/roster.ts'
 import { classify } from '../audience.ts'
 import { type Job, memberOf, hasJoined, type Gang } from '../job.ts'
@@ -19,7 +19,7 @@ import { unprovenLast } from '../../payment/trust.ts'
 import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
-import { missingWorkers, mayRejoin, canKeep, remainingTermMs } from './workers.ts'
+import { missingWorkers, mayRejoin, canKeep, remainingTermMs, notePassedOver } from './workers.ts'
 import { Feature, needsOtherRay } from '../../fit/features.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { poolProvidersOf } from '../state.ts'
@@ -46,7 +46,6 @@ export function recruit(transition: Transition, job: Job): void {
   if (monoMs - askedMonoMs >= (hasPools ? DEMAND_EVERY_MS : BID_VALID_MS)) return search(transition, job, gang)
   requestBenchmarks(transition, job, bids)
   const usable = bids
-    .filter((bid) => canKeep(transition, job, gang, bid))
     .filter(({ peer, bid }) => paymentMismatch(transition, job, peer, bid) === undefined)
     .filter((bid) => mayJoin(transition, job, gang, bid.peer) && vacancy(transition, job, gang, bid) !== undefined)
   const ranked = unprovenLast(
@@ -73,7 +72,7 @@ function askPools(transition: Transition, job: Job, gang: Amendable): void {
   const isTaken = (peer: PeerId): boolean => presentMembers(job, gang).some((member) => member.peer === peer)
   const useful = poolsOf(transition, job).filter(({ idle }) => idle.every(isTaken))
   for (const { peer, providers } of allocateToPools(missingWorkers(transition, job, gang), useful))
-    transition.send(peer, demandOf(transition, forNewcomer(job, gang), providers))
+    transition.send(peer, demandOf(transition, forNewcomer(transition, job, gang), providers))
 }
 
 /** Whether a replacement is still joining. One that takes too long is declared lost. */
@@ -118,7 +117,7 @@ function vacancy(
 }
 
 /** The job as a newcomer must run it: with the Python for which the packages were locked, and with the cluster's Ray. */
-function forNewcomer(job: Job, gang: Amendable): Job {
+function forNewcomer(transition: Transition, job: Job, gang: Amendable): Job {
   const { commit } = gang
   const { python = '', ray = '' } = commit.members[0]?.grant.body.versions ?? {}
   const needs = { ...job.spec.needs, python: minorVersion(python) }
@@ -126,7 +125,7 @@ function forNewcomer(job: Job, gang: Amendable): Job {
     needs.features = [...new Set([...(needs.features ?? []), Feature.elasticRay])]
     if (!needsOtherRay(needs)) needs.ray ||= ray
     // Providers accept the default term even if they leave soon, which would end a job that cannot lose them.
-    if (needs.minNodes === 0 || needs.termMs !== DEFAULT_TERM_MS) needs.termMs = remainingTermMs(gang)
+    if (needs.minNodes === 0 || needs.termMs !== DEFAULT_TERM_MS) needs.termMs = remainingTermMs(transition, job, gang)
   }
   return { ...job, spec: { ...job.spec, needs } }
 }
@@ -136,7 +135,7 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
   const audience = transition.audience(job)
   sendOffers(transition, job, gang, audience ?? [...new Set(job.plan.map(({ peer, pool }) => pool ?? peer))])
   if (audience !== undefined) return
-  const needs = payingNeeds(transition, forNewcomer(job, gang))
+  const needs = payingNeeds(transition, forNewcomer(transition, job, gang))
   transition.effects.push({
     type: 'lookup',
     job: job.job,
@@ -152,7 +151,10 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
  */
 function sendOffers(transition: Transition, job: Job, gang: Amendable, peers: readonly PeerId[]): void {
   // A busy provider must not queue this offer, and keep units for it.
-  const { waits: _, ...offer } = offerOf(transition, { ...forNewcomer(job, gang), attempt: job.attempt + 1 })
+  const { waits: _, ...offer } = offerOf(transition, {
+    ...forNewcomer(transition, job, gang),
+    attempt: job.attempt + 1
+  })
   for (const peer of peers) if (mayJoin(transition, job, gang, peer)) transition.send(peer, offer)
 }
 
@@ -181,6 +183,11 @@ export function onRecruitPool(transition: Transition, { from, body }: MessageOf<
   sendOffers(transition, found.job, found.gang, [...body.idle, ...body.busy])
 }
 
+export function onRecruitRefused(transition: Transition, { from, body }: MessageOf<'refusal'>): void {
+  const found = activeSearch(transition, body.job, body.attempt - 1)
+  if (found !== undefined && body.code === RefusalCode.term) notePassedOver(transition, found.job, from, 'time')
+}
+
 export function onRecruitBid(transition: Transition, { from: peer, body: bid }: MessageOf<'bid'>): void {
   const found = activeSearch(transition, bid.job, bid.attempt - 1)
   if (found === undefined) return
@@ -188,7 +195,8 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
   const hasArch = gang.commit.members.some(({ grant }) => grant.body.versions.arch === bid.versions.arch)
   const present = gang.commit.members.filter((member) => gang.lost?.[member.peer] === undefined)
   if (!present.every(({ grant }) => haveCommonTransport(grant.body, bid))) return
-  if (!hasArch || bidFault(forNewcomer(job, gang).spec.needs, bid) !== undefined) return
+  if (!hasArch || bidFault(forNewcomer(transition, job, gang).spec.needs, bid) !== undefined) return
+  if (!canKeep(transition, job, gang, peer, bid)) return notePassedOver(transition, job, peer, 'allowance')
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
   transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_DIRECT_OFFERS) } })
 }
@@ -196,7 +204,8 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
 function sendAward(transition: Transition, job: Job, gang: Amendable, peer: PeerId): void {
   const row = job.plan.find((each) => each.peer === peer)
   const round = job.gangs[job.attempt]?.recruits?.length ?? 0
-  if (row !== undefined) transition.send(peer, { ...awardOf(transition, forNewcomer(job, gang), row), round })
+  if (row !== undefined)
+    transition.send(peer, { ...awardOf(transition, forNewcomer(transition, job, gang), row), round })
 }
 
 /**
@@ -214,7 +223,7 @@ export function onRecruitGrant(transition: Transition, grant: MessageOf<'leaseGr
   if (
     slot === undefined ||
     !mayJoin(transition, job, gang, peer) ||
-    grantFault(transition, forNewcomer(job, gang), body, peer) !== undefined
+    grantFault(transition, forNewcomer(transition, job, gang), body, peer) !== undefined
   )
     return
   const { rank, loss } = slot

@@ -1,20 +1,20 @@
 /** Decides whether a running Ray job needs another worker, and who may be it (README, section 9.7). */
-import type { PeerId, Heartbeat, Signed } from '../../messages/messages.ts'
+import type { PeerId, Heartbeat, Signed, Bid } from '../../messages/messages.ts'
 import { endKey, type Gang, hasJoined, type Job, memberOf } from '../job.ts'
 import { isPaid, costOfMs } from '../payment/accounts.ts'
 import type { Transition } from '../transition.ts'
 import { type Amendable, presentMembers } from './amendment.ts'
 import { remainingTrustMicro } from '../payment/allowance.ts'
-import type { ReceivedBid } from '../../market/bid.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { billedGraceMs } from '../../fit/paid-grace.ts'
+import { LOST_MS } from '../../limits.ts'
 
 /** A provider that has failed to join this often in a row is not asked again. */
 const MAX_FAILED_JOINS = 3
 
 export function noteDemand(transition: Transition, job: Job, gang: Gang, { from, body }: Signed<Heartbeat>): void {
   if (from === gang.driver && job.spec.needs.maxNodes !== undefined)
-    transition.updateLive(job.job, { nodesWanted: body.nodesWanted ?? 0 })
+    transition.updateLive(job.job, { nodesWanted: body.nodesWanted ?? 0, leadEndsInMs: body.endsInMs })
 }
 
 export function missingWorkers(transition: Transition, job: Job, gang: Amendable): number {
@@ -34,14 +34,25 @@ export function mayRejoin(job: Job, gang: Gang, peer: PeerId): boolean {
   return isSettled && (stays.length < MAX_FAILED_JOINS || stays.slice(-MAX_FAILED_JOINS).some(hasJoined))
 }
 
-/** The rest of the job's term. */
-export function remainingTermMs({ terms, elapsedMs }: Gang): number {
-  return Math.max(1, terms.termMs - Math.max(1, elapsedMs))
+/** How much longer the attempt can run. The margin admits a provider whose hours end with the lead's. */
+export function remainingTermMs(transition: Transition, job: Job, { terms, elapsedMs }: Gang): number {
+  const { leadEndsInMs = Infinity } = transition.live(job.job)
+  return Math.max(1, Math.min(terms.termMs - Math.max(1, elapsedMs), leadEndsInMs - LOST_MS))
+}
+
+/** Tells the user, once, that the job does not add a provider that it could not keep to the end. */
+export function notePassedOver(transition: Transition, job: Job, peer: PeerId, limit: 'time' | 'allowance'): void {
+  if (job.spec.needs.minNodes > 0 || transition.live(job.job).hasPassedOver === true) return
+  transition.updateLive(job.job, { hasPassedOver: true })
+  transition.emit(job, 'job:member-passed-over', { peer, limit })
 }
 
 /** Whether this node may pay the bidder to the end, if the job could not continue without it. */
-export function canKeep(transition: Transition, job: Job, gang: Gang, { peer, bid }: ReceivedBid): boolean {
+export function canKeep(transition: Transition, job: Job, gang: Gang, peer: PeerId, bid: Bid): boolean {
   if (job.spec.needs.minNodes > 0 || !isPaid(bid)) return true
   const reservedMs = MAX_UNPAID_MS + billedGraceMs(gang.terms.graceMs)
-  return costOfMs([bid], remainingTermMs(gang) + reservedMs) <= remainingTrustMicro(transition, peer, bid.payment)
+  return (
+    costOfMs([bid], remainingTermMs(transition, job, gang) + reservedMs) <=
+    remainingTrustMicro(transition, peer, bid.payment)
+  )
 }

@@ -36,7 +36,7 @@ export interface LongJob {
   faults?: FaultPlan[]
   /** Providers without the features. */
   older?: string[]
-  settings?: Partial<ProviderSettings>
+  settings?: (peer: string) => Partial<ProviderSettings>
 }
 
 /** Runs a job of 400 s, by default on two of four providers. Times are in seconds. */
@@ -44,7 +44,7 @@ export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = 
   const plain = gangSpec(2, ['400000', '0', '0'])
   const nodes = PEERS.map((self) => ({
     self,
-    settings: { ...providerSettings(self, self !== 'r'), ...settings },
+    settings: { ...providerSettings(self, self !== 'r'), ...settings?.(self) },
     skewMs: 0,
     driftPpm: 0
   }))

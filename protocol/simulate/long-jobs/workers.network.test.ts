@@ -10,6 +10,7 @@ import { drawScenario, type JobPlan, pick, type Scenario, type NodePlan, provide
 import { poolNode, scenarioWith } from '../pool-scenario.ts'
 import { DEFAULT_TERM_MS } from '../../limits.ts'
 import { jobOf, runPaid } from '../payment/_runs.ts'
+import { EPOCH_AT } from '../clock.ts'
 
 const RANGE = { nodes: 1, maxNodes: 3, features: FEATURES }
 const CONTINUED = { cause: 'succeeded', starts: 1 }
@@ -53,11 +54,15 @@ test('a range returns idle workers, and gets the same providers back', (t) => {
   t.deepEqual(run.peersOf('job:member-lost'), [])
 })
 
-test('a range adds a provider that leaves before its term only if it can lose one', (t) => {
-  const job = { demand: demandOf(2), settings: { maxTermMs: 7_200_000 } }
-  const needs = { ...RANGE, termMs: DEFAULT_TERM_MS }
-  t.is(runLongJob(t, { ...job, needs }).outputs, 1)
-  t.is(runLongJob(t, { ...job, needs: { ...needs, minNodes: 1 } }).outputs, 2)
+test('a range adds a provider that leaves before its lead only if it can lose one, and says so', (t) => {
+  const job = { demand: demandOf(2), needs: { ...RANGE, termMs: DEFAULT_TERM_MS } }
+  const hours = { leasesEndAt: EPOCH_AT + 7_200_000 }
+  const { lead, outputs } = runLongJob(t, { ...job, settings: () => hours })
+  t.is(outputs, 2)
+  const settings = (peer: string) => (peer === lead ? {} : hours)
+  const alone = runLongJob(t, { ...job, settings })
+  t.deepEqual([alone.outputs, alone.peersOf('job:member-passed-over').length], [1, 1])
+  t.is(runLongJob(t, { ...job, settings, needs: { ...job.needs, minNodes: 1 } }).outputs, 2)
 })
 
 test('a range grows only within its audience', (t) => {

@@ -114,6 +114,7 @@ function entriesOf(event: LogEvent, view: JobView): TimelineEntry[] {
     case 'job:member-added':
     case 'job:member-joined':
     case 'job:member-returned':
+    case 'job:member-passed-over':
     case 'job:member-unreachable':
     case 'job:member-reachable':
       return entry(memberChangeText(event, view))

@@ -253,6 +253,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
     case 'job:member-added':
     case 'job:member-joined':
     case 'job:member-returned':
+    case 'job:member-passed-over':
     case 'job:member-unreachable':
     case 'job:member-reachable':
       return steps.note(memberChangeText(event, view))

@@ -210,7 +210,7 @@ function showResultSteps(
   result: JobResult | undefined,
   receipts: readonly ReceiptJson[]
 ): void {
-  const present = result?.providers.filter(({ missing }) => !missing).length ?? 0
+  const present = new Set(result?.providers.filter(({ missing }) => !missing).map(({ peer }) => peer)).size
   const total = new Set([...(result?.providers ?? []), ...(result?.dropped ?? [])].map(({ peer }) => peer)).size
   steps.done(
     'result',
