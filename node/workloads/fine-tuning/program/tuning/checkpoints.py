@@ -10,9 +10,12 @@ from __future__ import annotations
 
 import io
 import os
+import tempfile
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 import torch
@@ -63,9 +66,10 @@ class Checkpoints:
             _put(CHECKPOINT, {**counters, **tensors})
         if stop is not None and self._group.is_first:
             # The requester's backup of the output is the result if no provider takes over.
-            whole = _joined(_latest()) if self._group.is_split else {**counters, **tensors}
-            with stop.postponed(), suppress(Exception):  # Training goes on without it, for example on a full disk.
-                Output().write_unfinished(whole, is_quiet=True)
+            with suppress(Exception):  # Training goes on without it, for example on a full disk.
+                whole = _joined(_latest(), _mapped) if self._group.is_split else {**counters, **tensors}
+                with stop.postponed():
+                    Output().try_backup(whole)
         self._saved_at = time.monotonic()
         self._save_s = self._saved_at - start
 
@@ -191,13 +195,13 @@ def _latest() -> dict[str, Any]:
         return resumed() or {"done": 0, "parts": []}
 
 
-def _joined(saved: dict[str, Any]) -> dict[str, Any]:
+def _joined(saved: dict[str, Any], read: Callable[[str], dict[str, Any]] | None = None) -> dict[str, Any]:
     """Turns the checkpoint of a split into that of an unsplit run."""
     if not saved.get("parts"):
         return saved
     whole = {**saved, "weights": {}, "moments": {}, "epochs_kept": {}}
     for path, _ in whole.pop("parts"):
-        part = _get(path)
+        part = (read or _get)(path)
         whole["weights"].update(part["weights"])
         whole["moments"].update(part["moments"])
         for step, weights in part["epochs_kept"].items():
@@ -218,3 +222,10 @@ def _put(path: str, content: dict[str, Any]) -> None:
 
 def _get(path: str) -> dict[str, Any]:
     return torch.load(io.BytesIO(swarm.storage.get(path)), map_location="cpu", weights_only=True)
+
+
+def _mapped(path: str) -> dict[str, Any]:
+    """Leaves the tensors on disk, since a member's memory is sized for its own stage. They outlive the file's name."""
+    with tempfile.NamedTemporaryFile(prefix=".part-", dir=Path(os.environ["SWARM_OUTPUT"]).parent) as file:
+        swarm.storage.download(path, file.name)
+        return torch.load(file.name, map_location="cpu", weights_only=True, mmap=True)

@@ -38,6 +38,13 @@ class Output:
     def clear(self) -> None:
         self.publish(self.draft("empty"))
 
+    def try_backup(self, checkpoint: dict[str, Any]) -> None:
+        """A failure keeps the previous backup, and frees the disk space of this one."""
+        try:
+            self.write_unfinished(checkpoint, is_quiet=True)
+        except Exception:
+            shutil.rmtree(self._drafts, ignore_errors=True)
+
     def write_unfinished(self, checkpoint: dict[str, Any], is_quiet: bool = False) -> None:
         """Writes the adapter of a whole checkpoint, and what `swarm finetune --resume` needs. Needs no model."""
         run = checkpoint["run"]
