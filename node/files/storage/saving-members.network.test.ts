@@ -168,3 +168,32 @@ print(again.names()[-2:])
   )
   t.deepEqual(lines, ["['work/checkpoint-1/0.pt']", "['work/checkpoint-3/0.pt', 'work/checkpoint-3/1.pt']"])
 })
+
+// `save` takes a step, which is also its time, and the members whose shards arrive. `size` takes a time and a count.
+for (const [change, steps, restored] of [
+  ['a replacement rewrites one', 'save(1, a, b); save(1, a, c); save(2, a, c); save(3, a)', '1a 1c 2a 2c'],
+  ['the job shrinks', 'save(1, a, b); size(2, 1); save(3, a); save(4, a)', '1a 1b 4a'],
+  ['the job grows', 'size(1, 2); save(2, a, b); size(3, 3); save(4, a, b, c); save(5, a, b)', '2a 2b 4a 4b 4c'],
+  ['a replacement has saved nothing yet', 'save(1, a, b); size(2, 1); size(3, 2); save(4, a); save(5, a)', '1a 1b']
+])
+  test(`only whole checkpoints are restored after ${change}`, async (t) => {
+    const [member] = await openGang(t, ['a'])
+    const program = `
+import io
+from _swarm_saving.main import next_line
+a, b, c = (Member(name, member=at, members=2) for name, at in zip("abc", (0, 1, 100_003)))
+reader, writer = os.pipe()
+def size(second, count):
+    os.write(writer, b"members %d %d000\\n" % (count, second))
+    next_line(io.FileIO(reader, closefd=False), 0, a)
+def save(step, *members):
+    for rank, each in enumerate(members):
+        each.write(f"checkpoint-{step}/{rank}.pt", f"{step}{'abc'[min(each.member, 2)]}", mtime=step)
+        each.rest()
+${steps}
+again = Member("again", attempt=2)
+again.restore()
+print(*(again.read(name[5:]) for name in again.names()))
+`
+    t.deepEqual(await run(t, member!, program), [restored])
+  })

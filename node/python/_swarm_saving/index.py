@@ -54,9 +54,9 @@ def merge(attempt, indexes):
     """The files that the members saved in an attempt, as one folder.
 
     Each member also lists what it got from the attempt before. What a member wrote itself counts before that, and the
-    lead's files before those of others.
+    lead's files before those of others. Next comes the worker that joined last, since it may have replaced another.
     """
-    order = sorted(indexes.items(), key=lambda item: (not item[1]["lead"], item[0]))
+    order = sorted(indexes.items(), key=lambda item: (not item[1]["lead"], -max(item[0], _FIRST_ADDED - 1), item[0]))
     written, files = {}, {}
     for member, index in order:
         for path, entry in index["files"].items():
@@ -66,7 +66,7 @@ def merge(attempt, indexes):
         # A file that the lead has deleted is still listed by the others.
         files = {path: entry for path, entry in order[0][1]["files"].items() if path not in written}
     files.update({path: entries[0][1] for path, entries in written.items()})
-    return _without_begun(files, written)
+    return _without_begun(files, _written_checkpoints(indexes, attempt))
 
 
 def inherited(attempt: int) -> dict:
@@ -86,44 +86,56 @@ def unfinished(indexes, attempt, member, savers_at_least):
     Members save at different speeds. If the quickest forgot its old ones, there might be no whole checkpoint at all.
     With fewer savers than `savers_at_least`, none is whole yet.
     """
-    families = {}
-    for at, each in indexes.items():
-        for path, entry in each["files"].items():
-            family = family_of(group_of(path))
-            if family is not None and entry["by"] == [attempt, at]:
-                times = families.setdefault(family, {}).setdefault(at, {})
-                times[group_of(path)] = max(times.get(group_of(path), 0), entry["mtime"])
     needed = set()
-    for savers in families.values():
-        mine = savers.get(member, {})
+    for checkpoints in _written_checkpoints(indexes, attempt).values():
+        savers = set().union(*checkpoints.values())
+        mine = {
+            group: max(entry["mtime"] for entry in writers[member].values())
+            for group, writers in checkpoints.items()
+            if member in writers
+        }
         if max(len(savers), savers_at_least) > 1:
-            are_all = len(savers) >= savers_at_least
-            writers = {group: {at for at in savers if group in savers[at]} for group in set().union(*savers.values())}
-            expected = _writers_of_whole(list(writers.values()))
-            whole = [mine[group] for group in mine if are_all and len(writers[group]) == expected]
+            whole = [mine[group] for group in _whole(checkpoints) if group in mine and len(savers) >= savers_at_least]
             needed |= {group for group, time in mine.items() if time >= max(whole, default=0)}
     return needed
 
 
-def _writers_of_whole(writers: "list[set[int]]") -> int:
-    """How many members write a whole checkpoint, given the writers of each. An added worker may stand for a lost one."""
-    originals = {member for each in writers for member in each if member < _FIRST_ADDED}
-    return max(map(len, [originals, *writers]))
+def _written_checkpoints(indexes: dict, attempt: int) -> dict:
+    """The entries that were written in this attempt, by family, checkpoint, member and path within the checkpoint."""
+    families: dict = {}
+    for member, index in indexes.items():
+        for path, entry in index["files"].items():
+            group = group_of(path)
+            if family_of(group) is not None and entry["by"] == [attempt, member]:
+                writers = families.setdefault(family_of(group), {}).setdefault(group, {})
+                writers.setdefault(member, {})[path[len(group) :]] = entry
+    return families
 
 
-def _without_begun(files, written):
+def _whole(checkpoints: dict) -> "set[str]":
+    """The checkpoints of a family that have as many shards as any other, or one of each member that the job had then."""
+    savers = {member: files for writers in checkpoints.values() for member, files in writers.items()}
+    originals = {member: files for member, files in savers.items() if member < _FIRST_ADDED}
+
+    def shards(writers: dict) -> int:
+        # A replacement may write a lost worker's files again.
+        return len(writers if len(originals) == len(savers) else set(map(frozenset, writers.values())))
+
+    most = max(map(shards, [originals, *checkpoints.values()]))
+
+    def expected(writers: dict) -> int:
+        counts = [entry["members"] for files in writers.values() for entry in files.values() if "members" in entry]
+        return min(most, max(counts, default=most))
+
+    return {group for group, writers in checkpoints.items() if shards(writers) >= expected(writers)}
+
+
+def _without_begun(files, families):
     """Leaves out a checkpoint that some members have saved and others not yet, if there is another one."""
-    writers, families = {}, {}
-    for path in files:
-        group = group_of(path)
-        if family_of(group) is not None:
-            families.setdefault(family_of(group), set()).add(group)
-            writers.setdefault(group, set()).update(member for member, _ in written.get(path, []))
-    begun = set()
-    for groups in families.values():
-        expected = _writers_of_whole([writers[group] for group in groups])
+    groups, begun = set(map(group_of, files)), set()
+    for family, checkpoints in families.items():
+        torn = checkpoints.keys() - _whole(checkpoints)
         # What nobody wrote in this attempt was whole in the one before.
-        whole = {group for group in groups if len(writers[group]) in (expected, 0)}
-        if whole:
-            begun |= groups - whole
+        if any(family_of(group) == family for group in groups - torn):
+            begun |= torn
     return {path: entry for path, entry in files.items() if group_of(path) not in begun}

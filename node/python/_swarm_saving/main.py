@@ -2,7 +2,8 @@
 
 It runs beside the program as the job's user. Its input has one line with its settings, then one with `begin` when the
 program starts, one with `flush` before the program is stopped, and one with `finish` or `failed` if it has ended and there
-is time to save its last files. Each line of its output is a JSON object.
+is time to save its last files. `members COUNT TIME_MS` reports the size of a job that adds workers.
+Each line of its output is a JSON object.
 """
 
 from __future__ import annotations
@@ -32,19 +33,25 @@ def say(**event: object) -> None:
     print(json.dumps(event), flush=True)
 
 
-def next_line(source: io.FileIO, seconds: float) -> bytes | None:
+def next_line(source: io.FileIO, seconds: float, saver: Saver) -> bytes | None:
     """The next line of the input. None if there was none in time, and b'' at its end."""
-    return source.readline() if select.select([source], [], [], seconds)[0] else None
+    while select.select([source], [], [], seconds)[0]:
+        line = source.readline()
+        if not line.startswith(b"members "):
+            return line
+        count, time_ms = map(int, line.split()[1:])
+        saver.membership.counts[time_ms * 10**6] = count
+    return None
 
 
-def next_order(source: io.FileIO, seconds: float, sigterms: list[float]) -> bytes | None:
+def next_order(source: io.FileIO, seconds: float, sigterms: list[float], saver: Saver) -> bytes | None:
     """Like `next_line`. Slurm sends SIGTERM to the program too, whose files may then be half written: only its end counts."""
-    line = next_line(source, seconds)
+    line = next_line(source, seconds, saver)
     while line in (None, b"flush\n") and sigterms and time.monotonic() - sigterms[-1] < _STOP_FOLLOWS_S:
         if line is not None:
             say(flushed=True, signaled=True)
             return source.readline()
-        line = next_line(source, _LOOK_EVERY_S)
+        line = next_line(source, _LOOK_EVERY_S, saver)
     return line
 
 
@@ -89,7 +96,8 @@ def main() -> None:
             return say(finished=True)
         if is_urgent:
             say(flushed=True)
-        line = next_order(source, min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S), sigterms)
+        pause_s = min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S)
+        line = next_order(source, pause_s, sigterms, saver)
         if line == b"":
             return
 

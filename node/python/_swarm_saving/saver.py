@@ -16,6 +16,7 @@ from _swarm_saving import index, snapshot
 from _swarm_saving.experiments import Experiments
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
 from _swarm_saving.headway import Headway
+from _swarm_saving.membership import Membership
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
 from _swarm_saving.uploads import Uploads
@@ -47,6 +48,7 @@ class Saver:
     ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
+        self.membership = Membership(members)
         self.max_bytes = max_bytes
         # Whether training goes on without lost members.
         self.resilient = resilient
@@ -279,6 +281,7 @@ class Saver:
             return False
         if is_checkpoint(group) and fitting:
             self._drop([path for path in self.saved if group_of(path) == group and path not in files])
+        self.membership.mark(group, entries, self.saved)
         self.saved.update(entries)
         self.marks.update(fitting)
         self.watch.forget(group, files)
@@ -300,7 +303,7 @@ class Saver:
         here = {path for files in self.watch.groups.values() for path in files}
         # What could not be fetched from an earlier attempt has no mark. It stays.
         gone = [path for path in self.marks if path not in here]
-        needed = {group for group in map(group_of, gone) if family_of(group)} if self.members > 1 else set()
+        needed = {group for group in map(group_of, gone) if family_of(group)} if self.membership.has_had_others() else set()
         if needed and now >= self.compare_at:
             self.compare_at = now + _COMPARE_EVERY_S
             _, lists = index.read_indexes(self.attempt, self.attempt)

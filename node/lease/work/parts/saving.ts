@@ -4,7 +4,7 @@
  */
 import { addAbortListener } from 'node:events'
 import { createInterface } from 'node:readline'
-import type { Outcome } from '../../../../protocol/messages/messages.ts'
+import type { Outcome, PeerId } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
@@ -52,6 +52,7 @@ export class LeaseSaving {
   #hasProgramFailed = false
   #isSignaled = false
   #problemCount = 0
+  readonly #absent = new Set<PeerId>()
 
   constructor(options: LeaseSavingOptions) {
     this.#options = options
@@ -92,9 +93,23 @@ export class LeaseSaving {
     this.#startTimer = setTimeout(() => void this.#startWatching(), START_AFTER_MS)
   }
 
+  /** Reports a worker that joined or left, which changes how many shards a whole checkpoint can have. */
+  setPresent(peer: PeerId, isPresent: boolean): void {
+    if (isPresent) this.#absent.delete(peer)
+    else this.#absent.add(peer)
+    const line = this.#membersLine()
+    if (line !== '') void this.#watching?.then(async () => (await this.#saver)?.stdin.write(line)).catch(() => {})
+  }
+
+  #membersLine(): string {
+    const { members = [], driver, addsWorkers } = this.#options.info() ?? {}
+    if (addsWorkers !== true || driver !== this.#options.self) return ''
+    return `members ${members.filter((peer) => !this.#absent.has(peer)).length} ${Date.now()}\n`
+  }
+
   #startWatching(): Promise<void> {
     this.#watching ??= this.#start().then(
-      (saver) => void saver.stdin.write('begin\n'),
+      (saver) => void saver.stdin.write(`begin\n${this.#membersLine()}`),
       (error: unknown) => this.#fail((error as Error).message)
     )
     return this.#watching
