@@ -30,7 +30,7 @@ export function gapBytes(chunk: Uint8Array, offset: number): number | undefined 
 /** Tracks the offset at which a reader resumes, however HTTP splits the log. */
 export class LogCursor {
   offset = 0
-  /** Whether a line has reported missing output, of this log or of one that was merged into it. */
+  /** Whether bytes of this log itself were skipped. */
   hasGap = false
   #recent = ''
   /** Gives one character for each byte. */
@@ -38,11 +38,12 @@ export class LogCursor {
 
   advance(chunk: Uint8Array): void {
     const text = this.#recent + this.#decoder.decode(chunk)
-    this.hasGap ||= GAP_PATTERN.test(text) || text.includes(MISSING_END_LINE)
     let start = this.offset - this.#recent.length
     for (const { 0: line, 1: bytes, 2: from, index } of text.matchAll(GAP_LINES)) {
       // A line that names another offset is about another log, such as a rank's.
-      if (start + index === Number(from)) start += Number(bytes) - line.length
+      if (start + index !== Number(from)) continue
+      this.hasGap = true
+      start += Number(bytes) - line.length
     }
     this.offset = start + text.length
     this.#recent = text.slice(-MAX_GAP_LINE_BYTES)

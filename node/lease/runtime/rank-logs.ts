@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { aborted } from 'node:util'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
+import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import { LiveLog } from '../../files/logs/live-log.ts'
 import { markAsStderr, StreamSplitter } from '../../files/logs/log-marks.ts'
 import { LineSplitter } from './tail.ts'
@@ -47,6 +48,8 @@ export interface RankLogsOptions {
   members: readonly RankMember[]
   /** Lost members, whose logs are no longer requested. */
   lost?: ReadonlySet<PeerId>
+  /** Whether this member's process succeeded by itself. Otherwise a silent rank may just be slow to stop. */
+  hasSucceeded: () => boolean
   /** The log of this member's own process. */
   own: LiveLog
   /** The host file for the merged log. It has to exist. */
@@ -136,6 +139,8 @@ export class RankLogs {
     const { client, job, attempt } = this.#options
     const { signal } = this.#stop
     let offset = 0
+    let wasCut = false
+    let hasNoLog = false
     for (let tries = 0; !signal.aborted && this.#options.lost?.has(peer) !== true; tries++) {
       const isLastTry = this.#draining.signal.aborted
       const startOffset = offset
@@ -145,12 +150,18 @@ export class RankLogs {
           tries = 0
         }
         return false
-      } catch {
+      } catch (error) {
+        const code = error instanceof TransferError ? error.code : undefined
+        wasCut ||= code === TransferErrorCode.cut
+        hasNoLog = code === TransferErrorCode.gone || code === TransferErrorCode.refused
         if (isLastTry && offset === startOffset) break
         await this.#pause(Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** Math.min(tries, 6)))
       }
     }
-    return offset > 0 && this.#options.lost?.has(peer) !== true
+    if (this.#options.lost?.has(peer) === true) return false
+    if (!this.#options.hasSucceeded()) return offset > 0 && !signal.aborted
+    // Only a member's own response shows that its process never started.
+    return offset > 0 || wasCut || !hasNoLog
   }
 
   /** Returns by how much the chunk advances its log. Waits for the disk, so that a flood does not pile up in memory. */

@@ -3,7 +3,7 @@
  * and the files are real.
  */
 import { createHash } from 'node:crypto'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -48,6 +48,8 @@ export interface Gates {
   power?: Promise<void>
   /** The job's command. Default: not known. */
   command?: string[]
+  env?: Record<string, string>
+  logBytes?: number
   /** Ray has not started on this host yet. */
   isFirstRay?: boolean
   /** Free space of the disk, of 100 GB. Default: that of the host */
@@ -133,6 +135,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
       if (options.waitsForRay === true) done.push('before Ray')
       done.push(`driver ${options.argv.join(' ')} ${JSON.stringify({ ...options.env, ...options.own })}`)
       await writeFile(options.logFile, 'hello\n')
+      if (gates.logBytes !== undefined) await truncate(options.logFile, gates.logBytes)
       return driver
     },
     packOutput: async ({ file }) => {
@@ -158,7 +161,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
       await Promise.race([gates.archive, new Promise((_resolve, reject) => signal.addEventListener('abort', reject))])
       await writeFile(file, await readFile(packed.file))
     },
-    fetchEnv: async () => ({ SECRET: 'x' })
+    fetchEnv: async () => ({ SECRET: 'x', ...gates.env })
   } as unknown as TransferClient
   const blobs = {
     adopt: async () => void kept.push('output'),

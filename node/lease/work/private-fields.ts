@@ -33,6 +33,8 @@ export interface PrivateFields {
   declared: Declarations | undefined
   /** Asks providers to mark stderr in the log. Providers of version 0.3.0 ignore it. */
   marksStderr: boolean
+  /** With `marksStderr`: the requester notices a gap in piped output. Those up to version 0.6.0 do not. */
+  readsLogGaps: boolean
 }
 
 /** The names of the environment variables that carry the fields. */
@@ -59,11 +61,11 @@ const SharedDirs = z
   .max(MAX_SHARED_DIRS)
 
 export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateFields[K] | undefined }): Variables {
-  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr } = fields
+  const { setup, volumes = [], shared = [], conda, project, declared, marksStderr, readsLogGaps } = fields
   return {
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
-    ...(marksStderr === true && { [Reserved.marksStderr]: '1' }),
+    ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
     ...(shared.length > 0 && { [Reserved.shared]: JSON.stringify(shared) }),
@@ -90,7 +92,8 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return text === undefined ? undefined : decodeDeclarations(text)
     },
     project: version === undefined ? undefined : { version },
-    marksStderr: Reserved.marksStderr in env
+    marksStderr: Reserved.marksStderr in env,
+    readsLogGaps: env[Reserved.marksStderr] === '2'
   }
 }
 

@@ -1,13 +1,16 @@
 import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { aborted } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { LiveLog } from '../../files/logs/live-log.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
 import { RankLogs } from '../runtime/rank-logs.ts'
 import { LineSplitter } from '../runtime/tail.ts'
 import { hostNames, jobName } from './names.ts'
-import { gapLine } from '../../core/text/log-gap.ts'
+import { TransferError } from '../../files/transfer/errors.ts'
+import { encodeFields } from './private-fields.ts'
+import { gapLine, MISSING_END_LINE, WHOLE_LOG_BYTES } from '../../core/text/log-gap.ts'
 
 test('members find each other by host name and rank, and by the provider’s name if it is valid and unique', (t) => {
   const member = (peer: string, name: string, rank: number) => ({ peer, name, rank, address: `100.64.0.${rank + 1}` })
@@ -35,7 +38,11 @@ test('lines are split at their ends, however the pieces arrive, and when they ar
 })
 
 /** Merges the logs of two ranks: a file of this member, and the pieces that `follow` returns for the other one. */
-async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterable<Buffer>) {
+async function logs(
+  t: ExecutionContext,
+  follow: (offset: number, signal: AbortSignal) => AsyncIterable<Buffer>,
+  hasSucceeded = true
+) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-ranks-'))
   // A step that was under way when the test ended may still write there: then it is tried again.
   t.teardown(() => rm(dir, { recursive: true, force: true, maxRetries: 20 }))
@@ -53,9 +60,10 @@ async function logs(t: ExecutionContext, follow: (offset: number) => AsyncIterab
       { peer: 'other', rank: 1, address: '100.64.0.2' }
     ],
     own,
+    hasSucceeded: () => hasSucceeded,
     file,
     client: {
-      followLog: (_peer, _job, _attempt, offset) => follow(offset) as AsyncGenerator<Buffer>
+      followLog: (_peer, _job, _attempt, offset, signal) => follow(offset, signal) as AsyncGenerator<Buffer>
     },
     onLastLines: (peer, lines) => reported.push([peer, lines])
   })
@@ -169,3 +177,44 @@ test('with `--per-node` the program gets its rank, and the lead keeps the merged
   )
   t.deepEqual(kept, ['output', '(rank 0, ip=100.64.0.1) hello\n'])
 })
+
+for (const [rank, texts, responses, hasSucceeded, isReported] of [
+  ['prints nothing', [], ['end'], true, false],
+  ['never started', [], ['gone'], true, false],
+  ['is slow to stop', ['line\n'], ['silence'], false, false],
+  ['is unreachable', [], ['unreachable'], true, true],
+  ['stalls before its first line', [], ['silence'], true, true],
+  ['ended during an outage', [], ['cut', 'gone'], true, true]
+] as const)
+  test(`a rank that ${rank} has ${isReported ? 'a' : 'no'} line about a missing end`, async (t) => {
+    let tries = 0
+    const follow = async function* (_: number, signal: AbortSignal): AsyncGenerator<Buffer> {
+      const response = responses.at(tries++ === 0 ? 0 : -1)!
+      for (const text of texts) yield Buffer.from(text)
+      if (response === 'silence') await aborted(signal, t)
+      if (response !== 'end') throw new TransferError(response === 'silence' ? 'cut' : response, '')
+    }
+    const { ranks, own, lines } = await logs(t, follow, hasSucceeded)
+    own.complete()
+    await ranks.drain(30, 600_000)
+    t.is((await lines()).join().includes(MISSING_END_LINE), isReported)
+  })
+
+for (const [fields, logBytes, cause] of [
+  [{ marksStderr: true }, WHOLE_LOG_BYTES + 1, 'failed'],
+  [{ marksStderr: true }, WHOLE_LOG_BYTES, 'succeeded'],
+  [{ marksStderr: true, readsLogGaps: true }, WHOLE_LOG_BYTES + 1, 'succeeded'],
+  [{}, WHOLE_LOG_BYTES + 1, 'succeeded']
+] as const)
+  test(`a program that printed ${logBytes} bytes with ${JSON.stringify(fields)} has ${cause}`, async (t) => {
+    const job = await testWork(t, { env: encodeFields(fields), logBytes })
+    job.prepare()
+    job.join()
+    job.start()
+    await job.reported('workReady')
+    job.work.handle({ type: 'startProgram', lease, epoch, command: ['cat'], requester: 'asker' })
+    job.exit({ code: 0, signal: null, oomKilled: false, lastLines: [], summary: 'exit code 0' })
+    t.like(await job.reported('programExited'), { outcome: { cause } })
+    job.stop(false)
+    await job.reported('stopped')
+  })

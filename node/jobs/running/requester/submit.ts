@@ -251,7 +251,8 @@ function envOf(submission: JobSubmission): Record<string, string> {
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
       declared: image === undefined ? declarationsOf(submission) : undefined,
       shared: sharedDirs(submission.shared),
-      marksStderr
+      marksStderr,
+      readsLogGaps: true
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })
   }

@@ -1,6 +1,7 @@
 import test from 'ava'
+import { gapLine, MISSING_END_LINE } from '../../../../core/text/log-gap.ts'
 import { markAsStderr } from '../../../../files/logs/log-marks.ts'
-import { byStream, programOutput } from './program-output.ts'
+import { byStream, programOutput, StdoutGaps } from './program-output.ts'
 
 test("the program's bytes are printed without notes and ranks, however the log is cut", (t) => {
   const own = ['{"a": 1}\r\n', 'swarm: said by the program\n', '\n', `\xff\0${'x'.repeat(20_000)}`]
@@ -31,4 +32,23 @@ test('a lead of 0.3.0 that merges the logs of ranks with marks loses no line of 
   printer.write(Buffer.from(`${one}${warning}\n${zero}result\n${one}${rest}done\n`))
   printer.end()
   t.deepEqual(printed, ['warning\nresult\ndone\n', ''])
+})
+
+test('only a gap that can hold stdout makes piped output incomplete', (t) => {
+  const rank = (line: string) => `(rank 1, ip=100.64.0.2) ${line.trim()}\n`
+  const stderr = (text: string) => markAsStderr(Buffer.from(text)).toString()
+  const gap = gapLine(3, 5000)
+  for (const [log, hasRanks, hasGap] of [
+    [`one${gap}`, false, true],
+    [stderr(`one${gap}`), false, false],
+    [`${stderr('')}one${gap}${MISSING_END_LINE}\n`, false, false],
+    [rank(gap), true, true],
+    [rank(MISSING_END_LINE), true, true],
+    [stderr(rank(gap)), true, false],
+    [rank(rank(gap)), true, false]
+  ] as const) {
+    const gaps = new StdoutGaps(hasRanks)
+    for (const byte of Buffer.from(log)) gaps.advance(Uint8Array.of(byte))
+    t.is(gaps.hasGap, hasGap, log)
+  }
 })

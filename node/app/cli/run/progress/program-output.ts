@@ -2,6 +2,7 @@
  * Extracts the program's own output from a job's log, byte for byte, so that it can be piped. The log also contains
  * notes: status messages that the provider inserts.
  */
+import { GAP_PATTERN, LogCursor, MAX_GAP_LINE_BYTES, MISSING_END_LINE } from '../../../../core/text/log-gap.ts'
 import { StreamSplitter } from '../../../../files/logs/log-marks.ts'
 import { DEBUGGER_NOTE, HUB_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../../terminal/output.ts'
@@ -66,5 +67,36 @@ export function byStream(stdout: LogPrinter, stderr: LogPrinter, hasRanks: boole
     end() {
       for (const each of [splitter, stdout, stderr]) each.end()
     }
+  }
+}
+
+/** Detects whether a log with stream markers may lack some of the program's stdout. */
+export class StdoutGaps {
+  readonly #cursor = new LogCursor()
+  readonly #ranks: StreamSplitter | undefined
+  #hasRankGap = false
+  #line = ''
+
+  constructor(hasRanks: boolean) {
+    this.#ranks = hasRanks ? new StreamSplitter((bytes, isStderr) => this.#scan(bytes, isStderr)) : undefined
+  }
+
+  get hasGap(): boolean {
+    return this.#cursor.hasGap || this.#hasRankGap
+  }
+
+  advance(bytes: Uint8Array): void {
+    this.#cursor.advance(bytes)
+    this.#ranks?.write(bytes)
+  }
+
+  /** A rank's offsets are lost in the merged log, so only the wording identifies its gaps. */
+  #scan(bytes: Buffer, isStderr: boolean): void {
+    if (isStderr) return
+    const lines = (this.#line + bytes.toString('latin1')).split('\n')
+    this.#line = lines.pop()?.slice(0, 2 * MAX_GAP_LINE_BYTES) ?? ''
+    this.#hasRankGap ||= lines
+      .map((line) => line.replace(RANK_PREFIX, ''))
+      .some((text) => text === MISSING_END_LINE || text === GAP_PATTERN.exec(text)?.[0])
   }
 }

@@ -17,7 +17,7 @@ import { deletionLines, holdersOf, retentionText, waitForDeletions } from './del
 import { followJob } from './follow.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
 import { exitCodeOf, exitNameOf, hasRun, outcomeText } from '../../../job-text/outcome.ts'
-import { byStream, programOutput } from './program-output.ts'
+import { byStream, programOutput, StdoutGaps } from './program-output.ts'
 import { createProgress } from './progress.ts'
 import type { Steps } from '../../../format/steps.ts'
 import type { Submission } from '../../../submit/job/submission.ts'
@@ -38,7 +38,6 @@ import { printUnfinished, unfinishedAdapter } from '../../../job-text/unfinished
 import { Outage } from './outage.ts'
 import { CostMeter } from './cost-meter.ts'
 import { causeText } from '../../../../core/text/end-cause.ts'
-import { LogCursor } from '../../../../core/text/log-gap.ts'
 
 export interface WatchOptions extends Pick<BreakpointOptions, 'socket' | 'terminal'> {
   client: ApiClient
@@ -95,7 +94,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, 'labelled')
   const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
   // Piped output is a result, so a gap in it is a failure.
-  const piped = stderr !== undefined && !logSink.isTerminal ? new LogCursor() : undefined
+  const piped = stderr !== undefined && !logSink.isTerminal ? new StdoutGaps(hasRanks) : undefined
   const printer: LogPrinter = {
     write(bytes) {
       piped?.advance(bytes)
