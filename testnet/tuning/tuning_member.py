@@ -39,6 +39,7 @@ def replace_storage(root: Path) -> None:
     vars(swarm.storage).update(
         put=put,
         get=lambda path: (root / path).read_bytes(),
+        download=lambda path, into: shutil.copyfile(root / path, into),
         exists=lambda path: (root / path).exists(),
         ls=lambda path: [{"name": f"{path}/{name}"} for name in os.listdir(root / path)],
         remove=lambda path, deep: shutil.rmtree(root / path),
