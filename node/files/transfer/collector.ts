@@ -188,7 +188,12 @@ export class Collector {
     const unshared =
       record.comparison &&
       (await this.#compare(job, unpacked).catch((error: unknown) => this.#reportFailure(effect, error)))
-    await files.save({ ...(files.get(job) ?? record), unpacked, unshared: unshared ?? undefined })
+    const current = files.get(job) ?? record
+    // A lead that is back after a crash sends a Result without its files. Its restored backup must stay.
+    const backups = current.unpacked.filter(
+      ({ peer, sha256 }) => sha256 === '' && unpacked.every((row) => row.peer !== peer)
+    )
+    await files.save({ ...current, unpacked: [...backups, ...unpacked], unshared: unshared ?? undefined })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
     const isFinal = !fetched.some(({ isRetryable }) => isRetryable)
     // Retry the log once more: the connection may have recovered while the outputs were fetched, and this is the last
