@@ -197,3 +197,16 @@ print(*(again.read(name[5:]) for name in again.names()))
 `
     t.deepEqual(await run(t, member!, program), [restored])
   })
+
+test('a restart warns that Ray Data would append to its restored files', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+first = Member("first")
+first.write("table/1_${'7c'.repeat(16)}_000001-0.parquet", mtime=1)
+first.rest()
+again = Member("again", attempt=2)
+again.restore()
+print(*again.problems)
+`
+  t.regex((await run(t, member!, program)).join(), /^table\/ has Ray Data files .* rows twice/)
+})

@@ -17,6 +17,7 @@ from _swarm_saving.experiments import Experiments
 from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
 from _swarm_saving.headway import Headway
 from _swarm_saving.membership import Membership
+from _swarm_saving.ray_data import append_warnings
 from _swarm_saving.restore import describe, mark_of, restore, shown
 from _swarm_saving.room import fit
 from _swarm_saving.uploads import Uploads
@@ -85,6 +86,7 @@ class Saver:
         self.saved = index.merge(attempt, indexes) if indexes else index.inherited(self.attempt)
         self.marks, problems = restore(self.watch.without_mounted(self.saved), self.watch.place_of)
         self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
+        self.problems += append_warnings(self.marks)
         here = {path: self.saved[path] for path in self.marks}
         here.update(self.experiments.restore(index.experiments_of(indexes)))
         return describe(here) if here or not self.saved else None
