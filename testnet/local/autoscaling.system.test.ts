@@ -56,7 +56,7 @@ test(`${NEEDS} a Ray job grows, returns a worker with its files, takes it again,
   t.is(grown.code, 0, grown.stdout + grown.stderr)
   const output = args[args.indexOf('--output') + 1] ?? ''
   const notes = globSync('**/note.txt', { cwd: output }).map((path) => readFileSync(join(output, path), 'utf8'))
-  t.deepEqual(new Set(notes), new Set(['first', 'second']))
+  t.deepEqual(notes.toSorted(), ['first', 'second'])
 
   const job = await stage.submit(requester, REPLACED, { nodes: 2, ray: true, needs: { minNodes: 1 }, waitMs: 60_000 })
   const { others } = await stage.waitForProgram(requester, job)

@@ -186,7 +186,12 @@ for (const [kind, hub] of Object.entries({ whole: HUBS.medium, split: HUBS.wide 
     const [loss] = await lab.validate([JSON.parse(stdout).unfinished.adapter])
     t.true(Number(loss) > 0, 'plain PEFT loads it')
     const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hub.port}` }
-    const resumed = await stage.start(requester, ['finetune', '--resume', jobOf(), '--dry-run'], lab.data, env).ended
+    const resumed = await stage.start(
+      requester,
+      ['finetune', '--resume', jobOf(), '--dry-run', '--env', 'CHECKPOINT_SECONDS=6'],
+      lab.data,
+      env
+    ).ended
     t.is(resumed.code, 0, resumed.stderr)
   })
 
