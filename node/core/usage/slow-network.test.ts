@@ -37,3 +37,8 @@ test('an unfinished broadcast is reported only while all members wait and bytes 
   t.is(longWaitWarning([starting(90_000, 5e6), starting(1000, 0)], 2), undefined)
   t.is(longWaitWarning([starting(90_000, 9000), starting(90_000, 9000)], 2), undefined)
 })
+
+test('the network is not called slow for an outage', (t) => {
+  const recent = { steps: 3, computeMs: 1500, waitMs: 60_000, sentBytes: 140_000 }
+  t.is(warningOf(stepTimesOf(500, 3400, { recent })), '')
+})

@@ -32,7 +32,10 @@ export function slowStepsWarning(timesByRank: readonly StepTimes[], providers: n
     periods.map((period) => metric(period) / period.steps)
   const waitMs = Math.min(...perStep((period) => period.waitMs))
   const stepMs = Math.min(...perStep((period) => period.waitMs + period.computeMs))
-  const sent = megabytes(Math.max(...perStep((period) => period.sentBytes)))
+  const sentBytes = Math.max(...perStep((period) => period.sentBytes))
+  // A step that spans an outage says nothing about the link's speed.
+  if (waitMs >= MIN_WAIT_MS && sentBytes / waitMs < MIN_BYTES_PER_MS) return undefined
+  const sent = megabytes(sentBytes)
   const singleProviderMs = providers * Math.min(...perStep((period) => period.computeMs))
   const verdict = singleProviderMs < stepMs ? 'be faster' : 'still be slower'
   // Sharded training on GPUs also computes during its collectives, so its compute time is a lower bound.
