@@ -6320,6 +6320,9 @@ export namespace swarm {
         /** Release cause. */
         cause: string;
 
+        /** Release lostEpoch. */
+        lostEpoch?: (number|null);
+
         /**
          * Encodes the specified Release message. Does not implicitly {@link swarm.Release.verify|verify} messages.
          * @param message Release message or plain object to encode
@@ -6366,6 +6369,9 @@ export namespace swarm {
 
             /** Release cause */
             cause?: (string|null);
+
+            /** Release lostEpoch */
+            lostEpoch?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

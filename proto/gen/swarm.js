@@ -12496,6 +12496,15 @@ this[keys[i]] = properties[keys[i]];
 Release.prototype.job = "";
 Release.prototype.attempt = 0;
 Release.prototype.cause = "";
+Release.prototype.lostEpoch = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Release.prototype, "_lostEpoch", {
+get: $util.oneOfGetter($oneOfFields = ["lostEpoch"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 Release.encode = function (message, writer, _depth) {
 if (!writer)
@@ -12510,6 +12519,8 @@ if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt") &
 writer.uint32(16).uint32(message.attempt);
 if (message.cause != null && $Object.hasOwnProperty.call(message, "cause") && message.cause !== "")
 writer.uint32(26).string(message.cause);
+if (message.lostEpoch != null && $Object.hasOwnProperty.call(message, "lostEpoch"))
+writer.uint32(32).uint64(message.lostEpoch);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -12570,6 +12581,13 @@ else
 delete message.cause;
 continue;
 }
+case 4: {
+if (wireType !== 0)
+break;
+message.lostEpoch = reader.uint64();
+message._lostEpoch = "lostEpoch";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -12606,6 +12624,13 @@ if (message.attempt != null && $Object.hasOwnProperty.call(message, "attempt"))
 object.attempt = message.attempt;
 if (message.cause != null && $Object.hasOwnProperty.call(message, "cause"))
 object.cause = message.cause;
+if (message.lostEpoch != null && $Object.hasOwnProperty.call(message, "lostEpoch"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.lostEpoch = typeof message.lostEpoch === "number" ? $BigInt(message.lostEpoch) : $util.Long.fromBits(message.lostEpoch.low >>> 0, message.lostEpoch.high >>> 0, true).toBigInt();
+else if (typeof message.lostEpoch === "number")
+object.lostEpoch = options.longs === $String ? $String(message.lostEpoch) : message.lostEpoch;
+else
+object.lostEpoch = options.longs === $String ? $util.Long.prototype.toString.call(message.lostEpoch) : options.longs === $Number ? new $util.LongBits(message.lostEpoch.low >>> 0, message.lostEpoch.high >>> 0).toNumber(true) : message.lostEpoch;
 return object;
 };
 

@@ -108,6 +108,8 @@ function full(body: Message): Message {
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':
       return { ...body, reasonCode: 'of-newer-version' }
+    case 'release':
+      return { ...body, lostEpoch: 7 }
     case 'members':
       return { ...body, lost: body.lost.map((loss) => ({ ...loss, reasonCode: 'silent', lostEpoch: 7 })) }
     case 'exited':

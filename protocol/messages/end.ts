@@ -93,6 +93,8 @@ export interface Finish extends AttemptRef {
 export interface Release extends AttemptRef {
   type: 'release'
   cause: EndCause
+  /** As in a `Loss`: only the lease with this epoch is meant. */
+  lostEpoch?: number
 }
 
 /**

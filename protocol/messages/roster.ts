@@ -22,7 +22,7 @@ export function isReturned(loss: Pick<Loss, 'reasonCode'> | undefined): boolean 
 }
 
 /** Whether a loss concerns the lease with this epoch, and not an earlier one of the same provider. */
-export function isLossOf(loss: Loss, epoch: number | undefined): boolean {
+export function isLossOf(loss: Pick<Loss, 'lostEpoch'>, epoch: number | undefined): boolean {
   return loss.lostEpoch === undefined || loss.lostEpoch === epoch
 }
 

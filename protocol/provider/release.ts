@@ -15,6 +15,7 @@ import { isLive, LeasePhase } from './lease-phases.ts'
 import type { Transition } from './transition.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
 import { othersContinueWithoutSelf } from './lease/drop-out.ts'
+import { isLossOf } from '../messages/roster.ts'
 
 /** Responds with Withdrawn if nothing was started and nothing will be, and otherwise with Finish or LeaseEnd. */
 export function onRelease(
@@ -25,6 +26,7 @@ export function onRelease(
   if (row === undefined || row.requester !== from) {
     return transition.send(from, refusal('commit', body, { code: RefusalCode.unknown, field: 'job' }))
   }
+  if (!isLossOf(body, row.epoch)) return transition.drop(from, body, 'another epoch')
   if (row.phase === LeasePhase.held) dropHold(transition, row, RefusalCode.holdExpired, 'hold:released')
   if (row.commit === undefined) return sendWithdrawn(transition, row)
   const gang = transition.gang(row.lease)

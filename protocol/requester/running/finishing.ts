@@ -118,7 +118,7 @@ export function onResult(transition: Transition, message: Signed<Result>): void 
 function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boolean {
   const hasLeadResult = job.result?.holders.includes(gang.driver) === true
   const endedWithoutLeadResult = job.state === JobState.ended && job.attempt === body.attempt && !hasLeadResult
-  return endedWithoutLeadResult && from === gang.driver && gang.startedAt !== undefined && !neverStarted(body.outcome)
+  return endedWithoutLeadResult && from === gang.driver && !neverStarted(body.outcome)
 }
 
 /**

@@ -23,7 +23,7 @@ import { beginDelay, delayOf, depositFailed, followDeposit } from './deposit-del
 import { signPending } from './receipts.ts'
 import { stopJob } from './stop.ts'
 import { endKey } from '../job.ts'
-import { LOST_MS, PAID_LEASE_TTL_MS } from '../../limits.ts'
+import { LOST_MS, PAID_LEASE_TTL_MS, RENEWAL_LATE_MS } from '../../limits.ts'
 import { remainingCostMicro } from '../payment/max-cost.ts'
 import { type Reason, ReasonCode } from '../../messages/messages.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
@@ -47,12 +47,25 @@ export function payRenewal(
   const isOver = hasLapsed || endKey(gang.attempt, member.peer) in job.ends
   // A silent member may be dead. If it is alive, it will request the renewal.
   const isSilent = transition.at.monoMs - (transition.live(job.job).heard[member.peer] ?? -Infinity) > LOST_MS
-  if (isOver || isSilent || addedUnitMs < 0 || !isReadyToPay(transition, member)) return undefined
+  if (
+    isOver ||
+    isSilent ||
+    mayNotHaveStarted(lease, unitMs, askedUnitMs) ||
+    addedUnitMs < 0 ||
+    !isReadyToPay(transition, member)
+  )
+    return undefined
   const leaseMicro = costMicro(member.priceMicroPerGpuHour, unitMs)
   const securedMicro = Math.max(renewedMicro(lease), costMicro(member.priceMicroPerGpuHour, prepaidUnitMs(lease)))
   return ensureFunds(transition, lease, Math.max(0, leaseMicro - securedMicro))
     ? pay(transition, lease, leaseMicro)
     : undefined
+}
+
+/** Whether a lease's first voucher is overdue, and its provider has not asked for it. A voucher cannot be revoked. */
+function mayNotHaveStarted({ gang, member }: PaidLease, unitMs: number, askedUnitMs: number): boolean {
+  const isOverdue = unitMs > member.units.length * (gang.terms.renewEveryMs + RENEWAL_LATE_MS)
+  return member.channel !== undefined && !gang.unitMs[member.peer] && askedUnitMs === 0 && isOverdue
 }
 
 /** Applies a change of the spending limits, wallet or trust limits. Stops the jobs that now exceed a limit. */

@@ -10,7 +10,7 @@ import {
   type Signed,
   type Loss
 } from '../../messages/messages.ts'
-import { outcomeFields, release, retryAttempt } from '../attempt.ts'
+import { outcomeFields, retryAttempt } from '../attempt.ts'
 import { endKey, type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState, nextJobState } from '../job-states.ts'
 import { isReplaced, lostPeers, restartsOf } from '../losses.ts'
@@ -174,6 +174,13 @@ export function recordLosses(
 /** Sends Release to a member that was declared lost. It then bills only its signed usage. */
 export function releaseIfLost(transition: Transition, job: Job, gang: Gang, peer: PeerId): boolean {
   if (gang.lost?.[peer] === undefined) return false
-  release(transition, job, [peer], EndCause.released)
+  const lostEpoch = gang.commit?.maxNodes && memberOf(gang, peer)?.epoch
+  transition.send(peer, {
+    type: 'release',
+    job: job.job,
+    attempt: job.attempt,
+    cause: EndCause.released,
+    ...(lostEpoch && { lostEpoch })
+  })
   return true
 }

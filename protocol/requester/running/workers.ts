@@ -3,11 +3,12 @@ import type { PeerId, Heartbeat, Signed, Bid } from '../../messages/messages.ts'
 import { endKey, type Gang, hasJoined, type Job, memberOf } from '../job.ts'
 import { isPaid, costOfMs } from '../payment/accounts.ts'
 import type { Transition } from '../transition.ts'
-import { type Amendable, presentMembers } from './amendment.ts'
+import type { Amendable } from './amendment.ts'
 import { remainingTrustMicro } from '../payment/allowance.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
 import { billedGraceMs } from '../../fit/paid-grace.ts'
 import { LOST_MS } from '../../limits.ts'
+import { lostPeers } from '../losses.ts'
 
 /** A provider that has failed to join this often in a row is not asked again. */
 const MAX_FAILED_JOINS = 3
@@ -22,7 +23,8 @@ export function missingWorkers(transition: Transition, job: Job, gang: Amendable
   // A newcomer needs a tunnel to every member.
   if (unreachableSinceAt !== undefined || Object.keys(unreachableMembers).length > 0) return 0
   const target = Math.min(Math.max(job.spec.needs.nodes, nodesWanted), gang.commit.maxNodes ?? 0)
-  return Math.max(0, target - presentMembers(job, gang).length)
+  // A member counts until the lead has given it up, even if its lease has ended.
+  return Math.max(0, target - gang.members.length + lostPeers(gang).length)
 }
 
 /** Whether a member that has left may join again. Its earlier lease must be settled first. */

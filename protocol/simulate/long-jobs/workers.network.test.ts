@@ -162,6 +162,11 @@ const RUNS = {
   paid: (seed: number) => simulatePaid(withGrowth(drawPaidScenario(seed, true, hash)), OPTIONS)
 }
 
+test('seeds that once broke an invariant', (t) => {
+  for (const seed of [252, 516, 1269, 1279]) t.deepEqual(RUNS.free(seed).problems, [])
+  t.deepEqual(RUNS.paid(467).problems, [])
+})
+
 for (const [kind, run] of Object.entries(RUNS))
   test.serial(`all invariants hold for ${kind} jobs with growth, shrinking and outages`, (t) => {
     const totals = new Totals()
