@@ -64,7 +64,11 @@ test('the steps of a lease come in order, its output and log are kept, and no fi
       'destroy'
     ]
   )
-  t.deepEqual(await readdir(join(dir, 'work')), [])
+  // The trash is emptied in the background.
+  t.deepEqual(
+    (await readdir(join(dir, 'work'))).filter((name) => name !== 'removed'),
+    []
+  )
 })
 
 test('a program on one member starts while Ray still does, and fails with it', async (t) => {

@@ -48,7 +48,7 @@ test('a provider that could not keep its files is not said to have ended', async
 
 test('a result names the log file of its own job', async (t) => {
   const logOf = async (record: Partial<JobRecord> | undefined): Promise<string> => {
-    const view = { job: 'j-1', output: '/out' } as JobView
+    const view = { job: 'j-1', output: '/out', members: [] } as unknown as JobView
     return (await jobResult(view, {} as never, record as JobRecord | undefined, NO_PARTS)).log
   }
   t.is(await logOf({ unpacked: [], logName: 'log-2.txt' }), '/out/log-2.txt')
@@ -61,6 +61,6 @@ test('if the log was deleted, a result that is unpacked elsewhere names the plac
   t.teardown(() => rmSync(folder, { recursive: true }))
   const parts = { files: { logFile: () => join(folder, 'gone') } } as unknown as NodeParts
   const record = { unpacked: [], logName: 'log-2.txt' } as unknown as JobRecord
-  const view = { job: 'j-1', output: '/out' } as JobView
+  const view = { job: 'j-1', output: '/out', members: [] } as unknown as JobView
   t.is((await jobResult(view, {} as never, record, parts, join(folder, 'new'))).log, '/out/log-2.txt')
 })
