@@ -65,10 +65,9 @@ test('the steps of a lease come in order, its output and log are kept, and no fi
     ]
   )
   // The trash is emptied in the background.
-  t.deepEqual(
-    (await readdir(join(dir, 'work'))).filter((name) => name !== 'removed'),
-    []
-  )
+  for (let tries = 0; tries < 400 && (await readdir(join(dir, 'work'))).includes('removed'); tries++)
+    await new Promise((resolve) => setTimeout(resolve, 50))
+  t.deepEqual(await readdir(join(dir, 'work')), [])
 })
 
 test('a program on one member starts while Ray still does, and fails with it', async (t) => {
