@@ -5,7 +5,7 @@
 import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { JobSubmission } from './job.ts'
-import { mostNodes } from './fields/range.ts'
+import { mostNodes } from '../../protocol/messages/roster.ts'
 
 const MAX_PATHS = 200
 const MAX_BYTES = 2 ** 20

@@ -8,12 +8,16 @@ export function survivesLosses({ sync, minNodes }: Pick<Requirements, 'sync' | '
   return sync === 'local' && minNodes > 0
 }
 
+export function mostNodes({ nodes, maxNodes }: Pick<Requirements, 'nodes' | 'maxNodes'>): number {
+  return maxNodes ?? nodes
+}
+
 /** Whether Ray workers may be added to the running job, to grow it or to replace lost ones (README, section 9.7). */
 export function addsWorkers(
   needs: Pick<Requirements, 'nodes' | 'maxNodes' | 'minNodes' | 'perNode' | 'ray' | 'features'>
 ): boolean {
   const hasFixedRanks = needs.perNode || needs.features?.includes('mpi') === true
-  return !hasFixedRanks && needs.ray !== 'none' && (needs.maxNodes ?? needs.nodes) > (needs.minNodes || needs.nodes)
+  return !hasFixedRanks && needs.ray !== 'none' && mostNodes(needs) > (needs.minNodes || needs.nodes)
 }
 
 /** Whether the member left because it was idle. The lead has its files. */

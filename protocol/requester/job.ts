@@ -26,6 +26,7 @@ import type {
 import type { JobState } from './job-states.ts'
 import type { Payment } from '../messages/payment.ts'
 import type { Channel } from '../payment/channel.ts'
+import { isOriginal } from '../messages/roster.ts'
 
 /**
  * A provider in a plan. Roles: a `member` is selected and gets an Award (a request to reserve its units), a `spare`
@@ -306,12 +307,12 @@ export interface Job {
 
 /** Whether the member has taken part in the program: from the start, or since it was added. */
 export function hasJoined(member: GangMember): boolean {
-  return member.replaces === undefined || member.hasJoined === true
+  return isOriginal(member) || member.hasJoined === true
 }
 
 /** Whether the member's output and reports count. Those of a rank's replacement do not. */
 export function isFullMember(gang: Gang | undefined, member: GangMember): boolean {
-  return member.replaces === undefined || gang?.commit?.maxNodes !== undefined
+  return isOriginal(member) || gang?.commit?.maxNodes !== undefined
 }
 
 /** The key of a former stay in `Job.ends`. */

@@ -15,10 +15,6 @@ interface RangeJob {
   maxRestarts?: number | undefined
 }
 
-export function mostNodes({ nodes, maxNodes }: Pick<Requirements, 'nodes' | 'maxNodes'>): number {
-  return maxNodes ?? nodes
-}
-
 /** Why a job cannot run with its range, and what to do. */
 export function rangeProblem(job: RangeJob): [problem: string, fix: string] | undefined {
   const { nodes, maxNodes = nodes, ray } = job.needs

@@ -1,7 +1,7 @@
 /** How many GPUs or CPU machines one job pays for at most. */
 import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
-import { mostNodes } from '../fields/range.ts'
+import { mostNodes } from '../../../protocol/messages/roster.ts'
 
 type JobSize = Pick<Requirements, 'nodes' | 'maxNodes'> & Partial<Pick<Requirements, 'gpus'>>
 

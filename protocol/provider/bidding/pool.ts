@@ -13,6 +13,7 @@ import type { PoolInput, PoolView } from '../../pool/types.ts'
 import type { ProviderState } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { requestProblem, statedPrice } from './offer.ts'
+import { mostNodes } from '../../messages/roster.ts'
 
 const NEEDS_UPDATE = {
   code: RefusalCode.feature,
@@ -42,10 +43,7 @@ export function onPoolOffer(transition: Transition, message: MessageOf<'jobOffer
 
 export function onPoolDemand(transition: Transition, message: MessageOf<'poolDemand'>): void {
   const { from, body } = message
-  if (
-    body.providers > (body.needs.maxNodes ?? body.needs.nodes) ||
-    requestProblem(transition, from, body) !== undefined
-  )
+  if (body.providers > mostNodes(body.needs) || requestProblem(transition, from, body) !== undefined)
     return transition.drop(from, body, 'not a job that this node accepts')
   runPoolStep(transition, (pool) => onDemand(pool, poolRequestOf(transition, message), body.providers, body.expiring))
 }
@@ -91,7 +89,7 @@ function poolTransitionOf(
 
 function poolRequestOf({ state }: Transition, { from, body }: MessageOf<'jobOffer' | 'poolDemand'>): PoolRequest {
   const { job, attempt, needs } = body
-  const perProvider = (needs.maxNodes ?? needs.nodes) === 1 ? jobsThatFit(needs, state.live.settings?.units ?? []) : 1
+  const perProvider = mostNodes(needs) === 1 ? jobsThatFit(needs, state.live.settings?.units ?? []) : 1
   return { requester: from, job, attempt, share: 1 / Math.max(1, perProvider) }
 }
 

@@ -40,7 +40,7 @@ import { imageNeed, packagesNeed } from './image-demands.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
-import { mostNodes } from '../../fields/range.ts'
+import { mostNodes } from '../../../../protocol/messages/roster.ts'
 
 interface PackedRequirements {
   file: string

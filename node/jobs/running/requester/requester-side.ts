@@ -36,7 +36,7 @@ import { Lineage } from './lineage.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
-import { mostNodes } from '../../fields/range.ts'
+import { mostNodes } from '../../../../protocol/messages/roster.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {

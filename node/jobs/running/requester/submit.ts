@@ -7,7 +7,7 @@ import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
-import { survivesLosses } from '../../../../protocol/messages/roster.ts'
+import { survivesLosses, mostNodes } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { assemble } from '../../../files/archive/patch/patch-file.ts'
@@ -45,7 +45,7 @@ import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
-import { rangeProblem, withRange, mostNodes } from '../../fields/range.ts'
+import { rangeProblem, withRange } from '../../fields/range.ts'
 
 /** A job that is stored locally and not yet offered. */
 export interface PackedJob extends SubmittedJob {
