@@ -80,6 +80,44 @@ export const MachineSchema = ReportSchema.extend({
 
 export const MachinesSchema = z.object({ machines: z.array(MachineSchema) })
 
+const QueueMachineSchema = z.object({
+  ...MachineSchema.pick({ peer: true, name: true, notOffered: true }).shape,
+  gpus: Count,
+  unknown: z.enum(['offline', 'no-answer', 'outdated', 'not-shared']).optional().describe('why its jobs are missing'),
+  omitted: Count.optional().describe('how many jobs at the end of a long queue are missing'),
+  backfillMs: Count.optional().describe('it has idle, reserved GPUs; a job with at most this time limit starts now')
+})
+
+const QueueJobSchema = z.object({
+  id: z.string().describe('identifies the row; it is not a job ID'),
+  state: z.enum(['running', 'waiting']),
+  own: z
+    .object(all(z.string(), 'job', 'name'))
+    .optional()
+    .describe('only for jobs of this node'),
+  user: z.string().optional().describe('only in a private network, if the user agreed and the job is not restricted'),
+  gpus: Count.describe('on all nodes together; 0 for a CPU job'),
+  nodes: Count,
+  maxTimeMs: Count,
+  queuedAt: Count.optional(),
+  startAt: Count.optional().describe('for a waiting job, an estimate from time limits; absent if there is none'),
+  untilAt: Count.optional().describe('when its time limit ends'),
+  isReserved: z.boolean().describe('whether providers keep GPUs for this waiting job'),
+  backfillMs: Count.optional().describe('it would start now with at most this time limit'),
+  machines: z
+    .array(z.object({ peer: z.string(), gpus: z.array(Count).describe("positions among the machine's GPUs") }))
+    .describe('where it runs, or is expected to')
+})
+
+export const QueueSchema = z.object({
+  at: Count.describe("the node's time"),
+  machines: z.array(QueueMachineSchema),
+  jobs: z.array(QueueJobSchema).describe('running jobs by their end, then waiting jobs by their start')
+})
+
+export type NetworkQueue = z.infer<typeof QueueSchema>
+export type QueueMachine = z.infer<typeof QueueMachineSchema>
+export type QueueJob = z.infer<typeof QueueJobSchema>
 export type Report = z.infer<typeof ReportSchema>
 export type MachineDetails = z.infer<typeof DetailsSchema>
 export type KnownMachine = z.infer<typeof KnownMachineSchema>
