@@ -24,7 +24,8 @@ import { Alerts } from './alerts/watch.ts'
 import { ServiceInvitations } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
 import { People } from './people/people.ts'
-import { MemberNames } from './people/member-names.ts'
+import { shownNameIn } from '../core/networks/networks.ts'
+import { MemberNames, unrestrictedJobs } from './people/member-names.ts'
 import { PeopleNode } from './people/people-node.ts'
 import { Guests } from './projects/guests.ts'
 import { OwnProjects } from './projects/own-projects.ts'
@@ -168,6 +169,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     self: base.self,
     isPrivate: base.closedNetwork !== undefined,
     ownName: name,
+    shownName: () => base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork.secret),
+    unrestrictedJobs: () => unrestrictedJobs(stateOf().requester),
     client: base.client
   })
   await members.open()

@@ -101,6 +101,8 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'token revoke': [['token-00000000', /no join token/]],
   'network new': [['My.Lab', /My\.Lab/]],
   'network renew': [['', /has no secret/]],
+  'network show-name': [['anna', /only in a private network/]],
+  'network hide-name': [['', /only in a private network/]],
   'maintainer key': [['train.py', /train\.py/]],
   'maintainer new': [[`lab --maintainer ${PEER} --output lab.network`, /needs 3 to 9/]],
   'maintainer draft': [['train.py --output next.network', /train\.py/]],

@@ -238,6 +238,11 @@ function addNetworkCommands(program: Command): void {
     load,
     'renewNetwork'
   )
+  const loadName = () => import('./network/shown-name.ts')
+  add('show-name', "show your name beside your jobs in this private network's queue")
+    .runs(loadName, 'showName')
+    .argument('<name>', '1 to 32 letters, digits, dots, dashes or underscores')
+  add('hide-name', "make your jobs anonymous in this private network's queue").runs(loadName, 'hideName')
   add('leave', 'leave this network and return to the default one').runs(load, 'leaveNetwork')
 }
 

@@ -7,6 +7,8 @@ import {
   checkPrivateNetworkName,
   knownNetworks,
   knownNetwork,
+  saveShownName,
+  shownNameIn,
   saveNetworkSecret,
   networkFingerprintOf,
   newSecret,
@@ -112,4 +114,16 @@ test('peers of closed networks and of the open one are remembered apart', (t) =>
 test('the networks that everybody can enter cannot be closed', (t) => {
   for (const name of ['open', 'swarm', 'Lab', '', 'x'.repeat(33)])
     t.throws(() => checkPrivateNetworkName(name), { code: NetworkErrorCode.name })
+})
+
+test('consent to a name survives rejoining, and does not pass to another network of the same name', (t) => {
+  const dir = folder(t)
+  const ours = newSecret()
+  const theirs = newSecret()
+  saveNetworkSecret(dir, 'lab', { secret: ours, addresses })
+  saveShownName(dir, 'lab', 'anna')
+  saveNetworkSecret(dir, 'lab', { secret: theirs, addresses })
+  t.is(shownNameIn(dir, theirs), undefined)
+  saveNetworkSecret(dir, 'lab', { secret: ours, addresses: [] })
+  t.is(shownNameIn(dir, ours), 'anna')
 })

@@ -119,7 +119,7 @@ export function saveNetworkSecret(
   const replaced = isReplaced ? `${name}@${networkFingerprintOf(earlier.secret)}` : undefined
   const next: StoredNetworkSecrets = {
     ...previousNetworks,
-    [name]: { secret: Buffer.from(secret).toString('base64url'), addresses }
+    [name]: { ...entryWith(previousNetworks, secret), secret: Buffer.from(secret).toString('base64url'), addresses }
   }
   if (replaced !== undefined) {
     for (const other of Object.keys(next)) if (other.startsWith(`${name}@`)) delete next[other]
@@ -127,6 +127,27 @@ export function saveNetworkSecret(
   }
   writeSecrets(file, next)
   return { replaced, undo: () => writeSecrets(file, previousNetworks) }
+}
+
+/**
+ * The name that the user agreed to show in a network's queue: empty after a no, and undefined without an answer.
+ * Consent belongs to the secret, because another network may have the same name.
+ * @throws NetworkError
+ */
+export function shownNameIn(dataDir: string, secret: Uint8Array): string | undefined {
+  return entryWith(readSecrets(secretsFile(dataDir)), secret)?.shownName
+}
+
+/** @throws NetworkError */
+export function saveShownName(dataDir: string, network: string, shownName: string): void {
+  const file = secretsFile(dataDir)
+  const networks = readSecrets(file)
+  const entry = ownValue(networks, network)
+  if (entry !== undefined) writeSecrets(file, { ...networks, [network]: { ...entry, shownName } })
+}
+
+function entryWith(networks: StoredNetworkSecrets, secret: Uint8Array): StoredNetworkSecrets[string] | undefined {
+  return Object.values(networks).find((entry) => Buffer.from(entry.secret, 'base64url').equals(secret))
 }
 
 /** The result of saving a network's secret. */

@@ -1,9 +1,16 @@
-/** The self-reported node names of a private network's members. They are not verified. */
+/**
+ * The self-reported names of a private network's members: those of their nodes, and those that they agreed to show in
+ * the queue. They are not verified.
+ */
 import type { Duplex } from 'node:stream'
-import type { Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
+import * as z from 'zod'
+import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
+import { JobState } from '../../../protocol/requester/job-states.ts'
+import { type RequesterState, rulesOf } from '../../../protocol/requester/state.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
+import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { encodeJsonLine, readOneLine } from './one-line.ts'
 import { MAX_NAME_CHARS } from './people.ts'
@@ -13,6 +20,13 @@ const SERVICE_KEY = 'member-name'
 const PREFIX = 'name/'
 const MAX_MEMBERS = 10_000
 const REQUEST_TIMEOUT_MS = 10_000
+const REFRESH_WAIT_MS = 1000
+/** More would not fit into the line that peers read. Further jobs stay anonymous. */
+const MAX_NAMED_JOBS = 300
+
+/** A provider cannot tell that a job is restricted, so the requester lists the jobs that may carry its name. */
+const ConsentSchema = z.object({ name: z.string().transform(safeName), jobs: z.array(z.string()) })
+type Consent = z.infer<typeof ConsentSchema>
 
 export interface MemberNamesOptions {
   section: Section
@@ -20,13 +34,17 @@ export interface MemberNamesOptions {
   /** In an open network, names are neither requested nor served. Those learned earlier stay on their receipts. */
   isPrivate: boolean
   ownName: () => string
+  /** The name that this node's user agreed to show in the queue, if any. */
+  shownName: () => string | undefined
+  unrestrictedJobs: () => JobId[]
   client: Pick<TransferClient, 'service'>
 }
 
 export class MemberNames {
   readonly #options: MemberNamesOptions
   readonly #names = new Map<PeerId, string>()
-  readonly #inFlight = new Set<PeerId>()
+  readonly #consents = new Map<PeerId, Consent | undefined>()
+  readonly #inFlight = new Map<PeerId, Promise<void>>()
   readonly #writing = new Queue()
   readonly #closing = new AbortController()
 
@@ -43,6 +61,17 @@ export class MemberNames {
     return this.#names
   }
 
+  /** The name to show beside a job in the queue. Undefined without consent, and for a restricted job. */
+  agreedName({ requester, job }: { requester: PeerId; job: JobId }): string | undefined {
+    const consent = requester === this.#options.self ? this.#ownConsent() : this.#consents.get(requester)
+    return consent?.jobs.includes(job) === true ? consent.name || undefined : undefined
+  }
+
+  /** Asks these members again. For one that is offline or slow, its last answer stays. */
+  async refresh(peers: Iterable<PeerId>): Promise<void> {
+    await settleWithin(REFRESH_WAIT_MS, Promise.all(Array.from(peers, async (peer) => await this.#requestOnce(peer))))
+  }
+
   /** Records a provider's name from its bid. */
   observe({ from, body }: Signed<Message>): void {
     if (body.type === 'bid') this.#recordName(from, body.name)
@@ -51,13 +80,7 @@ export class MemberNames {
   /** A requester's messages contain no name, so request it when the requester is queued or gets a lease. */
   onEvent({ event, peer }: LogEvent): void {
     if (event !== 'lease:granted' && event !== 'waiting:member') return
-    if (peer === undefined || peer === this.#options.self) return
-    if (!this.#options.isPrivate || this.#inFlight.has(peer)) return
-    this.#inFlight.add(peer)
-    // Releases up to 0.5.0 refuse, and stay known by their peer IDs.
-    void this.#requestName(peer)
-      .catch(() => {})
-      .finally(() => this.#inFlight.delete(peer))
+    if (peer !== undefined) void this.#requestOnce(peer)
   }
 
   /** Returns the handler for a request for this node's name. Returns undefined for other keys. */
@@ -66,7 +89,7 @@ export class MemberNames {
     if (key !== SERVICE_KEY || !isPrivate) return undefined
     return (connection) => {
       connection.on('error', () => {})
-      connection.resume().end(encodeJsonLine({ name: ownName() }))
+      connection.resume().end(encodeJsonLine({ name: ownName(), consent: this.#ownConsent() }))
     }
   }
 
@@ -75,12 +98,37 @@ export class MemberNames {
     await this.#writing.idle()
   }
 
+  #ownConsent(): Consent | undefined {
+    const { isPrivate, shownName, unrestrictedJobs } = this.#options
+    try {
+      const name = isPrivate ? shownName() : undefined
+      return name ? { name, jobs: unrestrictedJobs().slice(0, MAX_NAMED_JOBS) } : undefined
+    } catch {
+      // An answer that cannot be read is a no.
+      return undefined
+    }
+  }
+
+  async #requestOnce(peer: PeerId): Promise<void> {
+    if (!this.#options.isPrivate || peer === this.#options.self) return
+    // Releases up to 0.5.0 refuse, and stay known by their peer IDs.
+    const pending =
+      this.#inFlight.get(peer) ??
+      this.#requestName(peer)
+        .catch(() => {})
+        .finally(() => this.#inFlight.delete(peer))
+    this.#inFlight.set(peer, pending)
+    await pending
+  }
+
   async #requestName(peer: PeerId): Promise<void> {
     const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
     const connection = await this.#options.client.service(peer, SERVICE_KEY, signal)
     connection.on('error', () => {})
     const response = await readOneLine(connection, signal).finally(() => connection.resume().end())
-    const { name } = response as { name?: unknown }
+    const { name, consent } = response as { name?: unknown; consent?: unknown }
+    if (this.#consents.has(peer) || this.#consents.size < MAX_MEMBERS)
+      this.#consents.set(peer, ConsentSchema.safeParse(consent).data)
     if (typeof name === 'string') this.#recordName(peer, name)
   }
 
@@ -94,6 +142,13 @@ export class MemberNames {
     // Ignore write errors such as a full disk: a name is not important.
     void this.#writing.run(async () => await section.put(PREFIX + peer, Buffer.from(name))).catch(() => {})
   }
+}
+
+/** The jobs in progress that neither `--only` nor a dataset's rule restricts. */
+export function unrestrictedJobs(state: RequesterState): JobId[] {
+  return Object.values(state.jobs)
+    .filter((job) => job.state !== JobState.ended && (rulesOf(state, job) ?? []).length === 0)
+    .map(({ job }) => job)
 }
 
 /** Keeps only the characters allowed in a friend's name, which are safe in terminals, spreadsheets and file systems. */

@@ -16,6 +16,7 @@ import { enterNetwork, type NetworkTarget } from './enter.ts'
 import { networkKindOf } from './network.ts'
 import { noPeersHint, OPEN_NETWORK_NOTICE } from './open.ts'
 import { askDefaultAudience } from './questions.ts'
+import { askToShowName } from './shown-name.ts'
 
 /** Whether the argument refers to a network, as opposed to a friend's or a service's invitation. */
 export function isForNetwork(argument: string): boolean {
@@ -60,6 +61,7 @@ export async function joinNetwork(invocation: Invocation<object>, argument: stri
     err.line(
       'this machine accepts jobs from everyone, so strangers can now run jobs here; to stop that: swarm provider set --disallow everyone'
     )
+  await askToShowName(invocation)
 }
 
 function targetFromInvitation(text: string): NetworkTarget {

@@ -3,7 +3,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { JOB } from '../../http/_samples.ts'
-import { makePlace, serveDouble, swarm } from '../_harness.ts'
+import { inTerminal } from '../../terminal/_terminal.ts'
+import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 
 function setUp(t: ExecutionContext) {
   const place = makePlace(t)
@@ -15,13 +16,15 @@ function setUp(t: ExecutionContext) {
     SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
   }
   const run = (...args: string[]) => swarm(args, { cwd: place.workDir, env })
+  const runWithin = (within: string[], ...args: string[]) =>
+    start(args, { cwd: place.workDir, env: { ...env, TERM: 'xterm', SUDO_USER: 'anna' }, within }).ended
   const json = async (...args: string[]) => {
     const { code, stdout, stderr } = await run(...args, '--json')
     t.is(code, 0, stderr)
     return JSON.parse(stdout) as Record<string, unknown>
   }
   t.teardown(async () => void (await run('stop', '--force')))
-  return { ...place, run, json }
+  return { ...place, run, json, runWithin }
 }
 
 test('who has the invitation is in the closed network, until it gets a new secret', async (t) => {
@@ -77,6 +80,19 @@ test('a friend’s invitation leads into her closed network', async (t) => {
   t.like(await ben.json('status'), { network: 'lab', connectedPeers: 1 })
   const { id } = await anna.json('token', 'create')
   t.regex((await anna.run('token', 'revoke', String(id))).stderr, /swarm only friends\n.*swarm network renew/)
+})
+
+test('only a yes in a terminal shows a name in the queue, and it can be withdrawn', async (t) => {
+  const { json, runWithin } = setUp(t)
+  const agreeing = inTerminal([['in the queue? [y/N]', 'y\r']])
+  const inBackground = [...agreeing, 'bash', '-mc', '"$@" & wait $!', 'bash']
+  t.like(await runWithin(inBackground, 'network', 'new', 'lab'), { code: 0 })
+  t.like(await json('network'), { shownName: '' })
+  t.like(await runWithin(agreeing, 'join', 'lab'), { code: 0 })
+  t.like(await json('network'), { shownName: 'anna' })
+  await json('network', 'hide-name')
+  t.like(await json('network'), { shownName: '' })
+  t.like(await json('network', 'show-name', 'Anna'), { shownName: 'Anna' })
 })
 
 test('a node with jobs stays in its network, and nothing has changed', async (t) => {

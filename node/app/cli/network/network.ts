@@ -4,7 +4,8 @@ import {
   chooseNetwork,
   knownNetwork,
   knownNetworks,
-  newSecret
+  newSecret,
+  shownNameIn
 } from '../../../core/networks/networks.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import type { NodeStatus } from '../../../jobs/node.ts'
@@ -42,7 +43,9 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   const status = (await isAlive(socket)) ? await responseJson(apiClient(socket).status.$get()) : undefined
   const network = status?.network ?? config.network
   const hasJoinedByToken = membershipIn({ dataDir, network })?.secret !== undefined
-  const kind = networkKindOf(network, hasJoinedByToken || knownNetwork(dataDir, network) !== undefined)
+  const secret = knownNetwork(dataDir, network)?.secret
+  const kind = networkKindOf(network, hasJoinedByToken || secret !== undefined)
+  const shownName = secret && (shownNameIn(dataDir, secret) ?? '')
   const invitation = invitationOf(status ?? { network, addrs: [] }, dataDir)
   const others = knownNetworks(dataDir).filter((name) => name !== network)
   const isOutdated = !hasJoinedByToken && status !== undefined && !isInNetwork(status, dataDir, { name: network })
@@ -53,6 +56,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
       running: status !== undefined,
       connectedPeers: status?.connectedPeers ?? 0,
       ...(invitation === undefined ? {} : { invitation, hasPublicNode: hasPublicNode(status) }),
+      shownName,
       others
     })
   const { out, err } = output
@@ -63,6 +67,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
       status === undefined
         ? `not running; start it with: swarm start${nodeFlags}`
         : `${count(status.connectedPeers, 'other node')} connected`,
+    'your name': shownName === '' ? 'hidden in the queue; show it: swarm network show-name NAME' : (shownName ?? ''),
     'also known': others.map((name) => `${name}; join it: swarm join ${name}${nodeFlags}`).join('\n')
   })
   if (isOutdated)
@@ -120,6 +125,7 @@ async function enterWithNewSecret(
   await printInvitation(output, invitation)
   for (const line of notes) output.err.line(line)
   printLanOnlyNote(output.err, status)
+  await (await import('./shown-name.ts')).askToShowName(invocation)
 }
 
 export async function leaveNetwork(invocation: Invocation<object>): Promise<void> {

@@ -87,6 +87,7 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   )
   const { askDefaultAudience } = await import('../network/questions.ts')
   await askDefaultAudience(client, output, flags.yes !== true)
+  await (await import('../network/shown-name.ts')).askToShowName(invocation)
 }
 
 /**
