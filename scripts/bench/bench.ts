@@ -3,6 +3,11 @@
 /** Whether smaller or larger values are better. */
 export type Better = 'less' | 'more'
 
+interface Interval {
+  low: number
+  high: number
+}
+
 /** One quantity that a benchmark has measured. */
 export interface Measurement {
   name: string
@@ -14,6 +19,8 @@ export interface Measurement {
   runs: number[]
   /** The result of `pick` for all runs; undefined if nothing could be measured. */
   value: number | undefined
+  /** The value's 95% confidence interval, if the benchmark states one and has several runs. */
+  interval?: Interval
   /** Why there is no value; empty if there is one. */
   reason: string
 }
@@ -44,6 +51,7 @@ export interface Entry {
 /** The definition of a measurement. `pick` aggregates the runs into one value, and defaults to the median. */
 export interface MeasurementSpec extends Pick<Measurement, 'name' | 'unit' | 'goal' | 'better'> {
   pick?: (runs: number[]) => number
+  pickInterval?: (runs: number[]) => Interval
 }
 
 /** Cleanup steps, in the order in which their resources were created. */
@@ -102,17 +110,23 @@ export function pickQuantile(q: number): (runs: number[]) => number {
 /** Runs a bench and returns its measurements. If it fails, all of them have the error as their reason. */
 export async function takeMeasurements(bench: Bench, report: (line: string) => void): Promise<Measurement[]> {
   const failedMeasurements = (reason: string): Measurement[] =>
-    bench.measurements.map(({ pick: _, ...spec }) => ({ ...spec, runs: [], value: undefined, reason }))
+    bench.measurements.map(({ pick: _, pickInterval: __, ...spec }) => ({
+      ...spec,
+      runs: [],
+      value: undefined,
+      reason
+    }))
   const missing = await bench.missing?.()
   if (missing !== undefined) return failedMeasurements(`needs ${missing}`)
   try {
     const runsByName = await bench.run(report)
-    return bench.measurements.map(({ pick = median, ...spec }) => {
+    return bench.measurements.map(({ pick = median, pickInterval, ...spec }) => {
       const runs = runsByName[spec.name] ?? []
       return {
         ...spec,
         runs,
         value: runs.length === 0 ? undefined : pick(runs),
+        ...(pickInterval !== undefined && runs.length > 1 && { interval: pickInterval(runs) }),
         reason: runs.length === 0 ? 'no run completed' : ''
       }
     })

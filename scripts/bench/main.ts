@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: runs a group of benchmarks and prints a table. Progress goes to stderr.
  * - `--group=` selects the group, which defaults to `main`. Scripts such as `npm run bench:data` set it.
- * - `--json` prints `{value, unit, goal, runs}` keyed by measurement name.
+ * - `--json` prints `{value, unit, goal, runs}` keyed by measurement name. Some have a 95% `interval` too.
  * - Positional arguments select single measurements: `npm run bench -- start_ready_ms --json`.
  * - `--against COMMIT` compares the checkout with that commit, over `--pairs` pairs of runs.
  */
@@ -27,10 +27,11 @@ function round(value: number): number {
 }
 
 function asJson(measurements: Measurement[]): string {
-  const rows = measurements.map(({ name, value, unit, goal, runs, reason }) => [
+  const rows = measurements.map(({ name, value, interval, unit, goal, runs, reason }) => [
     name,
     {
       value: value === undefined ? null : round(value),
+      interval: interval && [round(interval.low), round(interval.high)],
       unit,
       goal,
       runs: runs.map(round),
@@ -42,10 +43,11 @@ function asJson(measurements: Measurement[]): string {
 
 function asTable(measurements: Measurement[]): string {
   const rows = measurements.map((measurement) => {
-    const { name, value, unit, goal, better, runs, reason } = measurement
+    const { name, value, interval, unit, goal, better, runs, reason } = measurement
     const verdict = { true: 'met', false: 'not met', undefined: reason }[String(meetsGoal(measurement))] ?? ''
     const bound = goal === undefined ? '' : `${better === 'less' ? '≤' : '≥'} ${goal} ${unit}`
-    return [name, value === undefined ? '–' : `${round(value)} ${unit}`, bound, verdict, String(runs.length)]
+    const range = interval === undefined ? '' : ` (${round(interval.low)} to ${round(interval.high)})`
+    return [name, value === undefined ? '–' : `${round(value)} ${unit}${range}`, bound, verdict, String(runs.length)]
   })
   const columns = ['metric', 'value', 'goal', '', 'runs'].map((head) => ({ head }))
   return table(processOutput(false).out, columns, rows)

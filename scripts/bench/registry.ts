@@ -4,6 +4,7 @@
  */
 import type { Entry } from './bench.ts'
 import { DATA_BENCHES } from './data/registry.ts'
+import { LAB_BENCHES } from './lab/registry.ts'
 import { MAP_BENCHES } from './map/registry.ts'
 import { NET_BENCHES } from './net/registry.ts'
 import { DASHBOARD_BENCHES } from './dashboard/registry.ts'
@@ -114,5 +115,6 @@ export const BENCH_GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   dashboard: DASHBOARD_BENCHES,
   sim: SIM_BENCHES,
   placement: PLACEMENT_BENCHES,
-  reputation: REPUTATION_BENCHES
+  reputation: REPUTATION_BENCHES,
+  lab: LAB_BENCHES
 }
