@@ -46,6 +46,8 @@ export interface PeerOptions {
   commitDigest: (commit: Signed<Commit>) => Digest
   /** Default: the current one, which nodes run. */
   revision?: Revision
+  /** The length of a day in the queues' rules, for simulations in compressed time. */
+  dayMs?: number
   /** Absent: this peer uses no payment channels. */
   vouchers?: VoucherSigner
 }

@@ -1638,6 +1638,9 @@ export namespace swarm {
         /** JobOffer isInquiry. */
         isInquiry?: (boolean|null);
 
+        /** JobOffer turn. */
+        turn?: (swarm.Turn.$Properties|null);
+
         /**
          * Encodes the specified JobOffer message. Does not implicitly {@link swarm.JobOffer.verify|verify} messages.
          * @param message JobOffer message or plain object to encode
@@ -1709,12 +1712,104 @@ export namespace swarm {
             /** JobOffer isInquiry */
             isInquiry?: (boolean|null);
 
+            /** JobOffer turn */
+            turn?: (swarm.Turn.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a JobOffer. */
         type $Shape = swarm.JobOffer.$Properties;
+    }
+
+    /**
+     * Properties of a Turn.
+     * @deprecated Use swarm.Turn.$Properties instead.
+     */
+    interface ITurn extends swarm.Turn.$Properties {
+    }
+
+    /** Represents a Turn. */
+    class Turn {
+
+        /**
+         * Constructs a new Turn.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Turn.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Turn queuedAt. */
+        queuedAt: number;
+
+        /** Turn sinceAt. */
+        sinceAt: number;
+
+        /** Turn inUse. */
+        inUse: number;
+
+        /** Turn claimInMs. */
+        claimInMs?: (number|null);
+
+        /**
+         * Encodes the specified Turn message. Does not implicitly {@link swarm.Turn.verify|verify} messages.
+         * @param message Turn message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Turn.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Turn message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Turn & swarm.Turn.$Shape} Turn
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Turn & swarm.Turn.$Shape;
+
+        /**
+         * Creates a plain object from a Turn message. Also converts values to other types if specified.
+         * @param message Turn
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Turn, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Turn to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Turn {
+
+        /** Properties of a Turn. */
+        interface $Properties {
+
+            /** Turn queuedAt */
+            queuedAt?: (number|null);
+
+            /** Turn sinceAt */
+            sinceAt?: (number|null);
+
+            /** Turn inUse */
+            inUse?: (number|null);
+
+            /** Turn claimInMs */
+            claimInMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Turn. */
+        type $Shape = swarm.Turn.$Properties;
     }
 
     /**
@@ -2343,6 +2438,12 @@ export namespace swarm {
         /** Refusal queue. */
         queue?: (swarm.QueuePlace.$Properties|null);
 
+        /** Refusal startsInMs. */
+        startsInMs?: (number|null);
+
+        /** Refusal backfillMs. */
+        backfillMs?: (number|null);
+
         /**
          * Encodes the specified Refusal message. Does not implicitly {@link swarm.Refusal.verify|verify} messages.
          * @param message Refusal message or plain object to encode
@@ -2416,6 +2517,12 @@ export namespace swarm {
 
             /** Refusal queue */
             queue?: (swarm.QueuePlace.$Properties|null);
+
+            /** Refusal startsInMs */
+            startsInMs?: (number|null);
+
+            /** Refusal backfillMs */
+            backfillMs?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

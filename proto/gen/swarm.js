@@ -3246,6 +3246,7 @@ JobOffer.prototype.waits = false;
 JobOffer.prototype.introduceAt = $util.emptyArray;
 JobOffer.prototype.asksPrice = null;
 JobOffer.prototype.isInquiry = null;
+JobOffer.prototype.turn = null;
 
 let $oneOfFields;
 
@@ -3258,6 +3259,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(JobOffer.prototype, "_isInquiry", {
 get: $util.oneOfGetter($oneOfFields = ["isInquiry"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(JobOffer.prototype, "_turn", {
+get: $util.oneOfGetter($oneOfFields = ["turn"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3288,6 +3295,8 @@ writer.uint32(64).bool(message.waits);
 if (message.introduceAt != null && message.introduceAt.length)
 for (let i = 0; i < message.introduceAt.length; ++i)
 writer.uint32(74).string(message.introduceAt[i]);
+if (message.turn != null && $Object.hasOwnProperty.call(message, "turn"))
+$root.swarm.Turn.encode(message.turn, writer.uint32(242).fork(), _depth + 1).ldelim();
 if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
 writer.uint32(1200).bool(message.asksPrice);
 if (message.isInquiry != null && $Object.hasOwnProperty.call(message, "isInquiry"))
@@ -3415,6 +3424,13 @@ message.isInquiry = reader.bool();
 message._isInquiry = "isInquiry";
 continue;
 }
+case 30: {
+if (wireType !== 2)
+break;
+message.turn = $root.swarm.Turn.decode(reader, reader.size(), $undefined, _depth + 1, message.turn);
+message._turn = "turn";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3477,6 +3493,8 @@ object.introduceAt = $Array(message.introduceAt.length);
 for (let j = 0; j < message.introduceAt.length; ++j)
 object.introduceAt[j] = message.introduceAt[j];
 }
+if (message.turn != null && $Object.hasOwnProperty.call(message, "turn"))
+object.turn = $root.swarm.Turn.toObject(message.turn, options, _depth + 1);
 if (message.asksPrice != null && $Object.hasOwnProperty.call(message, "asksPrice"))
 object.asksPrice = message.asksPrice;
 if (message.isInquiry != null && $Object.hasOwnProperty.call(message, "isInquiry"))
@@ -3489,6 +3507,181 @@ return JobOffer.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return JobOffer;
+})();
+
+swarm.Turn = (function() {
+
+const Turn = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Turn.prototype.queuedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Turn.prototype.sinceAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Turn.prototype.inUse = 0;
+Turn.prototype.claimInMs = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Turn.prototype, "_claimInMs", {
+get: $util.oneOfGetter($oneOfFields = ["claimInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Turn.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.queuedAt != null && $Object.hasOwnProperty.call(message, "queuedAt") && (typeof message.queuedAt === "object" ? message.queuedAt.low || message.queuedAt.high : message.queuedAt !== 0))
+writer.uint32(8).uint64(message.queuedAt);
+if (message.sinceAt != null && $Object.hasOwnProperty.call(message, "sinceAt") && (typeof message.sinceAt === "object" ? message.sinceAt.low || message.sinceAt.high : message.sinceAt !== 0))
+writer.uint32(16).uint64(message.sinceAt);
+if (message.inUse != null && $Object.hasOwnProperty.call(message, "inUse") && message.inUse !== 0)
+writer.uint32(24).uint32(message.inUse);
+if (message.claimInMs != null && $Object.hasOwnProperty.call(message, "claimInMs"))
+writer.uint32(32).uint64(message.claimInMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Turn.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Turn();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.queuedAt = value;
+else
+delete message.queuedAt;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.sinceAt = value;
+else
+delete message.sinceAt;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.inUse = value;
+else
+delete message.inUse;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+message.claimInMs = reader.uint64();
+message._claimInMs = "claimInMs";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Turn.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.queuedAt = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.queuedAt = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.sinceAt = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.sinceAt = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.inUse = 0;
+}
+if (message.queuedAt != null && $Object.hasOwnProperty.call(message, "queuedAt"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.queuedAt = typeof message.queuedAt === "number" ? $BigInt(message.queuedAt) : $util.Long.fromBits(message.queuedAt.low >>> 0, message.queuedAt.high >>> 0, true).toBigInt();
+else if (typeof message.queuedAt === "number")
+object.queuedAt = options.longs === $String ? $String(message.queuedAt) : message.queuedAt;
+else
+object.queuedAt = options.longs === $String ? $util.Long.prototype.toString.call(message.queuedAt) : options.longs === $Number ? new $util.LongBits(message.queuedAt.low >>> 0, message.queuedAt.high >>> 0).toNumber(true) : message.queuedAt;
+if (message.sinceAt != null && $Object.hasOwnProperty.call(message, "sinceAt"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.sinceAt = typeof message.sinceAt === "number" ? $BigInt(message.sinceAt) : $util.Long.fromBits(message.sinceAt.low >>> 0, message.sinceAt.high >>> 0, true).toBigInt();
+else if (typeof message.sinceAt === "number")
+object.sinceAt = options.longs === $String ? $String(message.sinceAt) : message.sinceAt;
+else
+object.sinceAt = options.longs === $String ? $util.Long.prototype.toString.call(message.sinceAt) : options.longs === $Number ? new $util.LongBits(message.sinceAt.low >>> 0, message.sinceAt.high >>> 0).toNumber(true) : message.sinceAt;
+if (message.inUse != null && $Object.hasOwnProperty.call(message, "inUse"))
+object.inUse = message.inUse;
+if (message.claimInMs != null && $Object.hasOwnProperty.call(message, "claimInMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.claimInMs = typeof message.claimInMs === "number" ? $BigInt(message.claimInMs) : $util.Long.fromBits(message.claimInMs.low >>> 0, message.claimInMs.high >>> 0, true).toBigInt();
+else if (typeof message.claimInMs === "number")
+object.claimInMs = options.longs === $String ? $String(message.claimInMs) : message.claimInMs;
+else
+object.claimInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.claimInMs) : options.longs === $Number ? new $util.LongBits(message.claimInMs.low >>> 0, message.claimInMs.high >>> 0).toNumber(true) : message.claimInMs;
+return object;
+};
+
+Turn.prototype.toJSON = function() {
+return Turn.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Turn;
 })();
 
 swarm.HeldVolume = (function() {
@@ -4702,6 +4895,8 @@ Refusal.prototype.final = false;
 Refusal.prototype.line = 0;
 Refusal.prototype.price = null;
 Refusal.prototype.queue = null;
+Refusal.prototype.startsInMs = null;
+Refusal.prototype.backfillMs = null;
 
 let $oneOfFields;
 
@@ -4714,6 +4909,18 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Refusal.prototype, "_queue", {
 get: $util.oneOfGetter($oneOfFields = ["queue"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Refusal.prototype, "_startsInMs", {
+get: $util.oneOfGetter($oneOfFields = ["startsInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Refusal.prototype, "_backfillMs", {
+get: $util.oneOfGetter($oneOfFields = ["backfillMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4744,6 +4951,10 @@ if (message.final != null && $Object.hasOwnProperty.call(message, "final") && me
 writer.uint32(72).bool(message.final);
 if (message.line != null && $Object.hasOwnProperty.call(message, "line") && message.line !== 0)
 writer.uint32(80).uint32(message.line);
+if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsInMs"))
+writer.uint32(240).uint64(message.startsInMs);
+if (message.backfillMs != null && $Object.hasOwnProperty.call(message, "backfillMs"))
+writer.uint32(248).uint64(message.backfillMs);
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 $root.swarm.Price.encode(message.price, writer.uint32(1202).fork(), _depth + 1).ldelim();
 if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
@@ -4885,6 +5096,20 @@ message.queue = $root.swarm.QueuePlace.decode(reader, reader.size(), $undefined,
 message._queue = "queue";
 continue;
 }
+case 30: {
+if (wireType !== 0)
+break;
+message.startsInMs = reader.uint64();
+message._startsInMs = "startsInMs";
+continue;
+}
+case 31: {
+if (wireType !== 0)
+break;
+message.backfillMs = reader.uint64();
+message._backfillMs = "backfillMs";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -4951,6 +5176,20 @@ if (message.final != null && $Object.hasOwnProperty.call(message, "final"))
 object.final = message.final;
 if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
 object.line = message.line;
+if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsInMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.startsInMs = typeof message.startsInMs === "number" ? $BigInt(message.startsInMs) : $util.Long.fromBits(message.startsInMs.low >>> 0, message.startsInMs.high >>> 0, true).toBigInt();
+else if (typeof message.startsInMs === "number")
+object.startsInMs = options.longs === $String ? $String(message.startsInMs) : message.startsInMs;
+else
+object.startsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.startsInMs) : options.longs === $Number ? new $util.LongBits(message.startsInMs.low >>> 0, message.startsInMs.high >>> 0).toNumber(true) : message.startsInMs;
+if (message.backfillMs != null && $Object.hasOwnProperty.call(message, "backfillMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.backfillMs = typeof message.backfillMs === "number" ? $BigInt(message.backfillMs) : $util.Long.fromBits(message.backfillMs.low >>> 0, message.backfillMs.high >>> 0, true).toBigInt();
+else if (typeof message.backfillMs === "number")
+object.backfillMs = options.longs === $String ? $String(message.backfillMs) : message.backfillMs;
+else
+object.backfillMs = options.longs === $String ? $util.Long.prototype.toString.call(message.backfillMs) : options.longs === $Number ? new $util.LongBits(message.backfillMs.low >>> 0, message.backfillMs.high >>> 0).toNumber(true) : message.backfillMs;
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 object.price = $root.swarm.Price.toObject(message.price, options, _depth + 1);
 if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))

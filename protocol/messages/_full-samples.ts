@@ -86,9 +86,21 @@ function full(body: Message): Message {
         payment
       }
     case 'jobOffer':
-      return { ...body, needs: fullNeeds(body.needs), asksPrice: true, isInquiry: true }
+      return {
+        ...body,
+        needs: fullNeeds(body.needs),
+        asksPrice: true,
+        isInquiry: true,
+        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4 }
+      }
     case 'refusal':
-      return { ...body, price: { priceMicroPerGpuHour: 400_000, payment }, queue: { jobs: 5, place: 2 } }
+      return {
+        ...body,
+        price: { priceMicroPerGpuHour: 400_000, payment },
+        queue: { jobs: 5, place: 2 },
+        startsInMs: 60_000,
+        backfillMs: 30_000
+      }
     case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }
     case 'statusAsk':

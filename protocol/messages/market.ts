@@ -62,6 +62,18 @@ export interface JobOffer extends AttemptRef {
   isInquiry?: boolean
   /** Busy providers for which the requester wants an `Introduction`. Sent only to peers that owe it compute. */
   introduceAt?: PeerId[]
+  turn?: Turn
+}
+
+/** What a job's rank follows from. The requester states it, so that all providers agree. */
+export interface Turn {
+  queuedAt: number
+  /** When the job's age began: see `restartsAge`. */
+  sinceAt: number
+  /** The GPUs that the requester holds in a private network, or for a job without GPUs, its leases without GPUs. */
+  inUse: number
+  /** Asks the provider to have the units free after this time. Such an offer gets no response. */
+  claimInMs?: number
 }
 
 /** How a provider treats a job whose requester is offline. Providers up to 0.5.0 send none. */
@@ -169,6 +181,10 @@ export interface Refusal extends AttemptRef {
   line?: number
   /** The job's position in the queue. The provider resends the Refusal when that changes. */
   queue?: QueuePlace
+  /** When the job could start here, by the time limits of running jobs and of the claims ahead of it. */
+  startsInMs?: number
+  /** The units are free but claimed. With a time limit up to this, the job would start now. */
+  backfillMs?: number
   /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }

@@ -17,7 +17,7 @@ import { isUnderTest, rows } from './units.ts'
  * @param isPreemptible selects the holds and leases to treat as free
  */
 export function takenUnits(
-  transition: Transition,
+  transition: Pick<Transition, 'state'>,
   reservations: readonly Reservation[],
   isPreemptible?: (row: LeaseRow) => boolean
 ): UnitInUse[] {

@@ -5,11 +5,14 @@
 import { BID_VALID_MS } from '../limits.ts'
 import type { Bid, JobId, PeerId } from '../messages/messages.ts'
 import { labelHash } from '../rng.ts'
+import type { Attempt, Waiting } from './queue-state.ts'
 
 /** A bid that was sent, with its requester and the monotonic time. */
 export interface BidRow {
   readonly requester: PeerId
   readonly bid: Bid
+  /** The offer, whose rank also holds for the Award. */
+  readonly entry?: Waiting
   readonly mono: number
 }
 
@@ -36,12 +39,7 @@ const NO_ROWS: BidList = Object.freeze({ marks: Object.freeze([]), rows: Object.
 
 export const NO_BIDS: Bids = Object.freeze({ recent: NO_ROWS, earlier: NO_ROWS, sinceMono: 0 })
 
-/** Identifies one attempt at running a job. */
-export interface Attempt {
-  requester: PeerId
-  job: JobId
-  attempt: number
-}
+export type { Attempt }
 
 /** The latest bid for an attempt, which may have expired. */
 export function bidFor({ recent, earlier }: Bids, wanted: Attempt): BidRow | undefined {
@@ -54,6 +52,11 @@ export function validBids({ recent, earlier }: Bids, requester: PeerId, job: Job
   return [...earlier.rows, ...recent.rows].flatMap((row) =>
     row.bid.job === job && row.requester === requester && mono - row.mono <= BID_VALID_MS ? [row.bid] : []
   )
+}
+
+/** The offer that got the latest bid for a job. */
+export function bidEntry({ recent, earlier }: Bids, { requester, job }: Attempt): Waiting | undefined {
+  return [...earlier.rows, ...recent.rows].findLast((row) => row.bid.job === job && row.requester === requester)?.entry
 }
 
 export function withBid(bids: Bids, newRow: BidRow): Bids {

@@ -1,7 +1,13 @@
 /** The state of a provider's queue, which `waiting.ts` and `strangers-share.ts` change. */
 import type { LeaseKey } from '../effects.ts'
-import type { PeerId, QueuePlace, Requirements, UnitId } from '../messages/messages.ts'
-import type { Attempt } from './bids.ts'
+import type { JobId, PeerId, QueuePlace, Requirements, Turn, UnitId } from '../messages/messages.ts'
+
+/** Identifies one attempt at running a job. */
+export interface Attempt {
+  requester: PeerId
+  job: JobId
+  attempt: number
+}
 
 /**
  * Who introduced a requester, that is, lent it its own priority at this provider, and the credit granted, in ms of the
@@ -26,6 +32,11 @@ export interface Waiting extends Attempt {
   readonly againMono?: number
   /** The queue position that was last sent to the requester. */
   readonly told?: QueuePlace
+  readonly turn?: Turn
+  /** The part of `turn.inUse` that other providers have leased. */
+  readonly heldElsewhere?: number
+  /** When the end of its user's lease last restarted its age. */
+  readonly restartedMono?: number
 }
 
 /** Units reserved for the requester at the front of the queue. */
@@ -55,6 +66,8 @@ export interface Share {
 
 export interface WaitQueue {
   readonly waiting: readonly Waiting[]
+  /** The large jobs that have asked to keep units free. A gang stays here while it has a bid, unlike in `waiting`. */
+  readonly claims: readonly Waiting[]
   readonly reservations: readonly Reservation[]
   /** A random salt for the lottery among strangers, so that nobody can generate a peer id that always wins. */
   readonly draw: string

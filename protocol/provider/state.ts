@@ -286,8 +286,6 @@ export interface ProviderLive {
   repeats: Record<string, number>
   /** Queued requesters and their reservations. Absent until the first one is queued. */
   queue?: WaitQueue
-  /** The friends and private-network members that have been served, most recent last. Used for round-robin queueing. */
-  served?: readonly string[]
   pool?: PoolState
   wallet?: WalletInfo | undefined
   /** Whether this node is in a private network. */

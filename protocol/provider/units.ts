@@ -49,8 +49,8 @@ export function unitIds(row: LeaseRow): UnitId[] {
 }
 
 /** All rows of the lease table. */
-export function rows(transition: Transition): LeaseRow[] {
-  return Object.values(transition.state.table.leases)
+export function rows({ state }: Pick<Transition, 'state'>): LeaseRow[] {
+  return Object.values(state.table.leases)
 }
 
 /** The usage since Started in unit-milliseconds. */

@@ -4,18 +4,28 @@
  */
 import { MAX_WAITING, WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
-import type { JobOffer, PeerId } from '../messages/messages.ts'
+import type { JobOffer, PeerId, Requirements } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
-import { takesUnits } from './lease-phases.ts'
+import { takesUnits, isLive } from './lease-phases.ts'
 import type { Reservation, WaitQueue, Waiting } from './queue-state.ts'
 import { NO_SHARE } from './strangers-share.ts'
-import { leaseKey } from './state.ts'
+import { leaseKey, type ProviderState } from './state.ts'
 import type { Transition } from './transition.ts'
 import { hasRevision, Revision } from '../revision.ts'
+import { rows } from './units.ts'
+import type { Moment, PeerOptions } from '../state-machine.ts'
+import { isSameKind, sizeOf } from '../market/turn.ts'
 
-const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], reservations: [], draw: '', share: NO_SHARE })
+const EMPTY_QUEUE: WaitQueue = Object.freeze({ waiting: [], claims: [], reservations: [], draw: '', share: NO_SHARE })
 
-export function queueOf({ state }: Transition): WaitQueue {
+/** What it takes to read the queue outside a transition. */
+export interface QueueView {
+  readonly state: ProviderState
+  readonly options: Pick<PeerOptions, 'self' | 'revision' | 'dayMs'>
+  readonly at: Pick<Moment, 'monoMs' | 'wallMs'>
+}
+
+export function queueOf({ state }: QueueView): WaitQueue {
   return state.live.queue ?? EMPTY_QUEUE
 }
 
@@ -23,31 +33,52 @@ export function updateQueue(transition: Transition, change: Partial<WaitQueue>):
   transition.updateLive({ queue: { ...queueOf(transition), ...change } })
 }
 
-/**
- * Queues a refused job or refreshes its entry. Returns undefined for a first attempt whose offer lacks `waits`, the
- * flag that the requester is willing to wait. Older versions never set `waits`, so they are queued from their second
- * attempt.
- */
-export function enqueue(
+/** An offer as a queue entry. It continues the job's earlier entry or claim. */
+export function entryOf(
   transition: Transition,
   request: Attempt,
-  { needs, waits = false }: JobOffer
-): Waiting | undefined {
-  if (!hasRevision(transition.options, Revision.queues) || (!waits && request.attempt === 1)) return undefined
+  { needs, waits = false, turn }: Pick<JobOffer, 'needs' | 'waits' | 'turn'>
+): Waiting {
   const { monoMs } = transition.at
-  const { waiting, draw, share } = queueOf(transition)
-  const existing = waiting.find((entry) => isSameJob(entry, request))
-  const entry: Waiting = {
+  const { waiting, claims } = queueOf(transition)
+  const isThisJob = (entry: Waiting): boolean => isSameJob(entry, request)
+  const existing = waiting.find(isThisJob) ?? claims.find(isThisJob)
+  return {
     ...request,
     needs,
     origin: transition.origin === '' ? (existing?.origin ?? '') : transition.origin,
     sinceMono: existing?.sinceMono ?? monoMs,
     askedMono: monoMs,
+    ...(turn && { turn, heldElsewhere: Math.max(0, turn.inUse - leasedTo(transition, request.requester, needs)) }),
+    ...(existing?.restartedMono === undefined ? {} : { restartedMono: existing.restartedMono }),
     ...(existing?.introduced === undefined ? {} : { introduced: existing.introduced }),
     ...(existing?.told !== undefined && existing.attempt === request.attempt && { told: existing.told }),
     ...(waits ? {} : { againMono: Infinity })
   }
-  const others = waiting.filter((each) => each !== existing)
+}
+
+function leasedTo(transition: Transition, requester: PeerId, needs: Requirements): number {
+  return rows(transition)
+    .filter((row) => row.requester === requester && isLive(row.phase) && isSameKind(row.needs, needs))
+    .reduce((sum, row) => sum + sizeOf(row.needs, 1), 0)
+}
+
+/** Whether the requester has repeated its offer in time. */
+export function isFresh({ at }: QueueView, { askedMono }: Waiting): boolean {
+  return at.monoMs - askedMono < WAITING_MS
+}
+
+/**
+ * Queues a refused job or refreshes its entry. Returns false for a first attempt whose offer lacks `waits`, the
+ * flag that the requester is willing to wait. Older versions never set `waits`, so they are queued from their second
+ * attempt.
+ */
+export function enqueue(transition: Transition, entry: Waiting): boolean {
+  if (!hasRevision(transition.options, Revision.queues) || (entry.againMono !== undefined && entry.attempt === 1))
+    return false
+  const { monoMs } = transition.at
+  const { waiting, draw, share } = queueOf(transition)
+  const others = waiting.filter((each) => !isSameJob(each, entry))
   const retainedEntries = others.length < MAX_WAITING ? others : evictFromLargestOrigin(others)
   // `draw` is the random salt for the queue's lottery. It is empty until the first job is queued.
   const isFirst = draw === ''
@@ -55,7 +86,7 @@ export function enqueue(
     waiting: [...retainedEntries, entry],
     ...(isFirst ? { draw: String(transition.at.rng.uint32()), share: { ...share, mono: monoMs } } : {})
   })
-  return entry
+  return true
 }
 
 /** Records when a requester of an older version will poll again. */
@@ -72,6 +103,11 @@ export function dequeue(transition: Transition, request: Pick<Attempt, 'requeste
   if (remaining.length < waiting.length) updateQueue(transition, { waiting: remaining })
 }
 
+export function dropClaims(transition: Transition, isOver: (claim: Waiting) => boolean): void {
+  const { claims } = queueOf(transition)
+  if (claims.some(isOver)) updateQueue(transition, { claims: claims.filter((claim) => !isOver(claim)) })
+}
+
 /**
  * Drops stale queue entries and expired reservations. The reservation for `timedOutLease` expires regardless of the
  * clock. A requester that did not claim its reservation may be offline, so its other jobs are dropped until it asks
@@ -84,9 +120,10 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
     (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease || hasRun(transition, each)
   )
   const absentRequesters = expired.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
-  const remaining = waiting.filter(
-    ({ requester, askedMono }) => monoMs - askedMono < WAITING_MS && !absentRequesters.includes(requester)
-  )
+  const remaining = waiting.filter((entry) => isFresh(transition, entry) && !absentRequesters.includes(entry.requester))
+  const hasLease = (claim: Waiting): boolean =>
+    rows(transition).some((row) => isSameJob(row, claim) && row.attempt >= claim.attempt && isLive(row.phase))
+  dropClaims(transition, (claim) => !isFresh(transition, claim) || hasLease(claim))
   if (remaining.length < waiting.length || expired.length > 0)
     updateQueue(transition, {
       waiting: remaining,

@@ -225,11 +225,12 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
  */
 function resetOnStateEntry(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
-    const { waits, queuedAt, introducing, demanded } = live
+    const { waits, queuedAt, introducing, demanded, turnSinceAt } = live
     return {
       ...emptyLive(),
       ...(waits && { waits }),
       ...(queuedAt && { queuedAt }),
+      ...(turnSinceAt && { turnSinceAt }),
       ...(introducing && { introducing }),
       ...(demanded && { demanded })
     }

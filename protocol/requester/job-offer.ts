@@ -7,6 +7,7 @@ import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
 import { hasRevision, Revision } from '../revision.ts'
+import { turnField } from './placing/turn.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -27,7 +28,12 @@ export function offerOf(transition: Transition, job: Job): JobOffer {
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...priceField } as const
   // Offers are public, so the job's name is revealed only in Awards.
   if (hasRevision(transition.context, Revision.queues))
-    return trimOffer({ ...offer, name: '', ...(mayWait(transition, job) ? { waits: true } : {}) })
+    return trimOffer({
+      ...offer,
+      name: '',
+      ...turnField(transition, job),
+      ...(mayWait(transition, job) ? { waits: true } : {})
+    })
   const { read: chars } = new TextEncoder().encodeInto(name, new Uint8Array(OFFER_NAME_BYTES))
   return trimOffer({ ...offer, name: name.slice(0, chars) })
 }

@@ -23,7 +23,8 @@ export interface RequesterOptions extends PeerOptions {
 }
 
 /** The options with their defaults. */
-export type RequesterContext = Required<Omit<RequesterOptions, 'vouchers'>> & Pick<RequesterOptions, 'vouchers'>
+export type RequesterContext = Required<Omit<RequesterOptions, 'vouchers' | 'dayMs'>> &
+  Pick<RequesterOptions, 'vouchers'>
 
 export function createContext(options: RequesterOptions): RequesterContext {
   const ranker = options.ranker ?? createCompletionRanker(options.hash)

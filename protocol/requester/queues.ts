@@ -29,7 +29,9 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
     if (jobs < 1 || jobs > MAX_WAITING || place > jobs) return []
     return [{ peer, resource, jobs, ...(place > 0 && { place }) }]
   })
-  return queues.sort((a, b) => (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs)[0]
+  const [best] = queues.sort((a, b) => (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs)
+  const backfillMs = busy.map(([, each]) => each.backfillMs ?? 0).sort((a, b) => b - a)[job.spec.needs.nodes - 1]
+  return best && { ...best, ...(backfillMs && { backfillMs }) }
 }
 
 /**
@@ -51,7 +53,7 @@ export function onQueued(transition: Transition, job: Job, { from, body }: Signe
   const previousRefusal = refused[from]
   if (job.state !== JobState.waiting || waits === undefined || previousRefusal === undefined || !awaited.includes(from))
     return
-  transition.note(job.job, 'refused', from, { ...previousRefusal, queue: body.queue })
+  transition.note(job.job, 'refused', from, { ...previousRefusal, queue: body.queue, backfillMs: body.backfillMs ?? 0 })
   const busy = Object.entries(transition.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
   const queue = bestQueue(job, busy)
   if (queue === undefined || moves >= MAX_MOVES || isSameQueue(queue, waits.queue)) return

@@ -61,6 +61,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   /** The busy providers that the job waits for. `moves` counts the changes of its queue position since the offer. */
   awaited?: PeerId[]
   moves?: number
+  /** The latest `Turn.sinceAt`, since the ended jobs that it follows from are forgotten. Kept across offers. */
+  turnSinceAt?: number
   /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
   /** The attempt whose lead no longer exists, according to its pool. */
@@ -126,7 +128,7 @@ export interface WaitForBusy {
 }
 
 /** A job's position in one provider's queue, as that provider reports it. */
-export interface JobQueue extends QueuePlace {
+export interface JobQueue extends QueuePlace, Pick<Refusal, 'backfillMs'> {
   peer: PeerId
   resource: 'gpu' | 'cpu'
 }

@@ -2,7 +2,7 @@
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import type { GpuRequest, PeerId } from '../../../protocol/messages/messages.ts'
 import { queuePositionsOf } from '../../../protocol/provider/bidding/places.ts'
-import type { ProviderLive } from '../../../protocol/provider/state.ts'
+import type { ProviderState } from '../../../protocol/provider/state.ts'
 import type { Clock } from '../../core/clock.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { QueuedView } from '../node-schema.ts'
@@ -11,17 +11,19 @@ import type { QueuedView } from '../node-schema.ts'
 const MAX_GPU_KIND_CHARS = 60
 
 /** The queued jobs, in the order in which they will run, as far as that is known. */
-export function queueViews(live: ProviderLive, self: PeerId, clock: Clock): QueuedView[] {
+export function queueViews(state: ProviderState, self: PeerId, clock: Clock): QueuedView[] {
   const monoMs = clock.monoMs()
   const wallMs = clock.wallMs()
-  return [...queuePositionsOf(live, self, monoMs)].map(([{ job, requester, needs, sinceMono }, { place }]) => ({
-    job,
-    requester,
-    sinceAt: Math.round(wallMs - (monoMs - sinceMono)),
-    nodes: needs.nodes,
-    gpus: needs.gpus?.count ?? 0,
-    ...omitUndefined({ place, gpuKind: needs.gpus && gpuKindOf(needs.gpus) })
-  }))
+  return [...queuePositionsOf({ state, options: { self }, at: { monoMs, wallMs } })].map(
+    ([{ job, requester, needs, sinceMono }, { place }]) => ({
+      job,
+      requester,
+      sinceAt: Math.round(wallMs - (monoMs - sinceMono)),
+      nodes: needs.nodes,
+      gpus: needs.gpus?.count ?? 0,
+      ...omitUndefined({ place, gpuKind: needs.gpus && gpuKindOf(needs.gpus) })
+    })
+  )
 }
 
 /** Undefined if any GPU will do. */

@@ -75,7 +75,7 @@ export class ProviderSide implements Provider {
     const notOffered = reason === '' ? undefined : reason
     const hours = this.#times.hours === '' ? undefined : this.#times.hours
     const leases = leaseViews(state)
-    const queue = queueViews(state.provider.live, this.#parts.self, this.#parts.clock)
+    const queue = queueViews(state.provider, this.#parts.self, this.#parts.clock)
     const parties = leases.length + queue.length === 0 ? undefined : this.#parts.people.parties
     const describeRequester = (requester: string): Pick<LeaseView, 'friend' | 'knownAs' | 'isOwn'> => ({
       ...this.#parts.people.friendWith(requester),

@@ -1,88 +1,161 @@
 /**
- * Backfilling: when a packed job (one that takes a slot, a share of the CPU unit) may overtake a queued job that needs
- * more of the CPU unit than is free (README, section 6.3). If it always could, the large job would starve. If it never
- * could, a job queued behind an idle service would block the machine.
+ * EASY backfilling (README, section 5.1). A large queued job claims its units. A job behind it starts only if, by the
+ * time limits, that cannot delay the first claim.
  */
 import { isGpu } from '../../fit/units.ts'
-import { MAX_SLOTS_PER_REQUESTER, WAITING_MS } from '../../limits.ts'
+import { MAX_SLOTS_PER_REQUESTER, MAX_WAITING } from '../../limits.ts'
+import { isSameKind, sizeOf } from '../../market/turn.ts'
+import type { Refusal, Requirements } from '../../messages/messages.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
-import type { Requirements } from '../../messages/messages.ts'
+import { hasRevision, Revision } from '../../revision.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
-import type { Attempt } from '../bids.ts'
-import { takesUnits } from '../lease-phases.ts'
+import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Waiting } from '../queue-state.ts'
+import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
-import { isSameJob, queueOf } from '../waiting.ts'
-import { isAhead, priorityOf } from './waiting-order.ts'
+import { isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
+import { dayMsOf, inServingOrder, trustTierOf } from './fair-share.ts'
+import { type UnitInUse, isSlot } from '../../fit/slots.ts'
+import { largerJobsAhead } from './waiting-order.ts'
 
-/** A queued job without GPUs. */
-interface QueuedJob extends Waiting {
-  fits: boolean
-  priority: number
-  /** The longest term of a job that may overtake this one. */
-  passingTermMs: number
+/** A claim that starts later than this keeps nothing free. */
+const HORIZON_DAYS = 3
+
+/** Records or renews a claim. It expires like a queue entry, so an absent requester blocks nobody. */
+export function noteClaim(transition: Transition, claim: Waiting): void {
+  if (!isTrusted(transition, claim)) return
+  const others = queueOf(transition).claims.filter((each) => !isSameJob(each, claim))
+  updateQueue(transition, { claims: [...others, claim].slice(-MAX_WAITING) })
 }
 
-/** Returns a predicate that is true if a job must wait even though a slot is free. */
-export function backfillRule(
-  transition: Transition,
-  settings: ProviderSettings
-): (request: Attempt, needs: Requirements) => boolean {
-  const { waiting, reservations } = queueOf(transition)
-  let queued: QueuedJob[] | undefined
-  return (request, needs) => {
-    if (sharedUnit(settings, needs) === undefined) return false
-    if (isAtSlotLimit(transition, request)) return true
-    if (reservations.some((reservation) => isSameJob(reservation, request))) return false
-    queued ??= queuedJobs(transition, settings)
-    const ownEntry = waiting.find((entry) => isSameJob(entry, request)) ?? { ...request, needs, sinceMono: Infinity }
-    const priority = priorityOf(transition, ownEntry)
-    const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
-      packed !== true || cpus > needs.cpus || memoryMib > needs.memoryMib
-    return queued.some((other) => {
-      const isBefore = other.priority === priority && isAhead(transition, other, ownEntry)
-      // The larger job goes first. Strangers are picked by lottery, so it could otherwise lose after the unit had
-      // drained for it.
-      if (other.fits) return isBefore && other.againMono === undefined && isLarger(other.needs)
-      return (isBefore || other.priority > priority) && needs.termMs > other.passingTermMs
-    })
-  }
+function isTrusted({ state, options }: QueueView, { requester }: Waiting): boolean {
+  return trustTierOf(state.live, options.self, requester) !== undefined
 }
 
-function isAtSlotLimit(transition: Transition, { requester }: Attempt): boolean {
-  if (requester === transition.options.self) return false
-  const requesterRows = rows(transition).filter(
-    (row) => row.requester === requester && takesUnits(row.phase) && !row.grant.units.some(isGpu)
+/** The claims in force. */
+export function claimsOf(view: QueueView): Waiting[] {
+  const { waiting, claims } = queueOf(view)
+  const implied = waiting.filter(
+    (entry) => claimsUnasked(view, entry) && !claims.some((each) => isSameJob(each, entry))
   )
-  return requesterRows.length >= MAX_SLOTS_PER_REQUESTER
+  const horizonMono = view.at.monoMs + HORIZON_DAYS * dayMsOf(view)
+  return [...claims, ...implied].filter(
+    (claim) => isFresh(view, claim) && !isAtSlotLimit(view, claim) && claimMono(view, claim) <= horizonMono
+  )
 }
 
-function queuedJobs(transition: Transition, settings: ProviderSettings): QueuedJob[] {
-  const { waiting, reservations } = queueOf(transition)
-  const taken = takenUnits(transition, reservations)
-  return waiting
-    .filter(({ askedMono }) => transition.at.monoMs - askedMono < WAITING_MS)
-    .filter(
-      (entry) => entry.needs.gpus === undefined && !(entry.needs.packed === true && isAtSlotLimit(transition, entry))
-    )
-    .map((entry) => ({
-      ...entry,
-      fits: allocate(settings, entry.needs, taken) !== undefined,
-      priority: priorityOf(transition, entry),
-      passingTermMs: maxOvertakingTermMs(transition, settings, entry)
-    }))
+/** A requester cannot tell how much of a CPU unit its job needs, and older versions send no claims. */
+function claimsUnasked(view: QueueView, entry: Waiting): boolean {
+  const { needs, turn, againMono } = entry
+  if (needs.gpus === undefined) return againMono === undefined || fitsByMono(view, entry) > view.at.monoMs
+  const isLargeSingle = needs.nodes === 1 && sizeOf(needs) > 1
+  const isOlder = turn === undefined && againMono === undefined
+  return isLargeSingle && isOlder && isTrusted(view, entry) && hasRevision(view.options, Revision.current)
+}
+
+function settingsOf({ state }: QueueView): ProviderSettings {
+  return state.live.settings as ProviderSettings
+}
+
+function termMs(view: QueueView, needs: Requirements): number {
+  return Math.min(needs.termMs, settingsOf(view).maxTermMs)
+}
+
+/** When a lease ends at the latest. */
+export function limitMono(view: QueueView, { phase, startedMono, heldMono, needs }: LeaseRow): number {
+  return Math.max(view.at.monoMs, phase === LeasePhase.stopping ? 0 : (startedMono ?? heldMono) + termMs(view, needs))
 }
 
 /**
- * The longest term of a job that may overtake this entry. If leases older than the entry block it anyway, that is the
- * longest of their terms, and otherwise 0.
+ * The end of a lease as a queued job plans with it. For a job without GPUs, leases older than itself count as just
+ * begun. So small jobs pass it while it waits for a service, and it waits for at most one more round of leases.
  */
-function maxOvertakingTermMs(transition: Transition, settings: ProviderSettings, entry: Waiting): number {
-  const olderLeases = rows(transition).filter(
-    ({ phase, heldMono, grant }) => takesUnits(phase) && heldMono <= entry.sinceMono && !grant.units.some(isGpu)
+function plannedEndMono(view: QueueView, entry: Waiting, row: LeaseRow): number {
+  const isOpenEnded = entry.needs.gpus === undefined && row.heldMono <= entry.sinceMono
+  return isOpenEnded ? view.at.monoMs + termMs(view, row.needs) : limitMono(view, row)
+}
+
+function takenAt(view: QueueView, entry: Waiting, mono: number): UnitInUse[] {
+  const { monoMs } = view.at
+  const reservations = queueOf(view).reservations.filter(
+    (each) => !each.isClaimed && !isSameJob(each, entry) && monoMs + termMs(view, each.needs) > mono
   )
-  const taken = olderLeases.flatMap(({ grant }) => grant.units)
-  if (allocate(settings, entry.needs, taken) !== undefined) return 0
-  return Math.max(0, ...olderLeases.map(({ needs }) => needs.termMs))
+  return takenUnits(view, reservations, (row) => plannedEndMono(view, entry, row) <= mono)
+}
+
+/** When the job fits at the latest, if no other job starts. */
+function fitsByMono(view: QueueView, entry: Waiting): number {
+  const ends = rows(view).flatMap((row) => (takesUnits(row.phase) ? plannedEndMono(view, entry, row) : []))
+  const fitsAt = (mono: number): boolean => {
+    const taken = takenUnits(view, [], (row) => plannedEndMono(view, entry, row) <= mono)
+    return allocate(settingsOf(view), entry.needs, taken) !== undefined
+  }
+  return [view.at.monoMs, ...ends.sort((a, b) => a - b)].find(fitsAt) ?? Infinity
+}
+
+/** When a claim needs its units. A gang also waits for its other providers. */
+function claimMono(view: QueueView, claim: Waiting): number {
+  return Math.max(fitsByMono(view, claim), claim.askedMono + (claim.turn?.claimInMs ?? 0))
+}
+
+/** The claims of the owner, friends and members that are served before this job, in order. */
+function claimsAhead(view: QueueView, entry: Waiting, claims: readonly Waiting[]): Waiting[] {
+  const others = claims.filter((claim) => !isSameJob(claim, entry))
+  if (others.length === 0) return others
+  const order = inServingOrder(view, [...others, entry])
+  return order.includes(entry) ? order.slice(0, order.indexOf(entry)) : order
+}
+
+/** For how long the job may use these units, given the claims ahead of it. */
+function backfillMs(view: QueueView, ahead: readonly Waiting[], units: readonly UnitInUse[]): number {
+  const firstOfEachKind = ahead.filter((claim) => claim === ahead.find(({ needs }) => isSameKind(needs, claim.needs)))
+  const limitsMs = firstOfEachKind.map((claim) => {
+    const mono = claimMono(view, claim)
+    const taken = takenAt(view, claim, mono)
+    const isSpare = allocate(settingsOf(view), claim.needs, [...taken, ...units]) !== undefined
+    return isSpare ? Infinity : mono - view.at.monoMs
+  })
+  return Math.min(...limitsMs)
+}
+
+/** Returns a predicate that is true if a job must wait even though these units are free. */
+export function backfillRule(transition: Transition): (entry: Waiting, units: readonly UnitInUse[]) => boolean {
+  let claims: Waiting[] | undefined
+  return (entry, units) => {
+    if (isAtSlotLimit(transition, entry)) return true
+    if (queueOf(transition).reservations.some((reservation) => isSameJob(reservation, entry))) return false
+    claims ??= claimsOf(transition)
+    if (claims.length === 0) return false
+    const ahead = claimsAhead(transition, entry, claims)
+    if (!isTrusted(transition, entry) && units.some(({ unit }) => isSlot(unit)))
+      ahead.push(...largerJobsAhead(transition, entry, claims))
+    return termMs(transition, entry.needs) > Math.round(backfillMs(transition, ahead, units))
+  }
+}
+
+function isAtSlotLimit(view: QueueView, { requester, needs }: Waiting): boolean {
+  if (requester === view.options.self || sharedUnit(settingsOf(view), needs) === undefined) return false
+  const slots = rows(view).filter(
+    (row) => row.requester === requester && takesUnits(row.phase) && !row.grant.units.some(isGpu)
+  )
+  return slots.length >= MAX_SLOTS_PER_REQUESTER
+}
+
+/** When a job could start here, and which time limit would let it start now. Strangers are told neither. */
+export function outlookOf(view: QueueView, entry: Waiting): Pick<Refusal, 'startsInMs' | 'backfillMs'> {
+  if (!isTrusted(view, entry) || !hasRevision(view.options, Revision.current)) return {}
+  const { needs } = entry
+  const ahead = claimsAhead(view, entry, claimsOf(view))
+  const aheadMs = ahead.reduce(
+    (sum, claim) => sum + (isSameKind(claim.needs, needs) ? termMs(view, claim.needs) : 0),
+    0
+  )
+  const startsInMs = Math.ceil(fitsByMono(view, entry) - view.at.monoMs + aheadMs)
+  const units = allocate(settingsOf(view), needs, takenUnits(view, queueOf(view).reservations))
+  const freeMs = units === undefined ? 0 : Math.floor(backfillMs(view, ahead, units))
+  return {
+    ...(startsInMs < Infinity && { startsInMs }),
+    ...(freeMs > 0 && freeMs < termMs(view, needs) && { backfillMs: freeMs })
+  }
 }

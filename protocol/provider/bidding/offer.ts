@@ -33,7 +33,7 @@ import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Transition } from '../transition.ts'
 import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
-import { dequeue } from '../waiting.ts'
+import { dequeue, entryOf } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
 import { reservedMs, unitsFor, queueRefused } from './reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
@@ -51,6 +51,7 @@ import { priceMismatch } from '../../fit/price.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
 import { hasRevision, Revision } from '../../revision.ts'
+import { noteClaim, outlookOf } from './backfill.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -67,6 +68,10 @@ export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'
   if (via === 'gossip' && !responderFilter(body)(transition.options.self)) return
   if (via === 'direct') introduce(transition, from, body)
   const request = { requester: from, job: body.job, attempt: body.attempt }
+  if (body.turn?.claimInMs !== undefined) {
+    if (requestProblem(transition, from, body) === undefined) noteClaim(transition, entryOf(transition, request, body))
+    return
+  }
   const cachedBid = bidFor(transition.state.live.bids, request)
   if (cachedBid !== undefined && transition.at.monoMs - cachedBid.mono < BID_VALID_MS) {
     if (via === 'direct') transition.send(from, cachedBid.bid)
@@ -83,8 +88,9 @@ export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'
 function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
   const { requester: from } = request
   const settings = transition.state.live.settings as ProviderSettings
+  const entry = entryOf(transition, request, body)
   const select = (isEvictable?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
-    unitsFor(transition, offered, request, body.needs, isEvictable)
+    unitsFor(transition, offered, entry, isEvictable)
   const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
   // A packed job shares the CPU unit. Prefer a free slot of it, which preempts no hold (another job's short
   // reservation).
@@ -94,13 +100,16 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   const units = slot ?? select(isPreemptible) ?? select((row) => isPreemptible(row) || isOrphan(transition, row))
   if (units === undefined) {
     const busy = busyReason(transition, request)
-    const queued = queueRefused(transition, request, body, busy.retryAfterMs ?? 0, via)
+    const queued = queueRefused(transition, entry, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return
     const isBlockedBySelfTest = select(isPreemptible, { ...settings, testing: [] }) !== undefined
     const price = statedPrice(transition, from, body)
     return isBlockedBySelfTest
       ? undefined
-      : transition.send(from, refusal('jobOffer', body, { ...busy, ...queued, ...price }))
+      : transition.send(
+          from,
+          refusal('jobOffer', body, { ...busy, ...queued, ...outlookOf(transition, entry), ...price })
+        )
   }
   dequeue(transition, request)
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
@@ -147,7 +156,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     ...(missingImageBytes === 0 ? {} : { imageBytes: missingImageBytes })
   } as const
   transition.updateLive({
-    bids: withBid(transition.state.live.bids, { requester: from, bid, mono: transition.at.monoMs })
+    bids: withBid(transition.state.live.bids, { requester: from, bid, entry, mono: transition.at.monoMs })
   })
   transition.send(from, bid)
 }

@@ -1,13 +1,14 @@
 /** Computes each queued job's position, and notifies its requester when that changes (README, section 5.1). */
-import { MAX_BUSY_MS, WAITING_MS } from '../../limits.ts'
+import { MAX_BUSY_MS } from '../../limits.ts'
 import { refusal } from '../../messages/make.ts'
-import { type PeerId, type QueuePlace, type Refusal, RefusalCode } from '../../messages/messages.ts'
+import { type QueuePlace, type Refusal, RefusalCode } from '../../messages/messages.ts'
 import type { Waiting } from '../queue-state.ts'
 import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { countWaiting, queueOf, updateQueue } from '../waiting.ts'
-import { inServingOrder } from './round-robin.ts'
+import { countWaiting, queueOf, updateQueue, isFresh, isSameJob, type QueueView } from '../waiting.ts'
+import { inServingOrder } from './fair-share.ts'
 import { hasRevision, Revision } from '../../revision.ts'
+import { outlookOf } from './backfill.ts'
 
 export const QUEUE_POSITIONS_TIMER = 'provider/places'
 
@@ -20,9 +21,11 @@ const MAX_UPDATED = 32
  * The queue in service order, followed by the jobs whose position is unknown, oldest first. Jobs with and without GPUs
  * do not compete for units, and are counted separately.
  */
-export function queuePositionsOf(live: ProviderLive, self: PeerId, monoMs: number): Map<Waiting, QueuePlace> {
-  const waiting = (live.queue?.waiting ?? []).filter(({ askedMono }) => monoMs - askedMono < WAITING_MS)
-  const ordered = new Set(inServingOrder(live, self, waiting))
+export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
+  const queue = queueOf(view)
+  const claimsWithBid = queue.claims.filter((claim) => !queue.waiting.some((entry) => isSameJob(entry, claim)))
+  const waiting = [...queue.waiting, ...claimsWithBid].filter((entry) => isFresh(view, entry))
+  const ordered = new Set(inServingOrder(view, waiting))
   const others = waiting.filter((entry) => !ordered.has(entry)).sort((a, b) => a.sinceMono - b.sinceMono)
   const all = [...ordered, ...others]
   const byKind = Map.groupBy(all, wantsGpus)
@@ -50,9 +53,8 @@ export function reportQueuePosition(
   entry: Waiting,
   via: 'gossip' | 'direct'
 ): Pick<Refusal, 'queue'> {
-  const { live } = transition.state
   if (!hasRevision(transition.options, Revision.current)) return {}
-  const queue = queuePositionsOf(live, transition.options.self, transition.at.monoMs).get(entry)
+  const queue = queuePositionsOf(transition).get(entry)
   if (queue === undefined) return {}
   // A polling requester (`againMono` is its next poll) gets no updates, because one would postpone that poll.
   if (entry.againMono !== undefined) return { queue }
@@ -67,9 +69,9 @@ export function reportQueuePosition(
 
 /** Schedules an update if this transition may have changed a position. */
 export function watchQueuePositions(transition: Transition, previous: ProviderLive): void {
-  const { queue, served } = transition.state.live
+  const { queue } = transition.state.live
   if (queue === undefined || queue.isUpdateDue === true) return
-  if (queue.waiting === previous.queue?.waiting && served === previous.served) return
+  if (queue.waiting === previous.queue?.waiting) return
   if (!queue.waiting.some(({ told }) => told !== undefined)) return
   updateQueue(transition, { isUpdateDue: true })
   transition.setTimer(QUEUE_POSITIONS_TIMER, UPDATE_MS)
@@ -78,17 +80,25 @@ export function watchQueuePositions(transition: Transition, previous: ProviderLi
 /** Resends the Refusal to requesters whose position has changed. Older versions ignore it. */
 export function sendQueuePositions(transition: Transition): void {
   const { waiting } = queueOf(transition)
-  const positions = [...queuePositionsOf(transition.state.live, transition.options.self, transition.at.monoMs)]
+  const positions = [...queuePositionsOf(transition)]
   const moved = new Map(
     positions
       .slice(0, MAX_UPDATED)
+      .filter(([entry]) => waiting.includes(entry))
       .filter(
         ([{ told }, current]) => told !== undefined && (told.jobs !== current.jobs || told.place !== current.place)
       )
   )
   const line = countWaiting(transition)
   for (const [entry, queue] of moved) {
-    const busy = { code: RefusalCode.busy, retryAfterMs: MAX_BUSY_MS, final: false, line, queue }
+    const busy = {
+      code: RefusalCode.busy,
+      retryAfterMs: MAX_BUSY_MS,
+      final: false,
+      line,
+      queue,
+      ...outlookOf(transition, entry)
+    }
     transition.send(entry.requester, refusal('jobOffer', entry, busy))
   }
   const updated = waiting.map((entry) => {

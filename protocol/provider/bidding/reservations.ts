@@ -7,7 +7,6 @@ import { RESERVATION_MS } from '../../limits.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
 import {
-  type JobOffer,
   LEAVES_QUEUE_FIELD,
   type MessageOf,
   type Refusal,
@@ -28,11 +27,12 @@ import {
   pruneQueue,
   isSameJob,
   queueOf,
-  updateQueue
+  updateQueue,
+  dropClaims
 } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
 import { reportQueuePosition } from './places.ts'
-import { trustTierOf, markServed } from './round-robin.ts'
+import { trustTierOf } from './fair-share.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue } from './waiting-order.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 
@@ -50,7 +50,7 @@ export function reserveForWaiting(transition: Transition): void {
   if (settings === undefined || queue === undefined) return
   const share = settleShare(transition, queue.share)
   if (share !== queue.share) updateQueue(transition, { share })
-  if (queue.waiting.length === 0 && queue.reservations.length === 0) return
+  if (queue.waiting.length === 0 && queue.claims.length === 0 && queue.reservations.length === 0) return
   pruneQueue(transition)
   if (!settings.offering) return
   for (let next = nextToServe(transition, settings); next !== undefined; next = nextToServe(transition, settings))
@@ -62,14 +62,12 @@ function nextToServe(transition: Transition, settings: ProviderSettings): NextIn
   if (waiting.length === 0) return undefined
   const taken = takenUnits(transition, reservations)
   if (settings.units.every(({ unit }) => taken.some((each) => each.unit === unit))) return undefined
-  const isHeldBack = backfillRule(transition, settings)
-  const fitting = waiting.filter(
-    (entry) => canBeServed(transition, entry) && allocate(settings, entry.needs, taken) !== undefined
-  )
-  return nextInQueue(
-    transition,
-    fitting.filter((entry) => !isHeldBack(entry, entry.needs))
-  )
+  const isHeldBack = backfillRule(transition)
+  const startable = waiting.filter((entry) => {
+    const units = canBeServed(transition, entry) ? allocate(settings, entry.needs, taken) : undefined
+    return units !== undefined && !isHeldBack(entry, units)
+  })
+  return nextInQueue(transition, startable)
 }
 
 /** Whether a requester can be notified, or will poll (at `againMono`) before a reservation would expire. */
@@ -90,7 +88,6 @@ function reserve(
   const units = (allocate(settings, needs, takenUnits(transition, reservations)) ?? []).map(({ unit }) => unit)
   const untilMono = transition.at.monoMs + RESERVATION_MS
   dequeue(transition, entry)
-  markServed(transition, requester)
   const reservation: Reservation = {
     requester,
     job,
@@ -116,27 +113,27 @@ function reserve(
  * notified at the end of this transition.
  */
 export function onFreeRefused(transition: Transition, { from, body }: MessageOf<'refusal'>): void {
-  if (body.field === LEAVES_QUEUE_FIELD) dequeue(transition, { requester: from, job: body.job })
+  const request = { requester: from, job: body.job }
+  if (body.field === LEAVES_QUEUE_FIELD) dequeue(transition, request)
+  dropClaims(transition, (claim) => isSameJob(claim, request))
   const { reservations } = queueOf(transition)
-  const remaining = reservations.filter((each) => !isSameJob(each, { requester: from, job: body.job }))
+  const remaining = reservations.filter((each) => !isSameJob(each, request))
   if (remaining.length < reservations.length) updateQueue(transition, { reservations: remaining })
 }
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. `line` is the queue length. */
 export function queueRefused(
   transition: Transition,
-  request: Attempt,
-  offer: JobOffer,
+  entry: Waiting,
   retryAfterMs: number,
   via: 'gossip' | 'direct'
 ): Partial<Refusal> {
-  const { requester } = request
+  const { requester } = entry
   // Do not queue it: its requester would never learn of the entry, and so would never leave. A polling requester also
   // sends its offer directly.
-  if (via === 'gossip' && offer.waits !== true && hasRevision(transition.options, Revision.current)) return {}
+  if (via === 'gossip' && entry.againMono !== undefined && hasRevision(transition.options, Revision.current)) return {}
   const isNew = !queueOf(transition).waiting.some((each) => each.requester === requester)
-  const entry = enqueue(transition, request, offer)
-  if (entry === undefined) return {}
+  if (!enqueue(transition, entry)) return {}
   if (isNew && trustTierOf(transition.state.live, transition.options.self, requester) === 'member')
     transition.effects.push({ type: 'emit', event: { event: 'waiting:member', peer: requester } })
   const line = countWaiting(transition)
@@ -155,16 +152,15 @@ export function queueRefused(
 export function unitsFor(
   transition: Transition,
   settings: ProviderSettings,
-  request: Attempt,
-  needs: Requirements,
+  entry: Waiting,
   isPreemptible?: (row: LeaseRow) => boolean
 ): UnitOffer[] | undefined {
   const units = allocate(
     settings,
-    needs,
-    takenUnits(transition, blockingReservations(transition, request, needs), isPreemptible)
+    entry.needs,
+    takenUnits(transition, blockingReservations(transition, entry, entry.needs), isPreemptible)
   )
-  return units === undefined || backfillRule(transition, settings)(request, needs) ? undefined : units
+  return units === undefined || backfillRule(transition)(entry, units) ? undefined : units
 }
 
 /**
@@ -200,7 +196,6 @@ export function endWait(
   request: Attempt,
   granted: readonly UnitOffer[]
 ): Introducer | undefined {
-  markServed(transition, request.requester)
   if (transition.state.live.queue === undefined) return undefined
   dequeue(transition, request)
   const { reservations, share } = queueOf(transition)

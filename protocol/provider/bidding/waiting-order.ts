@@ -12,7 +12,7 @@ import { isShortRun, shareBalanceMs } from '../strangers-share.ts'
 import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
 import { queueOf } from '../waiting.ts'
-import { trustTierOf, compareRoundRobin, inServingOrder } from './round-robin.ts'
+import { trustTierOf, inServingOrder } from './fair-share.ts'
 
 export interface NextInQueue {
   readonly entry: Waiting
@@ -27,7 +27,7 @@ export interface NextInQueue {
 /** Picks the entry to serve next. */
 export function nextInQueue(transition: Transition, waiting: readonly Waiting[]): NextInQueue | undefined {
   const toResult = (entry: Waiting, isShare = false): NextInQueue => ({ entry, isShare })
-  const [firstTrusted] = inServingOrder(transition.state.live, transition.options.self, waiting)
+  const [firstTrusted] = inServingOrder(transition, waiting)
   if (firstTrusted !== undefined) return toResult(firstTrusted)
   const byAllowance = Map.groupBy(waiting, (entry) => effectiveAllowance(transition, entry))
   const strangers = byAllowance.get(0) ?? []
@@ -42,30 +42,20 @@ export function nextInQueue(transition: Transition, waiting: readonly Waiting[])
     : { ...toResult(topCreditor), introduced: introducer(transition, topCreditor) }
 }
 
-type JobRequest = Pick<Waiting, 'requester' | 'needs' | 'introduced'>
-
-/** A job's priority class. Higher classes are served first. */
-export function priorityOf(transition: Transition, entry: JobRequest): number {
-  const tier = trustTierOf(transition.state.live, transition.options.self, entry.requester)
-  return tier === undefined ? Number(effectiveAllowance(transition, entry) > 0) : PRIORITIES[tier]
-}
-
 /**
- * Priorities by trust tier. `member` can equal the priority of an allowance, because a private network has neither
- * allowances nor strangers in its queues.
+ * The jobs that need more of the CPU unit than a stranger's, and are older or in a higher class. They go first, or they
+ * could lose the lottery after the unit has drained for them.
  */
-const PRIORITIES = Object.freeze({ own: 3, friend: 2, member: 1 })
-
-type QueueEntry = Pick<Waiting, 'requester' | 'sinceMono'>
-
-/** Whether `a` comes before `b`, which has the same priority. */
-export function isAhead({ state, options }: Transition, a: QueueEntry, b: QueueEntry): boolean {
-  const isRoundRobin = trustTierOf(state.live, options.self, a.requester) !== undefined
-  return isRoundRobin ? compareRoundRobin(state.live, a, b) < 0 : a.sinceMono < b.sinceMono
+export function largerJobsAhead(transition: Transition, entry: Waiting, others: readonly Waiting[]): Waiting[] {
+  const classOf = (each: Waiting): number => Number(effectiveAllowance(transition, each) > 0)
+  const compare = (a: Waiting, b: Waiting): number => classOf(b) - classOf(a) || a.sinceMono - b.sinceMono
+  const isLarger = ({ packed, cpus, memoryMib }: Requirements): boolean =>
+    packed !== true || cpus > entry.needs.cpus || memoryMib > entry.needs.memoryMib
+  return others.filter((other) => isLarger(other.needs) && compare(other, entry) < 0).sort(compare)
 }
 
 /** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */
-function effectiveAllowance(transition: Transition, entry: JobRequest): number {
+function effectiveAllowance(transition: Transition, entry: Waiting): number {
   const { requester, needs, introduced } = entry
   const ownAllowanceMs = allowanceFor(transition, requester, needs)
   if (ownAllowanceMs > 0 || introduced === undefined || introduced.untilAt <= transition.at.wallMs)

@@ -34,6 +34,7 @@ import { beginPaidGrace, isInPaidGrace, unpaidLeftMs, withAdvancedGrace } from '
 import { costMicro } from '../../payment/money.ts'
 import { checkReceiptPaid } from './vouchers.ts'
 import { reasonFrom } from '../../messages/make.ts'
+import { passTurn } from '../bidding/fair-share.ts'
 
 interface EndLeaseOptions {
   /** Replaces the usage that this process has counted. */
@@ -164,6 +165,7 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
   transition.setTimer(timerKey('phase', lease), unackedRetentionMs(row))
   sendEnd(transition, lease)
   for (const peer of Object.keys(transition.member(lease).tunnels)) transition.emit('tunnel:closed', row, { peer })
+  passTurn(transition, row)
   transition.emit('work:stopped', row, { units: unitIds(row) })
   // The detail can quote the command, and is printed to terminals and system logs, from which nothing can be deleted.
   transition.emit('lease:ended', row, {

@@ -16,7 +16,7 @@ import {
   type Signed,
   type Award
 } from '../../messages/messages.ts'
-import type { Attempt } from '../bids.ts'
+import { type Attempt, bidEntry } from '../bids.ts'
 import type { Introducer } from '../queue-state.ts'
 import { endLease } from './ending.ts'
 import { allocate, displacedBy, sharedUnit, takenUnits } from '../allocation.ts'
@@ -31,6 +31,7 @@ import { without } from '../apply.ts'
 import { awardPriceProblem, channelOf } from '../price.ts'
 import { accountOf, earnedBy } from '../channels.ts'
 import { MAX_UNPAID_MS } from '../../payment/channel.ts'
+import { entryOf } from '../waiting.ts'
 
 /** Answers an Award with a hold or a Refusal. A repeated Award gets the recorded answer. */
 export function onAward(transition: Transition, message: MessageOf<'award'>): void {
@@ -145,8 +146,8 @@ function grantOrRefuse(transition: Transition, message: MessageOf<'award'>, requ
   )
   if (older !== undefined) dropHold(transition, older, RefusalCode.superseded, 'hold:released')
   const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
-  const units =
-    unitsFor(transition, settings, request, needs) ?? unitsFor(transition, settings, request, needs, isPreemptible)
+  const entry = { ...(bidEntry(transition.state.live.bids, request) ?? entryOf(transition, request, { needs })), needs }
+  const units = unitsFor(transition, settings, entry) ?? unitsFor(transition, settings, entry, isPreemptible)
   if (units !== undefined) {
     const introduced = endWait(transition, request, units)
     for (const row of displacedBy(transition, settings, units, isPreemptible))

@@ -56,6 +56,7 @@ import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowa
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
 import { limitUnitOf, obstacleIn, unpaidReason } from '../payment/obstacles.ts'
 import { noGangSteps, type NoGangStep } from './no-gang.ts'
+import { claimUnits } from './claims.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -293,6 +294,7 @@ function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel:
     splitWhileBusy: () => offerSplit(transition, job, funnel, true),
     queueUnsplit: () => queueUnsplit(transition, job),
     queue: () => {
+      claimUnits(transition, job, bids, busy)
       waitForBusy(transition, job, { busy, counted: !isPatient, funnel })
       const queues = busy.filter(([, { line = 0 }]) => line > 0)
       const soonestFirst = queues.toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs).map(([peer]) => peer)
@@ -535,9 +537,8 @@ export function sendOfferTo(
   const peers = candidates.filter((peer) => transition.allows(job, peer))
   const { asked, bids } = transition.live(job.job)
   transition.updateLive(job.job, { ...liveChange, asked: [...new Set([...asked, ...peers])] })
-  for (const peer of peers) {
-    if (bids[peer] === undefined && !asked.includes(peer)) transition.send(peer, offerOf(transition, job))
-  }
+  const offer = offerOf(transition, job)
+  for (const peer of peers) if (bids[peer] === undefined && !asked.includes(peer)) transition.send(peer, offer)
 }
 
 function offeredJob(transition: Transition, id: JobId, attempt: number): Job | undefined {

@@ -3,7 +3,8 @@ import { refusal } from '../../messages/make.ts'
 import { type JobOffer, LEAVES_QUEUE_FIELD, type Requirements } from '../../messages/messages.ts'
 import type { ProviderSettings } from '../../provider-settings.ts'
 import { Bench, running } from '../_bench.ts'
-import { alice, JOB, named, NEEDS, REQUESTER, SETTINGS } from '../_fixtures.ts'
+import { alice, named, NEEDS, SETTINGS } from '../_fixtures.ts'
+import { queuePositionsOf } from './places.ts'
 
 const FRIENDLY: ProviderSettings = { ...SETTINGS, friends: ['anna', 'laptop', 'ben'] }
 
@@ -19,27 +20,21 @@ function queue(bench: Bench, peers: readonly string[]): Bench {
   return bench
 }
 
-/** Frees the GPU, and lets everybody decline it. Returns who was called. */
-function calls(bench: Bench): string[] {
-  bench.hear(REQUESTER, { type: 'release', job: JOB, attempt: 1, cause: 'stopped' }).stopped()
-  const called: string[] = []
-  for (let [free] = bench.sent('free'); free !== undefined && called.length < 20; [free] = bench.sent('free')) {
-    called.push(free.to)
-    bench.hear(free.to, refusal('free', free.body, { code: 'superseded' }))
-  }
-  return called
-}
+const order = ({ state, self, mono }: Bench): string[] =>
+  [...queuePositionsOf({ state, options: { self }, at: { monoMs: mono, wallMs: mono } }).keys()].map(
+    ({ requester }) => requester
+  )
 
-test('the machines of one friend share one place in the round robin', (t) => {
+test('the machines of one friend have one share', (t) => {
   const bench = busy({ ...FRIENDLY, friendNames: { anna: 'anna', laptop: 'anna', ben: 'ben' } })
-  t.deepEqual(calls(queue(bench, ['anna', 'laptop', 'ben', 'ben'])), ['anna', 'ben', 'laptop', 'ben'])
+  t.deepEqual(order(queue(bench, ['anna', 'laptop', 'ben', 'ben'])), ['anna', 'ben', 'laptop', 'ben'])
 })
 
-test('members of a private network are served round robin, after the owner and friends', (t) => {
+test('members of a private network take turns, after the owner and friends', (t) => {
   const bench = busy()
   bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true })
   queue(bench, ['m1', 'm1', 'm1', 'm2', 'm2', 'ben', alice])
-  t.deepEqual(calls(bench), [alice, 'ben', 'm1', 'm2', 'm1', 'm2', 'm1'])
+  t.deepEqual(order(bench), [alice, 'ben', 'm1', 'm2', 'm1', 'm2', 'm1'])
 })
 
 test('a friend learns her place, and a stranger only the length of the queue', (t) => {

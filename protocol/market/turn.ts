@@ -1,0 +1,23 @@
+/** What requesters and providers agree on when they rank queued jobs (README, section 5.1). */
+import type { Requirements } from '../messages/messages.ts'
+
+/** The waiting time that makes up for one GPU in use. */
+export const DAY_MS = 86_400_000
+
+/** A job's GPUs, or its leases if it has no GPUs. */
+export function sizeOf(needs: Requirements, nodes = needs.nodes): number {
+  return (needs.gpus?.count ?? 1) * nodes
+}
+
+/** Jobs with and without GPUs have separate shares. */
+export function isSameKind(a: Requirements, b: Requirements): boolean {
+  return (a.gpus === undefined) === (b.gpus === undefined)
+}
+
+/**
+ * Whether the end of a user's job restarts the age of her queued one. Otherwise an old backlog would beat every
+ * newcomer. A smaller job does not, so that backfilling does not cost a large job its turn.
+ */
+export function restartsAge(ended: Requirements, queued: Requirements): boolean {
+  return isSameKind(ended, queued) && sizeOf(ended) >= sizeOf(queued)
+}

@@ -1,0 +1,125 @@
+/**
+ * The order among the owner, friends and the members of a private network (README, section 5.1). Within a tier, the
+ * user who holds the fewest GPUs goes next. A day of waiting makes up for one GPU.
+ */
+import { DAY_MS, isSameKind, restartsAge, sizeOf } from '../../market/turn.ts'
+import type { PeerId, Turn } from '../../messages/messages.ts'
+import { ownValue } from '../../own-value.ts'
+import { takesUnits } from '../lease-phases.ts'
+import type { Waiting } from '../queue-state.ts'
+import type { ProviderLive, LeaseRow } from '../state.ts'
+import { rows } from '../units.ts'
+import { queueOf, type QueueView, updateQueue } from '../waiting.ts'
+import type { Transition } from '../transition.ts'
+
+/** The trust tiers that have a deterministic queue order, highest priority first. */
+const TRUST_TIERS = ['own', 'friend', 'member'] as const
+
+export type TrustTier = (typeof TRUST_TIERS)[number]
+
+/**
+ * Undefined for a peer of an open network, which is served by its allowance (priority usage earned in the reputation
+ * ledger) or by lottery.
+ */
+export function trustTierOf(
+  { settings, isPrivate }: ProviderLive,
+  self: PeerId,
+  requester: PeerId
+): TrustTier | undefined {
+  if (requester === self) return 'own'
+  if (settings?.friends?.includes(requester) === true || settings?.allow.includes(requester) === true) return 'friend'
+  return isPrivate === true ? 'member' : undefined
+}
+
+/** The user that a requester belongs to. All machines of a friend have one share. */
+export function userOf({ settings }: ProviderLive, requester: PeerId): string {
+  const name = ownValue(settings?.friendNames, requester)
+  return name === undefined ? requester : `friend ${name}`
+}
+
+/** The jobs of the owner, friends and members, in the order in which they are served if nothing else changes. */
+export function inServingOrder(view: QueueView, entries: readonly Waiting[]): Waiting[] {
+  const byTier = Map.groupBy(entries, ({ requester }) => trustTierOf(view.state.live, view.options.self, requester))
+  const order = TRUST_TIERS.flatMap((tier) => byRank(view, byTier.get(tier) ?? []))
+  // Tiers and leases differ between providers. Gangs need the same order everywhere, or their claims could deadlock.
+  const statedRank = ({ sinceAt, inUse }: Turn): number => sinceAt + inUse * dayMsOf(view)
+  const gangs = order
+    .filter(isRankedGang)
+    .sort(
+      (a, b) => statedRank(a.turn) - statedRank(b.turn) || a.turn.queuedAt - b.turn.queuedAt || (a.job < b.job ? -1 : 1)
+    )
+  return order.map((entry) => (isRankedGang(entry) ? (gangs.shift() as Waiting) : entry))
+}
+
+function isRankedGang(entry: Waiting): entry is Waiting & { turn: Turn } {
+  return entry.needs.nodes > 1 && entry.turn !== undefined
+}
+
+/** A user's earlier jobs count as if they had started, so that several users' backlogs interleave. */
+function byRank(view: QueueView, entries: Waiting[]): Waiting[] {
+  if (entries.length < 2) return entries
+  const held = new Map<string, number>()
+  const ranked = entries
+    .toSorted((a, b) => turnOf(view, a).queuedAt - turnOf(view, b).queuedAt)
+    .map((entry) => {
+      const share = `${entry.needs.gpus === undefined} ${userOf(view.state.live, entry.requester)}`
+      const units = held.get(share) ?? heldBy(view, entry, entries)
+      held.set(share, units + sizeOf(entry.needs))
+      return { entry, rank: rankOf(view, entry, units) }
+    })
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ entry }) => entry)
+}
+
+/** A time on the wall clock. The job with the earliest one goes first. */
+export function rankOf(view: QueueView, entry: Waiting, held = heldBy(view, entry)): number {
+  const restartedAt = wallMsOf(view, entry.restartedMono ?? -Infinity)
+  return Math.max(turnOf(view, entry).sinceAt, restartedAt) + held * dayMsOf(view)
+}
+
+/** Only a private network takes a requester's word. */
+function turnOf(view: QueueView, { turn, sinceMono }: Waiting): Pick<Turn, 'queuedAt' | 'sinceAt'> {
+  if (turn !== undefined && view.state.live.isPrivate === true) return turn
+  const queuedAt = wallMsOf(view, sinceMono)
+  return { queuedAt, sinceAt: queuedAt }
+}
+
+function wallMsOf({ at }: QueueView, mono: number): number {
+  return at.wallMs - (at.monoMs - mono)
+}
+
+export function dayMsOf({ options }: QueueView): number {
+  return options.dayMs ?? DAY_MS
+}
+
+/**
+ * The GPUs that a job's user holds, or for a job without GPUs, her leases without GPUs.
+ * @param rivals the jobs that it is compared with, besides the queued ones
+ */
+export function heldBy(view: QueueView, entry: Waiting, rivals: readonly Waiting[] = []): number {
+  const { live } = view.state
+  const { waiting, reservations } = queueOf(view)
+  const user = userOf(live, entry.requester)
+  const here = [
+    ...rows(view).filter(({ phase }) => takesUnits(phase)),
+    ...reservations.filter((each) => !each.isClaimed)
+  ]
+    .filter(({ requester, needs }) => isSameKind(needs, entry.needs) && userOf(live, requester) === user)
+    .reduce((sum, { needs }) => sum + sizeOf(needs, 1), 0)
+  const all = [entry, ...rivals, ...waiting].filter(({ needs }) => isSameKind(needs, entry.needs))
+  // Older requesters do not say what they hold elsewhere, and would always seem to hold the fewest.
+  if (live.isPrivate !== true || all.some(({ turn }) => turn === undefined)) return here
+  const latest = all.reduce((a, b) => (b.requester === a.requester && b.askedMono > a.askedMono ? b : a))
+  return here + (latest.heldElsewhere ?? 0)
+}
+
+/** Restarts the age of a user's queued jobs when her lease ends. Her next offers could be a minute away. */
+export function passTurn(transition: Transition, ended: LeaseRow): void {
+  const { live } = transition.state
+  if (live.queue === undefined || ended.startedAt === undefined) return
+  if (trustTierOf(live, transition.options.self, ended.requester) === undefined) return
+  const restart = (entry: Waiting): Waiting =>
+    userOf(live, entry.requester) === userOf(live, ended.requester) && restartsAge(ended.needs, entry.needs)
+      ? { ...entry, restartedMono: transition.at.monoMs }
+      : entry
+  updateQueue(transition, { waiting: live.queue.waiting.map(restart), claims: live.queue.claims.map(restart) })
+}

@@ -1,0 +1,38 @@
+/** A queued job that needs several GPUs or providers asks to keep them free (README, section 5.1). */
+import type { ReceivedBid } from '../../market/bid.ts'
+import { sizeOf } from '../../market/turn.ts'
+import type { PeerId, Refusal } from '../../messages/messages.ts'
+import type { Job } from '../job.ts'
+import { offerOf } from '../job-offer.ts'
+import { fewestNodes } from '../losses.ts'
+import { isSplit } from '../split.ts'
+import type { Transition } from '../transition.ts'
+import { isRuledOut } from './plan.ts'
+
+/** Claims only the providers where the job can start first, and only if they suffice. */
+export function claimUnits(
+  transition: Transition,
+  job: Job,
+  bids: ReceivedBid[],
+  busy: Array<[PeerId, Refusal]>
+): void {
+  const offer = offerOf(transition, job)
+  if (offer.turn === undefined) return
+  transition.updateLive(job.job, { turnSinceAt: offer.turn.sinceAt })
+  const nodes = fewestNodes(job)
+  const free = bids.flatMap(({ peer }) => (isRuledOut(job, peer) ? [] : { peer, startsInMs: 0 }))
+  if (sizeOf(job.spec.needs, nodes) === 1 || isSplit(job) || job.spec.dryRun || free.length >= nodes) return
+  const later = busy
+    .filter(([peer]) => !free.some((each) => each.peer === peer))
+    .flatMap(([peer, { startsInMs }]) => (startsInMs === undefined ? [] : { peer, startsInMs }))
+    .sort((a, b) => a.startsInMs - b.startsInMs)
+  const chosen = [...free, ...later].slice(0, nodes)
+  const last = chosen[nodes - 1]
+  if (last === undefined) return
+  // A single provider knows best when it is free.
+  const turn = { ...offer.turn, claimInMs: nodes === 1 ? 0 : last.startsInMs }
+  const peers = chosen.map(({ peer }) => peer)
+  for (const peer of peers) transition.send(peer, { ...offer, addrs: [], turn })
+  const { queuedAt = [] } = transition.live(job.job)
+  transition.updateLive(job.job, { queuedAt: [...new Set([...queuedAt, ...peers])] })
+}

@@ -1,0 +1,35 @@
+/** A job's rank in the providers' queues (README, section 5.1). */
+import { isSameKind, restartsAge, sizeOf } from '../../market/turn.ts'
+import type { JobOffer, Requirements } from '../../messages/messages.ts'
+import { hasRevision, Revision } from '../../revision.ts'
+import { gangOf, type Job, queuedAt } from '../job.ts'
+import { JobState } from '../job-states.ts'
+import type { RequesterState } from '../state.ts'
+import type { Transition } from '../transition.ts'
+
+const LEASED_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
+
+/** The GPUs that this requester holds, or for a job without GPUs, its leases without GPUs. */
+export function unitsInUse({ jobs }: RequesterState, needs: Requirements): number {
+  return Object.values(jobs)
+    .filter(({ state, spec }) => LEASED_STATES.includes(state) && isSameKind(spec.needs, needs))
+    .reduce((sum, job) => {
+      const { members = [], lost = {} } = gangOf(job) ?? {}
+      return sum + sizeOf(job.spec.needs, members.filter(({ peer }) => lost[peer] === undefined).length)
+    }, 0)
+}
+
+/** Outside a private network, only a job that may claim has a turn, and it does not reveal what its requester holds. */
+export function turnField(transition: Transition, job: Job): Pick<JobOffer, 'turn'> {
+  const { state, context } = transition
+  const { needs } = job.spec
+  const isPrivate = state.policy?.isPrivate === true
+  if (!hasRevision(context, Revision.current) || (!isPrivate && sizeOf(needs) === 1)) return {}
+  let sinceAt = transition.live(job.job).turnSinceAt ?? queuedAt(job)
+  for (const other of Object.values(state.jobs)) {
+    const hasRun = gangOf(other)?.startedAt !== undefined && !LEASED_STATES.includes(other.state)
+    if (hasRun && other.state !== JobState.waiting && restartsAge(other.spec.needs, needs))
+      sinceAt = Math.max(sinceAt, other.endedAt ?? transition.at.wallMs)
+  }
+  return { turn: { queuedAt: queuedAt(job), sinceAt, inUse: isPrivate ? unitsInUse(state, needs) : 0 } }
+}
