@@ -27,6 +27,8 @@ export interface JobSpec {
   image?: Dataset
   /** How long to keep retrying while all providers are busy. With 0, the job fails immediately. */
   waitMs: number
+  /** Whether it outwaits busy or closed providers for `PROVIDER_WAIT_MS`. `waitMs` then limits only other delays. */
+  waitsWhileBusy?: boolean
   /** Stop after the ranking and show the plan. Nothing is committed. */
   dryRun: boolean
   /** Wait for `confirmPlan` before Awards are sent. */

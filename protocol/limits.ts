@@ -64,6 +64,8 @@ export const MAX_FAILED_ATTEMPTS = 10
 export const MAX_RESTARTS = 10
 /** How long to keep searching for providers after a running attempt is lost, before the job fails. */
 export const RESTART_SEARCH_MS = 1_800_000
+/** How long restarts and the jobs of workloads wait for a provider that fits, but is busy or closed. */
+export const PROVIDER_WAIT_MS = 86_400_000
 /**
  * A tunnel fails if no packet arrives this long after both sides opened it. Relayed peers behind hard NATs need up to 2
  * s, and a busy host responds late.

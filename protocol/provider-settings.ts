@@ -86,6 +86,10 @@ export interface ProviderSettings extends ChargeSettings {
   leaving?: boolean
   /** When a machine that is not offered now will be offered again (wall clock). Default: not known. */
   offeredAgainAt?: number
+  /** Set if a pause or the schedule is why the machine is not offered. */
+  closedBy?: 'pause' | 'hours'
+  /** The coming periods in which jobs may run, in order. Default: none. */
+  windows?: OfferWindow[]
   /** GPUs that this machine has and does not offer now. Default: none. */
   withheld?: WithheldUnit[]
   /**
@@ -101,6 +105,12 @@ export interface ProviderSettings extends ChargeSettings {
   pool?: PoolPolicy
   /** Why the pool cannot start providers, if the cause is outside the cluster, such as a revoked join token. */
   poolProblem?: string
+}
+
+/** A period in which jobs may run (wall clock). Without `endsAt`, it has no end. */
+export interface OfferWindow {
+  opensAt: number
+  endsAt?: number
 }
 
 /** A GPU that is not offered. `reason` is the end of a sentence such as "the rtx4090 is not offered: …". */

@@ -100,7 +100,11 @@ export const ProgressSchema = z.object({
 })
 
 const WaitingSchema = z.object({
-  busy: Count.describe('number of providers that fit but are busy'),
+  busy: Count.describe('number of providers that fit but are busy or closed'),
+  closed: z
+    .object({ ...all(Count, 'paused', 'outsideHours'), opensAt: Count.optional() })
+    .optional()
+    .describe('how many of them are closed, and when the first opens for this job'),
   calls: Count.describe('how many of them have queued the job'),
   why: z.string(),
   untilAt: Count.optional().describe('when the job stops waiting'),

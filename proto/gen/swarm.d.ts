@@ -2432,6 +2432,9 @@ export namespace swarm {
         /** Refusal line. */
         line: number;
 
+        /** Refusal closure. */
+        closure?: (swarm.Closure.$Properties|null);
+
         /** Refusal price. */
         price?: (swarm.Price.$Properties|null);
 
@@ -2511,6 +2514,9 @@ export namespace swarm {
 
             /** Refusal line */
             line?: (number|null);
+
+            /** Refusal closure */
+            closure?: (swarm.Closure.$Properties|null);
 
             /** Refusal price */
             price?: (swarm.Price.$Properties|null);
@@ -2607,6 +2613,83 @@ export namespace swarm {
 
         /** Shape of a QueuePlace. */
         type $Shape = swarm.QueuePlace.$Properties;
+    }
+
+    /**
+     * Properties of a Closure.
+     * @deprecated Use swarm.Closure.$Properties instead.
+     */
+    interface IClosure extends swarm.Closure.$Properties {
+    }
+
+    /** Represents a Closure. */
+    class Closure {
+
+        /**
+         * Constructs a new Closure.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Closure.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Closure isPaused. */
+        isPaused: boolean;
+
+        /** Closure opensAt. */
+        opensAt?: (number|null);
+
+        /**
+         * Encodes the specified Closure message. Does not implicitly {@link swarm.Closure.verify|verify} messages.
+         * @param message Closure message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Closure.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Closure message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Closure & swarm.Closure.$Shape} Closure
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Closure & swarm.Closure.$Shape;
+
+        /**
+         * Creates a plain object from a Closure message. Also converts values to other types if specified.
+         * @param message Closure
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Closure, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Closure to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Closure {
+
+        /** Properties of a Closure. */
+        interface $Properties {
+
+            /** Closure isPaused */
+            isPaused?: (boolean|null);
+
+            /** Closure opensAt */
+            opensAt?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Closure. */
+        type $Shape = swarm.Closure.$Properties;
     }
 
     /**

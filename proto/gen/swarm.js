@@ -4893,12 +4893,19 @@ Refusal.prototype.have = "";
 Refusal.prototype.retryAfterMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Refusal.prototype.final = false;
 Refusal.prototype.line = 0;
+Refusal.prototype.closure = null;
 Refusal.prototype.price = null;
 Refusal.prototype.queue = null;
 Refusal.prototype.startsInMs = null;
 Refusal.prototype.backfillMs = null;
 
 let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Refusal.prototype, "_closure", {
+get: $util.oneOfGetter($oneOfFields = ["closure"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Refusal.prototype, "_price", {
@@ -4955,6 +4962,8 @@ if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsIn
 writer.uint32(240).uint64(message.startsInMs);
 if (message.backfillMs != null && $Object.hasOwnProperty.call(message, "backfillMs"))
 writer.uint32(248).uint64(message.backfillMs);
+if (message.closure != null && $Object.hasOwnProperty.call(message, "closure"))
+$root.swarm.Closure.encode(message.closure, writer.uint32(282).fork(), _depth + 1).ldelim();
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 $root.swarm.Price.encode(message.price, writer.uint32(1202).fork(), _depth + 1).ldelim();
 if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
@@ -5082,6 +5091,13 @@ else
 delete message.line;
 continue;
 }
+case 35: {
+if (wireType !== 2)
+break;
+message.closure = $root.swarm.Closure.decode(reader, reader.size(), $undefined, _depth + 1, message.closure);
+message._closure = "closure";
+continue;
+}
 case 150: {
 if (wireType !== 2)
 break;
@@ -5190,6 +5206,8 @@ else if (typeof message.backfillMs === "number")
 object.backfillMs = options.longs === $String ? $String(message.backfillMs) : message.backfillMs;
 else
 object.backfillMs = options.longs === $String ? $util.Long.prototype.toString.call(message.backfillMs) : options.longs === $Number ? new $util.LongBits(message.backfillMs.low >>> 0, message.backfillMs.high >>> 0).toNumber(true) : message.backfillMs;
+if (message.closure != null && $Object.hasOwnProperty.call(message, "closure"))
+object.closure = $root.swarm.Closure.toObject(message.closure, options, _depth + 1);
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
 object.price = $root.swarm.Price.toObject(message.price, options, _depth + 1);
 if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
@@ -5323,6 +5341,132 @@ return QueuePlace.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return QueuePlace;
+})();
+
+swarm.Closure = (function() {
+
+const Closure = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Closure.prototype.isPaused = false;
+Closure.prototype.opensAt = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Closure.prototype, "_opensAt", {
+get: $util.oneOfGetter($oneOfFields = ["opensAt"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Closure.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.isPaused != null && $Object.hasOwnProperty.call(message, "isPaused") && message.isPaused !== false)
+writer.uint32(8).bool(message.isPaused);
+if (message.opensAt != null && $Object.hasOwnProperty.call(message, "opensAt"))
+writer.uint32(16).uint64(message.opensAt);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Closure.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Closure();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.isPaused = value;
+else
+delete message.isPaused;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+message.opensAt = reader.uint64();
+message._opensAt = "opensAt";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Closure.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults)
+object.isPaused = false;
+if (message.isPaused != null && $Object.hasOwnProperty.call(message, "isPaused"))
+object.isPaused = message.isPaused;
+if (message.opensAt != null && $Object.hasOwnProperty.call(message, "opensAt"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.opensAt = typeof message.opensAt === "number" ? $BigInt(message.opensAt) : $util.Long.fromBits(message.opensAt.low >>> 0, message.opensAt.high >>> 0, true).toBigInt();
+else if (typeof message.opensAt === "number")
+object.opensAt = options.longs === $String ? $String(message.opensAt) : message.opensAt;
+else
+object.opensAt = options.longs === $String ? $util.Long.prototype.toString.call(message.opensAt) : options.longs === $Number ? new $util.LongBits(message.opensAt.low >>> 0, message.opensAt.high >>> 0).toNumber(true) : message.opensAt;
+return object;
+};
+
+Closure.prototype.toJSON = function() {
+return Closure.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Closure;
 })();
 
 swarm.Price = (function() {

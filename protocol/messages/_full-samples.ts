@@ -99,7 +99,8 @@ function full(body: Message): Message {
         price: { priceMicroPerGpuHour: 400_000, payment },
         queue: { jobs: 5, place: 2 },
         startsInMs: 60_000,
-        backfillMs: 30_000
+        backfillMs: 30_000,
+        closure: { isPaused: true, opensAt: 1_800_000_000_000 }
       }
     case 'poolStatus':
       return { ...body, price: { priceMicroPerGpuHour: 400_000, payment } }

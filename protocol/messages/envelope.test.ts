@@ -64,6 +64,7 @@ const LATER_FIELDS: string[] = [
   'reasonCode',
   'checkpointAttempt',
   'poolProvider',
+  'closure',
   'maxNodes',
   'turn',
   'startsInMs',

@@ -2,7 +2,7 @@
 import type { EndCause, AttemptRef, Outcome, PeerId, Refusal, Reason } from './messages.ts'
 
 /** Why a request is refused. `final` defaults to true, which means that retrying is pointless. */
-export type RefusalReason = Pick<Refusal, 'code'> &
+export type RefusalReason = Pick<Refusal, 'code' | 'closure'> &
   Partial<Pick<Refusal, 'field' | 'asked' | 'have' | 'retryAfterMs' | 'final' | 'line' | 'queue' | 'price'>>
 
 export function refusal(of: Refusal['of'], { job, attempt }: AttemptRef, reason: RefusalReason): Refusal {

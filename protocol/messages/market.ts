@@ -174,6 +174,8 @@ export interface Refusal extends AttemptRef {
   have: string
   retryAfterMs: number
   final: boolean
+  /** Set if only a pause or the provider's hours stand in the way. `final` stays true, for older requesters. */
+  closure?: Closure
   /**
    * The queue length: the number of queued requesters, including this one. If above 0, the provider will send Free when
    * the requester is next.
@@ -187,6 +189,12 @@ export interface Refusal extends AttemptRef {
   backfillMs?: number
   /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
+}
+
+/** Why a provider that fits takes a job only later. `opensAt` is absent during a pause without an end. */
+export interface Closure {
+  isPaused: boolean
+  opensAt?: number
 }
 
 /**

@@ -87,3 +87,46 @@ test('a node that will exit takes only jobs that can finish or move', (t) => {
   t.false(isTaken(60_000, { termMs: 2 * HOUR_MS, minNodes: 1 }))
   t.false(isTaken(HOUR_MS, { termMs: 24 * HOUR_MS, durationMs: 2 * HOUR_MS }))
 })
+
+const NOW = new Bench().wall
+const TONIGHT = { opensAt: NOW + 6 * HOUR_MS, endsAt: NOW + 20 * HOUR_MS }
+const WEEKEND = { opensAt: NOW + 30 * HOUR_MS, endsAt: NOW + 90 * HOUR_MS }
+const CLOSED: Partial<ProviderSettings> = { offering: false, closedBy: 'hours', windows: [TONIGHT] }
+const PAUSED: Partial<ProviderSettings> = { offering: false, closedBy: 'pause', windows: [{ opensAt: NOW }] }
+const CLOSING = {
+  leasesEndAt: NOW + HOUR_MS,
+  windows: [{ opensAt: NOW - 9 * HOUR_MS, endsAt: NOW + HOUR_MS }, TONIGHT]
+}
+const opens = ({ opensAt }: typeof TONIGHT) => ({ isPaused: false, opensAt })
+
+const CLOSURES: Array<[string, Partial<ProviderSettings>, hours: number, closure?: object]> = [
+  ['outside its hours', CLOSED, 2, opens(TONIGHT)],
+  ['paused', PAUSED, 2, { isPaused: true }],
+  ['about to close', CLOSING, 2, opens(TONIGHT)],
+  ['open long enough only at the weekend', { ...CLOSED, windows: [TONIGHT, WEEKEND] }, 15, opens(WEEKEND)],
+  ['never open long enough', CLOSED, 14],
+  ['about to close, and never open long enough', CLOSING, 15],
+  ['closed, and for others only', { ...CLOSED, allow: [] }, 2],
+  ['paused, and has banned the requester', { ...PAUSED, banned: [REQUESTER] }, 2],
+  ['paused, and too small', { ...PAUSED, units: [] }, 2],
+  ['disabled', { offering: false, windows: [TONIGHT] }, 2]
+]
+
+for (const [title, settings, hours, closure] of CLOSURES)
+  test(`a provider that is ${title} is ${closure ? '' : 'not '}worth waiting for`, (t) => {
+    const bench = new Bench(alice, { ...SETTINGS, ...settings })
+    const [refusal] = bench.hear(REQUESTER, offerOf(hours * HOUR_MS)).sent('refusal')
+    t.deepEqual(refusal?.body.closure, closure)
+    t.true(refusal?.body.final, 'as older requesters expect')
+  })
+
+test("a closed provider answers the gossip of a friend's waiting job, and calls the job when it opens", (t) => {
+  const offer = { ...offerOf(HOUR_MS), waits: true }
+  t.is(new Bench(alice, { ...SETTINGS, ...PAUSED }).hear(REQUESTER, offer, 'gossip').sent('refusal').length, 0)
+  const settings = { ...SETTINGS, friends: [REQUESTER] }
+  const bench = new Bench(alice, { ...settings, ...PAUSED })
+  t.is(bench.hear(REQUESTER, offerOf(HOUR_MS), 'gossip').sent('refusal').length, 0)
+  t.is(bench.hear(REQUESTER, offer, 'gossip').sent('refusal').length, 1)
+  t.is(bench.sent('free').length, 0)
+  t.is(bench.feed({ type: 'command', command: { type: 'setProvider', settings } }).sent('free').length, 1)
+})

@@ -1,7 +1,7 @@
 /** Refusals and notices of a provider that is available only on a schedule or for a limited time. */
-import { DEFAULT_TERM_MS } from '../limits.ts'
+import { DEFAULT_TERM_MS, MAX_BUSY_MS } from '../limits.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
-import { type Heartbeat, RefusalCode, type Requirements } from '../messages/messages.ts'
+import { type Heartbeat, type Refusal, RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { RefusalReason } from '../messages/make.ts'
 
 const MINUTE_MS = 60_000
@@ -34,6 +34,24 @@ export function hoursProblem(
   const asked = `${Math.ceil(needs.termMs / MINUTE_MS)}m`
   const have = `${Math.max(0, Math.floor(leftMs / MINUTE_MS))}m`
   return { code: RefusalCode.term, field: 'termMs', asked, have }
+}
+
+/** The refusal's fields for a job that fits one of the coming windows. Undefined if it fits none. */
+export function closureFor(
+  settings: ProviderSettings,
+  needs: Requirements,
+  wallMs: number
+): Pick<Refusal, 'closure' | 'retryAfterMs'> | undefined {
+  const { windows = [], closedBy, offeredAgainAt } = settings
+  const fitting = windows.find(({ opensAt, endsAt = Infinity }) => {
+    // No job starts in a window's first instant.
+    const startsAt = Math.max(opensAt, wallMs) + MAX_BUSY_MS
+    return hoursProblem({ ...settings, leasesEndAt: endsAt }, needs, startsAt) === undefined
+  })
+  if (fitting === undefined) return undefined
+  const isPaused = closedBy === 'pause'
+  const hasEnd = !isPaused || offeredAgainAt !== undefined
+  return { closure: { isPaused, ...(hasEnd && { opensAt: fitting.opensAt }) }, retryAfterMs: MAX_BUSY_MS }
 }
 
 /** Tells the requester how soon its job should migrate, so that a service can start a replacement replica first. */

@@ -134,6 +134,7 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         lastFailure: record.failure ?? job.lastFailure,
         replans: job.replans + (record.replanned ? 1 : 0),
         waitMs: record.waitMs,
+        ...(record.busyAt !== undefined && { lastBusy: { at: record.busyAt, attempt: record.attempt } }),
         funnel: record.funnel,
         ...(record.failure === undefined ? {} : withPair(job, pairOf(job, record.attempt, record.failure))),
         // For a split model, a provider that has memory for one layer does not show that the whole model fits.

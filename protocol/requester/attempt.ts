@@ -32,6 +32,8 @@ export interface Retry {
   excluded?: Record<PeerId, Exclusion>
   /** Providers that fit and were busy. */
   busy?: PeerId[]
+  /** Sets the job's `lastBusy`. */
+  busyAt?: number
 }
 
 /** Why an attempt failed, and which peers are blamed for it. */
@@ -112,6 +114,7 @@ export function retryAttempt(transition: Transition, id: JobId, retry: Retry): v
     excluded,
     waitMs,
     funnel,
+    ...(retry.busyAt !== undefined && { busyAt: retry.busyAt }),
     ...(retry.busy === undefined ? {} : { busy: retry.busy })
   })
   if (failure?.cause === EndCause.environmentFailed && dropPackages(transition, id, failure.detail)) return

@@ -259,6 +259,8 @@ export interface Job {
   fruitless?: number
   /** Providers known to fit the job: they were in a plan, or refused only because they were busy. */
   fitting?: readonly PeerId[]
+  /** The last search that found enough providers that fit, but were busy or closed. Only for `longWaitLeftMs`. */
+  lastBusy?: { at: number; attempt: number }
   /** The last attempt before the requirements were relaxed. Failures up to it no longer count. */
   relaxed?: number
   /** The Python version originally requested, if that requirement was dropped. */

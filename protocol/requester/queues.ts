@@ -23,7 +23,9 @@ const PLACING_STATES: readonly JobState[] = [
 /** The queue in which the job has its best position, among those of these busy providers. */
 export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): JobQueue | undefined {
   const resource = job.spec.needs.gpus === undefined ? 'cpu' : 'gpu'
-  const queues = busy.flatMap(([peer, { queue }]): JobQueue[] => {
+  // A position at a closed provider says little about when the job starts.
+  const open = busy.filter(([, { closure }]) => closure === undefined)
+  const queues = open.flatMap(([peer, { queue }]): JobQueue[] => {
     if (queue === undefined) return []
     const { jobs, place = 0 } = queue
     if (jobs < 1 || jobs > MAX_WAITING || place > jobs) return []

@@ -68,6 +68,8 @@ export type RequesterDurable =
       restart?: true
       excluded: Record<PeerId, Exclusion>
       waitMs: number
+      /** Sets the job's `lastBusy`. */
+      busyAt?: number
       funnel: Funnel
       /** Providers that fit and were busy. */
       busy?: PeerId[]

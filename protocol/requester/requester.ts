@@ -126,7 +126,9 @@ function onCommand(transition: Transition, command: Command): void {
     case 'forgetJob':
       return forgetJob(transition, command.job)
     case 'setProvider': {
-      const { addrs, offering } = command.settings
+      const { addrs, closedBy } = command.settings
+      // A job may wait for this node's own machine to open.
+      const offering = command.settings.offering || closedBy !== undefined
       return transition.record({ type: 'requester/viewChanged', volatile: true, change: { addrs, offering } })
     }
     case 'eraseJob':

@@ -122,6 +122,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
 export interface WaitForBusy {
   busy: number
   calls: number
+  /** How many of the `busy` providers are in fact closed, and when the first of them opens for this job. */
+  closed?: { paused: number; outsideHours: number; opensAt?: number }
   untilAt?: number
   pools?: AwaitedPool[]
   queue?: JobQueue

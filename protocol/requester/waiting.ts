@@ -1,15 +1,16 @@
 /**
- * While all matching providers are busy, a job repeats its offer and waits for Free, the message with which a provider
- * announces available units (README, section 5.1).
+ * While all matching providers are busy or closed, a job repeats its offer and waits for Free, the message with which a
+ * provider announces available units (README, section 5.1).
  */
-import { MAX_BUSY_MS } from '../limits.ts'
+import { MAX_BUSY_MS, PROVIDER_WAIT_MS, RESTART_SEARCH_MS } from '../limits.ts'
 import type { Funnel } from '../market/funnel.ts'
 import { EndCause, type JobId, type PeerId, type Refusal } from '../messages/messages.ts'
 import { retryAttempt } from './attempt.ts'
 import { type Job, memberOf, queuedAt } from './job.ts'
-import { restartsOf } from './losses.ts'
+import { fewestNodes, restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
 import { bestQueue } from './queues.ts'
+import type { WaitForBusy } from './state.ts'
 import type { Transition } from './transition.ts'
 import { hasRevision, Revision } from '../revision.ts'
 
@@ -17,10 +18,64 @@ import { hasRevision, Revision } from '../revision.ts'
 const BUSY_RETRY_MS = 5_000
 /** How long after its end a job may still block its providers. */
 const CLEANUP_MS = 10_000
+/** A long wait survives this many empty searches however late they are, as when a laptop wakes without a network. */
+const MIN_EMPTY_SEARCHES = 5
+/** A provider's word that it opens later than this is ignored. */
+const MAX_OPENS_IN_MS = 366 * 86_400_000
 
-/** How much of the job's `waitMs` is left. */
-export function waitLeftMs(transition: Transition, job: Job): number {
-  return job.spec.waitMs - Math.max(0, transition.at.wallMs - queuedAt(job))
+/**
+ * How much longer the job may wait.
+ * @param isBusy whether enough providers fit, and are only busy or closed
+ */
+export function waitLeftMs(transition: Transition, job: Job, isBusy = wasBusyLately(transition, job)): number {
+  const leftMs = job.spec.waitMs - Math.max(0, transition.at.wallMs - queuedAt(job))
+  return isBusy ? Math.max(leftMs, longWaitLeftMs(transition, job)) : leftMs
+}
+
+/** What is left of the day for which a restart, a trial or a replica outwaits busy providers. */
+function longWaitLeftMs(transition: Transition, job: Job): number {
+  const applies = restartsOf(job) > 0 || job.spec.waitsWhileBusy === true
+  if (!applies || !hasRevision(transition.context, Revision.current)) return 0
+  return PROVIDER_WAIT_MS - Math.max(0, transition.at.wallMs - (job.lostAt ?? queuedAt(job)))
+}
+
+/** When its busy providers disappear, the job gets its usual time to find one, counted from then. */
+function wasBusyLately({ at }: Transition, job: Job): boolean {
+  const { lastBusy, lostAt = 0 } = job
+  if (lastBusy === undefined || lastBusy.at < lostAt) return false
+  const searchMs = restartsOf(job) > 0 ? RESTART_SEARCH_MS : job.spec.waitMs
+  return at.wallMs - lastBusy.at < searchMs || job.attempt - lastBusy.attempt <= MIN_EMPTY_SEARCHES
+}
+
+/** Whether the bidders and these providers would be enough for the job. A pool that works can add several. */
+function wouldSuffice(job: Job, awaited: Array<[PeerId, Refusal]>, { bids, pools = [] }: Funnel): boolean {
+  const machines = awaited.filter(([peer]) => !pools.some((pool) => pool.peer === peer))
+  const hasWorkingPool = pools.some(({ problem }) => problem === undefined)
+  return hasWorkingPool || (machines.length > 0 && bids + machines.length >= fewestNodes(job))
+}
+
+/**
+ * The providers that the job would wait for after this search, and whether it has time to. A closed provider counts as
+ * busy only for a job that waits, so that any other falls back or fails at once.
+ */
+export function awaitedProviders(
+  transition: Transition,
+  job: Job,
+  funnel: Funnel,
+  isUsable: (peer: PeerId) => boolean
+): { busy: Array<[PeerId, Refusal]>; hasTime: boolean } {
+  const busyOrClosed = Object.entries(transition.live(job.job).refused).filter(
+    ([peer, { of, final, closure }]) => of === 'jobOffer' && (!final || closure !== undefined) && isUsable(peer)
+  )
+  if (wouldSuffice(job, busyOrClosed, funnel) && waitLeftMs(transition, job, true) > 0)
+    return { busy: busyOrClosed, hasTime: true }
+  return { busy: busyOrClosed.filter(([, { final }]) => !final), hasTime: waitLeftMs(transition, job) > 0 }
+}
+
+/** The providers that a waiting job asks even without an advert, which they withdraw when they close. */
+export function formerProviders(transition: Transition, job: Job): readonly PeerId[] {
+  const isWaiting = transition.live(job.job).waits !== undefined || wasBusyLately(transition, job)
+  return isWaiting && hasRevision(transition.context, Revision.current) ? (job.fitting ?? []) : []
 }
 
 /** Whether the job waits for busy providers. It always does after a failure, restart or fallback. */
@@ -57,7 +112,8 @@ export function waitForBusy(
   job: Job,
   { busy, counted, funnel }: { busy: Array<[PeerId, Refusal]>; counted: boolean; funnel: Funnel }
 ): void {
-  const leftMs = waitLeftMs(transition, job)
+  const isLongWait = wouldSuffice(job, busy, funnel) && longWaitLeftMs(transition, job) > 0
+  const leftMs = waitLeftMs(transition, job, isLongWait)
   const pauseMs = nextOfferDelayMs(busy) + 1 + transition.at.rng.below(250)
   const waitMs = leftMs <= 0 ? pauseMs : Math.min(pauseMs, leftMs)
   if (hasRevision(transition.context, Revision.queues)) {
@@ -70,6 +126,7 @@ export function waitForBusy(
     const waits = {
       busy: busy.length,
       calls,
+      ...closedField(busy, transition.at.wallMs),
       ...(queue && { queue }),
       ...(pools.length > 0 && { pools }),
       ...(leftMs > 0 ? { untilAt: transition.at.wallMs + leftMs } : {})
@@ -77,7 +134,23 @@ export function waitForBusy(
     transition.updateLive(job.job, { waits, awaited: busy.map(([peer]) => peer) })
     transition.emit(job, 'job:waiting', { ...waits, waitMs, ...priceFields(job, funnel.prices) })
   }
-  retryAttempt(transition, job.job, { failure: undefined, counted, waitMs, funnel, busy: busy.map(([peer]) => peer) })
+  retryAttempt(transition, job.job, {
+    failure: undefined,
+    counted,
+    waitMs,
+    funnel,
+    busy: busy.map(([peer]) => peer),
+    ...(isLongWait && { busyAt: transition.at.wallMs })
+  })
+}
+
+function closedField(busy: Array<[PeerId, Refusal]>, wallMs: number): Pick<WaitForBusy, 'closed'> {
+  const closures = busy.flatMap(([, { closure }]) => closure ?? [])
+  if (closures.length === 0) return {}
+  const paused = closures.filter(({ isPaused }) => isPaused).length
+  const opensAt = Math.min(...closures.map((closure) => closure.opensAt ?? Infinity))
+  const outsideHours = closures.length - paused
+  return { closed: { paused, outsideHours, ...(opensAt - wallMs < MAX_OPENS_IN_MS && { opensAt }) } }
 }
 
 /**

@@ -102,7 +102,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/core/config': [REFUSAL_TEST],
   'node/core/disk': ['node/jobs/failing-disk.system.test.ts'],
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
-  'node/core/offering': cli('provider/provider', 'provider/pause'),
+  'node/core/offering': [...cli('provider/provider', 'provider/pause'), 'testnet/guarantees/waiting.system.test.ts'],
 
   'node/files/archive': [...local('uploads'), differential('run')],
   'node/files/blob': local('data-files', 'uploads'),

@@ -92,7 +92,7 @@ export interface JobFields {
   family?: string | undefined
   /** start only after this job has succeeded */
   after?: string | Array<string> | undefined
-  /** if all matching providers are busy, stay queued for up to this long */
+  /** if all matching providers are busy, paused or outside their hours, stay queued for up to this long */
   wait?: string | undefined
   /** timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with friends); the values shown are the defaults */
   timeouts?:
@@ -885,8 +885,16 @@ export interface JobState {
   /** set while the job waits for busy providers or for pools */
   waiting?:
     | {
-        /** number of providers that fit but are busy */
+        /** number of providers that fit but are busy or closed */
         busy: number
+        /** how many of them are closed, and when the first opens for this job */
+        closed?:
+          | {
+              paused: number
+              outsideHours: number
+              opensAt?: number | undefined
+            }
+          | undefined
         /** how many of them have queued the job */
         calls: number
         why: string
@@ -1418,6 +1426,8 @@ export interface StudyState extends WorkloadState {
     redone: number
     params: Record<string, number | string | boolean>
     phase: 'asked' | 'running' | 'stopping' | 'stopped' | 'completed' | 'failed'
+    /** set while its phase is `running` but its job waits for a provider: why */
+    waits?: string | undefined
     /** absent until the job is submitted */
     job?: string | undefined
     /** names of the providers that ran the trial, in order */
@@ -2946,6 +2956,8 @@ export interface Operations {
         redone: number
         params: Record<string, number | string | boolean>
         phase: 'asked' | 'running' | 'stopping' | 'stopped' | 'completed' | 'failed'
+        /** set while its phase is `running` but its job waits for a provider: why */
+        waits?: string | undefined
         /** absent until the job is submitted */
         job?: string | undefined
         /** names of the providers that ran the trial, in order */

@@ -38,9 +38,11 @@ export function workerEndText(job: JobView): string | undefined {
 /** `waiting, 2 of 4 in queue` */
 export function queuedText({ phase, waiting }: JobView): string | undefined {
   if (phase !== 'waiting' || waiting === undefined) return undefined
-  const { queue, busy } = waiting
+  const { queue, busy, closed } = waiting
   if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`
   if (queue !== undefined) return `waiting, ${queue.jobs} in queue`
+  if (closed !== undefined && closed.paused + closed.outsideHours === busy)
+    return closed.outsideHours === 0 ? 'waiting, providers paused' : 'waiting, providers closed'
   return busy > 0 ? 'waiting, providers busy' : undefined
 }
 

@@ -87,7 +87,7 @@ const EXPLANATIONS: Record<
       ? 'cannot check deposits now, because its RPC endpoint fails; nothing was deposited; queue the job with --wait 10m'
       : 'cannot run jobs now; its owner can find out why with: swarm doctor',
   [RefusalCode.draining]: () =>
-    'is not accepting new jobs: it is paused, outside its hours, or disabled; its owner can check with: swarm provider',
+    'is not accepting new jobs: it is paused, outside its hours, or disabled; --wait 12h waits for it to open, and its owner can check with: swarm provider',
   [RefusalCode.preempted]: () => 'leased its units to another job at the same moment; try again',
   [RefusalCode.unknown]: () => 'does not know this job',
   [RefusalCode.holdExpired]: () => 'released its reservation because the reply came too late; try again',

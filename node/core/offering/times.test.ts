@@ -49,3 +49,14 @@ test('a moment is written with as much as is needed to tell its day', (t) => {
   t.is(momentText(at('2026-12-23T08:05'), NOON), 'Wednesday 8:05')
   t.is(momentText(at('2026-12-29T08:00'), NOON), '2026-12-29 8:00', 'the same weekday could be meant')
 })
+
+test('the coming windows begin after a pause, and include overtime', (t) => {
+  const times = new OfferTimes({ file: fileFor(t), hours: 'mon-fri 18-8, sat-sun', overtimeMs: 3_600_000 })
+  t.deepEqual(times.windows(NOON)[0], { opensAt: at('2026-12-22T18:00'), endsAt: at('2026-12-23T09:00') })
+  t.deepEqual(times.windows(NOON)[3], { opensAt: at('2026-12-25T18:00'), endsAt: at('2026-12-28T01:00') })
+  const opensAt = at('2026-12-23T20:00')
+  times.pause(opensAt)
+  t.like(times.windows(NOON)[0], { opensAt })
+  times.setHours('')
+  t.deepEqual(times.windows(NOON), [{ opensAt }])
+})

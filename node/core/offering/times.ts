@@ -10,6 +10,10 @@ import { type HourRange, hoursAt, parseHours } from './hours.ts'
 import { momentText } from './moment.ts'
 import { syncToDiskSync } from '../disk/sync.ts'
 import { readState } from '../state/state-files.ts'
+import type { OfferWindow } from '../../../protocol/provider-settings.ts'
+import { omitUndefined } from '../given.ts'
+
+const HORIZON_MS = 8 * 86_400_000
 
 /** Why the machine currently accepts no jobs. Without `untilAt`, that lasts until the owner resumes it. */
 export interface Closed {
@@ -93,6 +97,18 @@ export class OfferTimes {
     const { overtimeMs, lastAt } = this.#options
     if (!isOpen) return undefined
     return untilAt === undefined ? lastAt : Math.min(untilAt + overtimeMs, lastAt ?? Infinity)
+  }
+
+  /** The periods in which jobs may run, for eight days from the end of a pause, or else from now. */
+  windows(nowAt: number): OfferWindow[] {
+    const fromAt = Math.max(nowAt, this.#pause?.untilAt ?? 0)
+    const windows: OfferWindow[] = []
+    for (let opensAt = fromAt; opensAt <= fromAt + HORIZON_MS; ) {
+      const { isOpen, untilAt = Infinity } = hoursAt(this.#ranges, opensAt)
+      if (isOpen) windows.push({ opensAt, ...omitUndefined({ endsAt: this.jobsEndAt(opensAt) }) })
+      opensAt = untilAt
+    }
+    return windows
   }
 
   /** Describes a `Closed` state, and when or how it ends. */

@@ -1,10 +1,12 @@
-/** Explains why a job is waiting: all matching providers are busy, or a pool has yet to start them. */
+/** Explains why a job is waiting: all matching providers are busy or closed, or a pool has yet to start them. */
 import { roughly } from './duration.ts'
 import type { AwaitedPool, JobQueue } from '../../../protocol/requester/state.ts'
+import { momentText } from '../offering/moment.ts'
 
 export interface WaitingForBusy {
-  /** The number of matching providers that are busy. */
+  /** The number of matching providers that are busy or closed. */
   busy: number
+  closed?: { paused: number; outsideHours: number; opensAt?: number | undefined } | undefined
   /** The number of busy providers that have queued the job, and will notify this node once they are free. */
   calls: number
   pools?: AwaitedPool[] | undefined
@@ -39,12 +41,27 @@ export function busyText(waiting: WaitingForBusy): string {
   return pools === '' ? queueText(others) : `${queueText(others)}; ${pools}`
 }
 
-function queueText({ busy, calls, queue }: WaitingForBusy): string {
+/** `the only provider that fits is paused; it opens at 18:00`. Empty if no provider is closed. */
+export function closedWaitText(waiting: WaitingForBusy | undefined): string {
+  if (waiting?.closed === undefined) return ''
+  const { paused, outsideHours, opensAt } = waiting.closed
+  const opening = opensAt === undefined ? '' : ` opens at ${momentText(opensAt, Date.now())}`
+  if (waiting.busy === 1)
+    return `the only provider that fits is ${paused > 0 ? 'paused' : 'limited by its hours'}${opening && `; it${opening}`}`
+  const counts = { busy: waiting.busy - paused - outsideHours, paused, 'limited by hours': outsideHours }
+  const states = Object.entries(counts).flatMap(([state, count]) => (count > 0 ? `${count} ${state}` : []))
+  return `${waiting.busy} providers fit: ${states.join(', ')}${opening && `; one${opening}`}`
+}
+
+function queueText(waiting: WaitingForBusy): string {
+  const { busy, calls, queue } = waiting
+  const closedClause = closedWaitText(waiting)
   const [busyClause, freeSubject] =
     busy === 1 ? ['the only provider that fits is busy', 'it is'] : [`all ${busy} providers are busy`, 'one is']
   // Put the queue position first, because a narrow terminal truncates the line.
   if (queue !== undefined)
-    return `queued: ${queuePositionText(queue)}${busy === 1 ? '' : ' at one provider'}; ${busyClause}`
+    return `queued: ${queuePositionText(queue)}${busy === 1 ? '' : ' at one provider'}; ${closedClause || busyClause}`
+  if (closedClause !== '') return `queued: ${closedClause}`
   return `${busyClause}; ${calls > 0 ? 'the job is queued and starts' : 'this node keeps retrying and starts the job'} when ${freeSubject} free`
 }
 

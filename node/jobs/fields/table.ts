@@ -329,12 +329,16 @@ export const JOB_FIELDS = {
     not: ['study', 'service', 'notebook'],
     page: '../guides/pipelines.md'
   }),
-  wait: field(time(), 'if all matching providers are busy, stay queued for up to this long', {
-    topic: 'time',
-    to: 'job.waitMs',
-    unset: 0,
-    not: ['study', 'service']
-  }),
+  wait: field(
+    time(),
+    'if all matching providers are busy, paused or outside their hours, stay queued for up to this long',
+    {
+      topic: 'time',
+      to: 'job.waitMs',
+      unset: 0,
+      not: ['study', 'service']
+    }
+  ),
   timeout: field(
     kinds.times(PHASES),
     'timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with friends); the values shown are the defaults',

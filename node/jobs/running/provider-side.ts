@@ -31,6 +31,8 @@ import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
 import { checkChargeable } from '../hosted/charging.ts'
 
+const WINDOWS_TTL_MS = 86_400_000
+
 /** Caps the advertised relay count. More make no difference, and the count would change with each connection. */
 const MAX_ADVERTISED_RELAYS = 3
 
@@ -50,6 +52,7 @@ export class ProviderSide implements Provider {
   #draining = false
   /** The end of the current or latest `--hours` window, plus overtime. Undefined once it has passed. */
   #leasesEndAt: number | undefined
+  #appliedAt = Infinity
   #deadline: { at: number; timer: NodeJS.Timeout } | undefined
 
   #isTrafficUsedUp = false
@@ -235,7 +238,7 @@ export class ProviderSide implements Provider {
   #apply(baseSettings: ProviderSettings, reasonOverride?: NotOfferedReason): void {
     const { interpreter, p2p, bulk, people, maintainers, hosting, poolRole } = this.#parts
     const settings = poolRole?.settings(baseSettings) ?? baseSettings
-    const { reason, isPlanned } = reasonOverride ?? this.#whyNotOffered(settings)
+    const { reason, isPlanned, closed } = reasonOverride ?? this.#whyNotOffered(settings)
     const dataMib = cacheSpaceMib(settings.diskMib, bulk.cache.forJobs)
     const { imageSpace } = hosting
     const friends = [...new Set([...people.owners, ...(servesFriends(settings.allow) ? people.friendly : [])])]
@@ -265,15 +268,17 @@ export class ProviderSide implements Provider {
       : { ...this.#settings, ...this.#audience() }
     const { contacts } = people
     const sharesWithAnyone = config.sharedDirs === 'anyone'
+    this.#appliedAt = this.#parts.clock.wallMs()
+    const schedule = { windows: this.#times.windows(this.#appliedAt), ...(closed && { closedBy: closed.by }) }
     interpreter.input({
       type: 'command',
       command: {
         type: 'setProvider',
-        settings: { ...effectiveSettings, friendNames: contacts.friends, sharesWithAnyone }
+        settings: { ...effectiveSettings, ...schedule, friendNames: contacts.friends, sharesWithAnyone }
       }
     })
     interpreter.report({ type: 'contacts', contacts })
-    p2p.subscribe(offering ? subscriptionTopics(this.#settings) : [])
+    p2p.subscribe(offering || closed !== undefined ? subscriptionTopics(this.#settings) : [])
     if (offering !== wasOffering)
       this.#parts.events.emit(
         offering ? { event: 'provider:offered' } : { event: 'provider:withdrawn', reason, isPlanned }
@@ -335,7 +340,9 @@ export class ProviderSide implements Provider {
     }
     this.#leasesEndAt = this.#times.jobsEndAt(nowAt) ?? this.#leasesEndAt
     const { leasesEndAt, offeredAgainAt } = this.#settings
-    if (!isDeepStrictEqual(omitUndefined({ leasesEndAt, offeredAgainAt }), this.#timeSettings()))
+    // A pause without an end can outlast the windows that were computed at its start.
+    const areWindowsOld = this.#times.hours !== '' && nowAt - this.#appliedAt > WINDOWS_TTL_MS
+    if (areWindowsOld || !isDeepStrictEqual(omitUndefined({ leasesEndAt, offeredAgainAt }), this.#timeSettings()))
       this.#apply(this.#settings)
   }
 

@@ -12,6 +12,9 @@ import type { JobSubmission, JobView, SingleJobField } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { unitsField } from '../../jobs/prices/units.ts'
 
+/** How long a trial or replica waits for a provider that is silent or too expensive. Busy ones get a day. */
+export const SEARCH_MS = 5 * 60_000
+
 /**
  * The fields that all jobs of the program share, without its environment variables. Maps set `notify` to turn
  * notifications off.

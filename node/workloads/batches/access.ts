@@ -63,7 +63,8 @@ export class BatchDispatcher implements RequestRouter {
 
   /** Why the batch is currently waiting. */
   get waits(): string | undefined {
-    return this.#waitReason
+    const served = this.#listedIn && this.#options.find()
+    return this.#waitReason ?? (served?.ready().length === 0 ? `no replica of ${served.name} is ready yet` : undefined)
   }
 
   /** Waits for a slot at a replica for one request. Resolves with undefined if the batch ends first. */
@@ -101,6 +102,7 @@ export class BatchDispatcher implements RequestRouter {
   /** Removes this batch from its service's list of batches. */
   close(): void {
     this.#unlist()
+    this.#listedIn = undefined
     this.#waitReason = undefined
   }
 
@@ -207,7 +209,7 @@ export class BatchDispatcher implements RequestRouter {
     if (batches === this.#listedIn) return
     this.#unlist()
     this.#listedIn = batches
-    this.#unlist = batches.join(() => ({ ...this.#options.view(), waits: this.#waitReason }))
+    this.#unlist = batches.join(() => ({ ...this.#options.view(), waits: this.waits }))
   }
 
   async #wait(ms: number, cancelWait = new AbortController()): Promise<void> {

@@ -8,6 +8,7 @@ import OpenAI from 'openai'
 import { openAiEngine, WORDS } from '../serving/_engine.ts'
 import { engine } from '../serving/_engines.ts'
 import { create, ended, line, reached, resultsIn, setUp } from './_batches.ts'
+import { until } from '../serving/_set-up.ts'
 
 const idsIn = (results: ReadonlyArray<{ custom_id: string }>): string[] =>
   results.map(({ custom_id: id }) => id).toSorted()
@@ -254,4 +255,19 @@ test('batches of one second keep their order after a restart', async (t) => {
     data.map(({ id }) => id),
     ids
   )
+})
+
+test('a batch waits while its service finds all providers busy, and says so', async (t) => {
+  const { clientOf, services, node } = await setUp(t, openAiEngine())
+  const client = await clientOf()
+  node.isBusy = true
+  node.end('j-1', 'provider-lost')
+  await until(services, ({ replicas }) => replicas[0]?.state === 'waiting')
+  const { id } = await create(client, [line('a')])
+  t.like(await reached(client, id, (batch) => 'waits' in batch), { waits: 'no replica of chat is ready yet' })
+  node.isBusy = false
+  node.end('j-2', 'no-provider')
+  const batch = await ended(client, id)
+  t.is(batch.status, 'completed')
+  t.false('waits' in batch)
 })

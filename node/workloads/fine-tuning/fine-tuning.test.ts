@@ -535,3 +535,17 @@ test('a fine-tuning job has the prices that its service was given at its submiss
   t.like(await ended(client, created.id), { prices, isPriceCeiling: true })
   t.like(node.submitted.find(({ data = [] }) => data.some(({ name }) => name === 'base'))?.prices, prices)
 })
+
+test('a fine-tuning waits a day for busy providers, and says so', async (t) => {
+  const { node, client: connect } = await setUp(t, engine(), () => new Promise(() => {}))
+  const client = await connect()
+  node.isBusy = true
+  const { id } = await client.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(client)).id })
+  const why = 'the only provider that fits is busy'
+  while (!('waits' in (await client.fineTuning.jobs.retrieve(id)))) {
+    for (const view of node.jobs()) node.views.set(view.job, { ...view, waiting: { busy: 1, calls: 1, why } })
+    await delay(PAUSE_MS)
+  }
+  t.like(await client.fineTuning.jobs.retrieve(id), { status: 'queued', waits: why })
+  t.is(node.submitted.find(({ name }) => name.startsWith('tune-'))?.waitMs, 86_400_000)
+})

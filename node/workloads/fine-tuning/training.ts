@@ -24,13 +24,15 @@ import { withGpuSizing } from './sizing.ts'
 import type { JobFolder } from './job-folder.ts'
 import type { TuningRecord } from './tuning-job.ts'
 import type { ClientFiles } from '../client-files/client-files.ts'
+import { PROVIDER_WAIT_MS } from '../../../protocol/limits.ts'
 
 /** The directory of the built-in training program and its requirements. A service can name another program. */
 export const TRAINING_PROGRAM_DIR = fileURLToPath(new URL('program', import.meta.url))
-/** How long the job waits for a provider while all are busy. */
-const PROVIDER_WAIT_MS = 86_400_000
 
-export type TrainingNode = Pick<SwarmNode, 'submit' | 'wait' | 'jobs' | 'events' | 'result' | 'stop' | 'costs'> & {
+export type TrainingNode = Pick<
+  SwarmNode,
+  'submit' | 'wait' | 'job' | 'jobs' | 'events' | 'result' | 'stop' | 'costs'
+> & {
   data: Pick<SwarmNode['data'], 'describe'>
 }
 

@@ -21,6 +21,7 @@ import { readUnfinished, unfinishedText } from './unfinished.ts'
 import { newId, nowS } from '../client-files/client-files.ts'
 import { priceProblemText } from '../base/replicas/replica-progress.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
+import { knownJob } from '../base/program-job.ts'
 
 const FULL_DISK_RETRY_MS = 5_000
 
@@ -42,11 +43,12 @@ export class TuningRun implements Workload {
     return this.#state.value
   }
 
-  /** The job as API clients see it. `waits` says why its state cannot be saved at the moment, such as a full disk. */
+  /** The job as API clients see it. `waits` says what delays it, such as busy providers or a full disk. */
   get job(): TuningJob {
     const { trouble, value } = this.#state
     const job = { ...value.job, ...costField(this.#parts.node.costs.of(this.folder.workload)) }
-    return trouble === '' ? job : { ...job, waits: trouble }
+    const waits = trouble || (value.swarmJob && knownJob(this.#parts.node, value.swarmJob)?.waiting?.why)
+    return waits ? { ...job, waits } : job
   }
 
   start(): void {

@@ -4,9 +4,7 @@ import type { JobSubmission } from '../../jobs/job.ts'
 import { isNeededLocally, resultsReadBy } from './order.ts'
 import { withoutDefaultVolume } from '../../lease/volumes/spec.ts'
 import type { SavedStep } from './setup.ts'
-
-/** How long a step's job waits for a provider by default. */
-const DEFAULT_WAIT_MS = 86_400_000
+import { PROVIDER_WAIT_MS } from '../../../protocol/limits.ts'
 
 /** @param archive the path of the step's packed working directory */
 export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archive: string): JobSubmission {
@@ -21,7 +19,7 @@ export function submissionOf(step: SavedStep, steps: readonly SavedStep[], archi
     source: { archive },
     after: after.filter((other) => !steps.some((one) => one.name === other)),
     result: job.result ?? (isNeededLocally(step, steps) ? 'both' : isRead ? 'provider' : 'here'),
-    waitMs: job.waitMs > 0 ? job.waitMs : DEFAULT_WAIT_MS,
+    waitMs: job.waitMs > 0 ? job.waitMs : PROVIDER_WAIT_MS,
     volume: withoutDefaultVolume(job),
     notify: job.notify ?? []
   }

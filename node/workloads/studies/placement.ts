@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/messages/messages.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { priceProblemText } from '../base/replicas/replica-progress.ts'
+import { PROVIDER_WAIT_MS } from '../../../protocol/limits.ts'
 
 /** The maximum number of providers per search. It exceeds the number of concurrent trials in a study. */
 const SEARCH_LIMIT = 64
@@ -48,7 +49,7 @@ export class Placement {
     )
   }
 
-  /** Call this when a trial's program starts. */
+  /** Call this when a trial's program starts, or its job queues at providers that fit. */
   placed(): void {
     this.#misses = 0
     this.#idleSinceAt = undefined
@@ -107,6 +108,11 @@ export class Placement {
   }
 }
 
+/** Whether a trial's job has waited for a whole day in which no other trial ended. */
+export function hasQueuedInVain({ submittedAt, endedAt = 0 }: JobView, lastTrialEndedAt: number): boolean {
+  return endedAt - Math.max(submittedAt, lastTrialEndedAt) >= PROVIDER_WAIT_MS
+}
+
 /** Why no provider takes a trial, in a few words. */
 export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> | undefined): string {
   const { seen = 0, matched = 0, bids = 0 } = view?.funnel ?? {}
@@ -115,8 +121,9 @@ export function noProviderReason(detail: string, view: Pick<JobView, 'funnel'> |
 }
 
 /** The failure message of a study that gives up. */
-export function noProviderText(name: string, reason: string): string {
-  return `no provider accepted a trial for ${GIVE_UP_MS / 60_000} min (${reason}): \`swarm providers\` lists the providers, and \`swarm tune resume ${name}\` resumes the study`
+export function noProviderText(name: string, reason: string, hasQueued = false): string {
+  const time = hasQueued ? `${PROVIDER_WAIT_MS / 3_600_000} hours` : `${GIVE_UP_MS / 60_000} min`
+  return `no provider accepted a trial for ${time} (${reason}): \`swarm providers\` lists the providers, and \`swarm tune resume ${name}\` resumes the study`
 }
 
 /**

@@ -16,6 +16,7 @@ export const TrialSchema = z.object({
   ...all(Count, 'number', 'losses', 'redone'),
   params: z.record(z.string(), Value),
   phase: z.enum(TrialPhase),
+  waits: z.string().optional().describe('set while its phase is `running` but its job waits for a provider: why'),
   job: z.string().optional().describe('absent until the job is submitted'),
   providers: z.array(z.string()).describe('names of the providers that ran the trial, in order'),
   step: z.number().describe('of the last report'),

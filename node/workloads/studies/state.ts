@@ -7,3 +7,11 @@ export const StudyState = {
   failed: 'failed'
 } as const
 export type StudyState = (typeof StudyState)[keyof typeof StudyState]
+
+/** A trial's state as people read it. In the API, its phase is `running` from the submission of its job. */
+export function trialState<Phase extends string>(trial: {
+  phase: Phase
+  waits?: string | undefined
+}): Phase | 'waiting' {
+  return trial.waits === undefined ? trial.phase : 'waiting'
+}

@@ -10,6 +10,7 @@ import { beforeAppend, isOver, learning, setUp, until } from './_studies.ts'
 import { WorkloadFolder } from '../base/workload-folder.ts'
 import type { StudySetup, TrialView } from './view.ts'
 import { Placement } from './placement.ts'
+import { outcomeOf } from '../../../protocol/messages/make.ts'
 
 /** Lets the node accept `count` jobs and then fail with an error. Returns a function that repairs it. */
 function failAfter(node: FakeNode, count: number, error: Error): () => void {
@@ -214,4 +215,19 @@ test.serial('a study at the monthly limit says so, and finishes its cut trial wh
   node.isAtLimit = false
   await studies.resume('digits')
   t.like(await until(studies, isOver), { state: 'completed', trials: [{ phase: 'completed' }, { phase: 'completed' }] })
+})
+
+test('a queued trial says what it waits for, and its study gives up after a day', async (t) => {
+  const { node, make, submission } = setUp(t, { providers: 0 })
+  const studies = make()
+  await studies.begin(submission({ trials: 1 }))
+  const { job = '' } = (await until(studies, ({ trials }) => trials[0]?.job !== undefined)).trials[0]!
+  const why = 'the only provider that fits is busy'
+  const submittedAt = Date.now() - 86_400_000
+  node.views.set(job, { ...node.job(job), submittedAt, waiting: { busy: 1, calls: 1, why } })
+  t.like(await studies.view('digits'), { note: why, trials: [{ waits: why }] })
+  const outcome = outcomeOf('no-provider', 'busy')
+  node.views.set(job, { ...node.job(job), phase: 'ended', endedAt: Date.now(), outcome })
+  node.log.emit({ event: 'job:ended', job })
+  t.regex((await until(studies, isOver)).reason, /no provider accepted a trial for 24 hours/)
 })

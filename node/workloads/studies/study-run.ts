@@ -21,7 +21,7 @@ import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { isChangedData } from '../../files/data/errors.ts'
 import { isStopping } from '../base/errors.ts'
 import type { Run } from '../base/runs.ts'
-import { noProviderReason, noProviderText, Placement } from './placement.ts'
+import { noProviderReason, noProviderText, Placement, hasQueuedInVain } from './placement.ts'
 import { unpayableText } from '../base/replicas/replica-progress.ts'
 import { ReportTimeouts } from './report-timeouts.ts'
 import { hasResults, writeResults } from './results.ts'
@@ -72,6 +72,8 @@ export class StudyRun implements Run<StudyView> {
   readonly #left = Promise.withResolvers<void>()
   /** A status line for the user. */
   #note = ''
+  /** The last note about a trial that found no provider. */
+  #missNote = ''
   /** Starts at the current time, so that it keeps increasing across node restarts. */
   #version = Date.now()
   #isStarted = false
@@ -98,6 +100,11 @@ export class StudyRun implements Run<StudyView> {
         this.#dispatch(event)
       },
       onSearchChange: () => this.#runTasks(),
+      onQueued: () => {
+        this.#placement.placed()
+        if (this.#note === this.#missNote) this.#setNote('')
+        this.#notify()
+      },
       onWait: (text) => this.#setNote(`a trial is waiting: ${text}`)
     }
     this.#jobs = new TrialJobs({ node, folder, setup, listener, signal: this.#leaving.signal })
@@ -124,7 +131,7 @@ export class StudyRun implements Run<StudyView> {
 
   #viewOf(isRunning: boolean): StudyView {
     const status = { isRunning, note: this.#note, slots: this.#placement.slots, version: this.#version }
-    return studyView(this.setup, this.#log, status)
+    return studyView(this.setup, this.#log, { ...status, jobOf: (job) => this.#jobs.view(job) })
   }
 
   /** Starts the study, or continues where its journal ends. */
@@ -334,9 +341,12 @@ export class StudyRun implements Run<StudyView> {
     const isAlone = this.#study.trials.every(({ job }) => this.#jobs.view(job)?.phase !== JobPhase.running)
     const waitMs = this.#placement.recordMiss(Date.now(), isAlone)
     const reason = noProviderReason(detail, view)
-    this.#setNote(`no provider is accepting trials now (${reason}); retrying`)
-    if (this.#placement.isHopeless(Date.now())) {
-      const text = noProviderText(this.setup.name, reason)
+    this.#missNote = `no provider is accepting trials now (${reason}); retrying`
+    this.#setNote(this.#missNote)
+    const trialEnds = [...this.#log.trialTimes.values()].map(({ endedAt = 0 }) => endedAt)
+    const hasQueued = isAlone && view !== undefined && hasQueuedInVain(view, Math.max(0, ...trialEnds))
+    if (hasQueued || this.#placement.isHopeless(Date.now())) {
+      const text = noProviderText(this.setup.name, reason, hasQueued)
       // Interrupt instead of failing: a failure would end the trials that a spending limit cut short, and resuming
       // would not finish them.
       if (unpayableText(view?.funnel) === '') this.#fail(new Error(text))

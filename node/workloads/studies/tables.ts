@@ -1,6 +1,7 @@
 /** Writes a study's trials as CSV and as a table in Markdown. */
 import { csvLine } from '../../core/text/csv.ts'
 import type { StudyView, TrialView } from './view.ts'
+import { trialState } from './state.ts'
 
 /** The names of the parameters, in the order of the study file. */
 export function parameterNames({ trials }: Pick<StudyView, 'trials'>): string[] {
@@ -60,7 +61,7 @@ export function studyMarkdown(view: StudyView): string {
     `${trial.number}${trial.number === view.best ? ' (best)' : ''}`,
     trial.value === undefined ? '' : shortNumber(trial.value),
     String(trial.step),
-    trial.losses > 0 ? `${trial.phase}, ${trial.losses} lost` : trial.phase,
+    trial.losses > 0 ? `${trialState(trial)}, ${trial.losses} lost` : trialState(trial),
     ...names.map((name) => cell(trial.params[name])),
     trial.providers.join(' → ')
   ])

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { LogEvent } from '../../core/events/events.ts'
 import { JobPhase, type JobView } from '../../jobs/job.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
-import { knownJob } from '../base/program-job.ts'
+import { knownJob, SEARCH_MS } from '../base/program-job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { rungsOf } from '../../../protocol/tune/asha.ts'
@@ -29,12 +29,11 @@ export interface TrialJobsListener {
   onEvent: (event: Extract<StudyInput, { type: 'reported' | 'jobEnded' }>, view?: JobView) => void
   /** A job began or ended its search for a provider, which can change how many jobs can be submitted. */
   onSearchChange: () => void
+  /** Called after each search that found providers that fit, but are busy or closed. */
+  onQueued: () => void
   /** Called when a job waits for a pool, or cannot pay a provider's price. */
   onWait: (text: string) => void
 }
-
-/** How long a job keeps searching while all providers are busy. */
-const WAIT_MS = 5 * 60_000
 
 /**
  * The events emitted when a job starts searching for a provider, or has found one. In `job:driver-lost`, "driver" means
@@ -96,7 +95,16 @@ export class TrialJobs {
     const source = { archive: folder.archive }
     const origin = { ...setup.job.origin, study: setup.name }
     // A study has many jobs, so they send no notifications when they end.
-    const { job } = await node.submit({ ...setup.job, name, env, output, source, origin, waitMs: WAIT_MS, notify: [] })
+    const { job } = await node.submit({
+      ...setup.job,
+      name,
+      env,
+      output,
+      source,
+      origin,
+      waitMs: SEARCH_MS,
+      notify: []
+    })
     node.costs.add(job, [folder.workload])
     return { job, isFound: false }
   }
@@ -139,6 +147,9 @@ export class TrialJobs {
     if (event.event === 'job:started') this.#onStarted(job)
     if (event.event === 'job:progress') this.#onReport(job, event)
     if (event.event === 'job:ended') this.#onEnded(job)
+    // Only providers that fit extend the deadline beyond the search time.
+    if (event.event === 'job:waiting' && Number(event['untilAt']) - event.t > SEARCH_MS)
+      this.#options.listener.onQueued()
     const poolWait = event.event === 'job:waiting' ? poolWaitText(this.view(event.job)?.waiting) : ''
     const waitReason = event.event === 'job:attempt-failed' ? priceProblemText(this.view(job)?.funnel) : poolWait
     if (waitReason !== '') this.#options.listener.onWait(waitReason)

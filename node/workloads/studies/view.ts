@@ -3,6 +3,7 @@
  */
 import type * as z from 'zod'
 import { bestTrial, lastValue, type StudyPlan, type Trial, totalTrialCount } from '../../../protocol/tune/study.ts'
+import type { JobView } from '../../jobs/job.ts'
 import type { ProgramJob } from '../base/program-job.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { StudyLog, TrialTimes } from './study-log.ts'
@@ -36,6 +37,7 @@ export type StudyView = z.infer<typeof StudySchema>
 /** Runtime status that is stored in neither the study's setup nor its journal. */
 interface StudyStatus extends Pick<StudyView, 'note' | 'slots' | 'version'> {
   isRunning: boolean
+  jobOf?: (job: string | undefined) => JobView | undefined
 }
 
 type JournalState = Pick<StudyLog, 'study' | 'trialTimes' | 'endedAt'>
@@ -43,16 +45,21 @@ type JournalState = Pick<StudyLog, 'study' | 'trialTimes' | 'endedAt'>
 export function studyView(
   setup: StudySetup,
   log: JournalState,
-  { isRunning, note, slots, version }: StudyStatus
+  { isRunning, note, slots, version, jobOf }: StudyStatus
 ): StudyView {
   const { name, output, openedAt, plan, renewed = '' } = setup
   const { study, trialTimes, endedAt } = log
-  const trials = study.trials.map((trial) => trialView(trial, trialTimes.get(trial.number)))
+  const trials = study.trials.map((trial) => ({
+    ...trialView(trial, trialTimes.get(trial.number)),
+    ...omitUndefined({ waits: trial.phase === 'running' ? waitReason(jobOf?.(trial.job)) : undefined })
+  }))
+  const active = trials.filter(({ phase }) => phase === 'running')
+  const waits = active.every((trial) => trial.waits !== undefined) ? active[0]?.waits : undefined
   return {
     name,
     state: isRunning ? StudyState.running : stateOf(log),
     reason: study.reason,
-    note: note || renewed,
+    note: note || [waits, renewed].filter(Boolean).join('; '),
     ...(setup.changes && { changes: setup.changes }),
     metric: plan.metric,
     mode: plan.mode,
@@ -69,6 +76,10 @@ export function studyView(
     steps: trials.reduce((sum, { step, redone }) => sum + step + redone, 0),
     version
   }
+}
+
+function waitReason(job: JobView | undefined): string | undefined {
+  return job?.waiting?.why ?? (job?.phase === 'waiting' ? 'looking for a provider' : undefined)
 }
 
 function stateOf({ study: { end }, endedAt }: JournalState): StudyState {

@@ -22,7 +22,7 @@ import {
 } from '../../messages/messages.ts'
 import { type Attempt, bidFor, withBid } from '../bids.ts'
 import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
-import { closedText, fitsIn, hoursProblem } from '../hours.ts'
+import { closedText, closureFor, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
 import { selectUnits, unitMismatch } from '../../fit/units.ts'
@@ -79,10 +79,28 @@ export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'
   }
   const problem = requestProblem(transition, from, body)
   if (problem === undefined) return makeBid(transition, request, body, via)
+  if (problem.closure !== undefined) return refuseForNow(transition, message, problem, via)
   // The job may start here once its requester has a monthly limit, or this node can read its chain again.
   const mayStartLater = problem.field === 'currency' || problem.field === UNREADABLE_CHAIN_FIELD
   const price = mayStartLater ? statedPrice(transition, from, body) : {}
   if (via === 'direct') transition.send(from, refusal('jobOffer', body, { ...problem, ...price }))
+}
+
+/** A closed provider has no advert, so the people it knows find it by gossip. It serves its queue when it opens. */
+function refuseForNow(
+  transition: Transition,
+  { from, body }: MessageOf<'jobOffer'>,
+  reason: RefusalReason,
+  via: 'gossip' | 'direct'
+): void {
+  const isKnown = isOwnerOrFriend(transition, from) || knowsRequester(transition, from)
+  if (via === 'gossip' && !(isKnown && body.waits === true)) return
+  const request = { requester: from, job: body.job, attempt: body.attempt }
+  // While it is still open, a job that is too long for today must not reserve units.
+  const isQueued = body.waits === true && reason.code === RefusalCode.draining
+  if (!isQueued) dequeue(transition, request)
+  const queued = isQueued && queueRefused(transition, entryOf(transition, request, body), MAX_BUSY_MS, 'direct')
+  transition.send(from, refusal('jobOffer', body, { ...reason, ...queued, ...statedPrice(transition, from, body) }))
 }
 
 function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
@@ -193,8 +211,23 @@ export function requestProblem(
   }
   if (settings === undefined || !settings.offering) {
     const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
-    return { code: RefusalCode.draining, field, have: closedText(settings), retryAfterMs: 0 }
+    const fits = settings?.closedBy !== undefined && fitProblem(transition, settings, from, body.needs) === undefined
+    const later = fits && closureFor(settings, body.needs, transition.at.wallMs)
+    return { code: RefusalCode.draining, field, have: closedText(settings), retryAfterMs: 0, ...later }
   }
+  const problem = fitProblem(transition, settings, from, body.needs)
+  if (problem !== undefined) return problem
+  const tooLong = hoursProblem(settings, body.needs, transition.at.wallMs)
+  return tooLong && { ...tooLong, ...closureFor(settings, body.needs, transition.at.wallMs) }
+}
+
+/** Why this provider refuses a job at any time of day. */
+function fitProblem(
+  transition: Transition,
+  settings: ProviderSettings,
+  from: PeerId,
+  needs: Requirements
+): RefusalReason | undefined {
   if (!isWelcome(settings, from)) {
     return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
   }
@@ -202,10 +235,7 @@ export function requestProblem(
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
   return (
-    needsProblem(settings, body.needs) ??
-    sharingProblem(transition, from, body.needs) ??
-    chargeProblem(transition, from, body.needs) ??
-    hoursProblem(settings, body.needs, transition.at.wallMs)
+    needsProblem(settings, needs) ?? sharingProblem(transition, from, needs) ?? chargeProblem(transition, from, needs)
   )
 }
 

@@ -13,7 +13,7 @@ import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } 
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release, retryAttempt } from '../attempt.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
-import { type Job, memberOf, type PlanRow, queuedAt } from '../job.ts'
+import { type Job, memberOf, type PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
 import { outcomeOf, refusal } from '../../messages/make.ts'
@@ -21,6 +21,7 @@ import type { Transition } from '../transition.ts'
 import { holdsStage, stageNeeds } from './split.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { isSamePayment } from '../../payment/money.ts'
+import { waitLeftMs } from '../waiting.ts'
 
 /** Refusals of an Award that are due to contention, not to a faulty provider. */
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
@@ -216,7 +217,7 @@ function fail(
  * attempt.
  */
 function mayWait(transition: Transition, job: Job): boolean {
-  return transition.at.wallMs - queuedAt(job) < job.spec.waitMs
+  return waitLeftMs(transition, job) > 0
 }
 
 export function grantFault(transition: Transition, job: Job, grant: LeaseGrant, from: PeerId): RefusalCode | undefined {

@@ -48,7 +48,7 @@ import { relax } from '../relax.ts'
 import { funnelOf, type JobLive, rulesOf } from '../state.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import type { Transition } from '../transition.ts'
-import { busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+import { awaitedProviders, formerProviders, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
@@ -62,6 +62,8 @@ import { claimUnits } from './claims.ts'
 const SILENT_RETRY_MS = 2_000
 /** The delay before retrying a provider that is cleaning up after an earlier job. */
 const CLEANUP_RETRY_MS = 500
+/** About every five minutes. */
+const SPLIT_EVERY_ATTEMPTS = 7
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
 export function submitJob(transition: Transition, command: Extract<Command, { type: 'submitJob' }>): void {
@@ -144,7 +146,9 @@ function publish(transition: Transition, job: Job, oneIn: number): void {
 export function onCandidates(transition: Transition, report: Extract<Report, { type: 'candidates' }>): void {
   const job = offeredJob(transition, report.job, report.attempt)
   if (job === undefined) return
-  const peers = report.peers.map((row) => row.peer).filter((peer) => !isRuledOut(job, peer))
+  const former = report.matched > report.peers.length ? [] : formerProviders(transition, job)
+  const found = report.peers.map((row) => row.peer)
+  const peers = [...found, ...former.filter((peer) => !found.includes(peer))].filter((peer) => !isRuledOut(job, peer))
   const { seen, matched, unfit = [] } = report
   sendOfferTo(transition, job, peers, { lookupDone: true, seen, matched, unfit })
   closeWhenDone(transition, job)
@@ -182,6 +186,8 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
 export function onOfferRefused(transition: Transition, message: Signed<Refusal>): void {
   const job = offeredJob(transition, message.body.job, message.body.attempt)
   if (job === undefined) return
+  // A closed provider's later refusals only repeat its answer, or report the job's position.
+  if (transition.live(job.job).refused[message.from]?.closure !== undefined) return
   transition.note(job.job, 'refused', message.from, message.body)
   transition.emit(job, 'job:refused', refusalFields(message))
   closeWhenDone(transition, job)
@@ -264,8 +270,11 @@ function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel:
   const { job: id } = job
   const live = transition.live(id)
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
-  const busy = busyRefusals(transition, id).filter(
-    ([peer]) => !isRuledOut(job, peer) && transition.allows(job, peer) && !isUnfitPool(transition, job, peer)
+  const { busy, hasTime } = awaitedProviders(
+    transition,
+    job,
+    funnel,
+    (peer) => !isRuledOut(job, peer) && transition.allows(job, peer) && !isUnfitPool(transition, job, peer)
   )
   const steps = noGangSteps({
     bids: bids.length,
@@ -280,10 +289,10 @@ function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel:
     isWholeBusy: live.isWholeBusy === true,
     splitsBeforeQueueing: splitsBeforeQueueing(transition, job),
     maySplit: maySplit(transition, job),
-    mayWait: mayWait(transition, job),
+    mayWait: hasTime || mayWait(transition, job),
     mayRelax: !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
   })
-  const isPatient = waitLeftMs(transition, job) > 0 || isInRestartSearch(transition, job)
+  const isPatient = hasTime || isInRestartSearch(transition, job)
   const retry = (waitMs: number, kept = funnel): void =>
     retryAttempt(transition, id, { failure: undefined, counted: false, waitMs, funnel: kept })
   // An action returns false to pass on to the next step.
@@ -332,11 +341,12 @@ function awaitsOtherRay(transition: Transition, job: Job, { refused }: Funnel): 
 
 /**
  * Whether to try a split before queueing for busy providers. A split offer can cost a queued job its position, so it is
- * retried only if surviving members of an earlier split still have the job's layers.
+ * retried only if surviving members of an earlier split still have the job's layers, and now and then in a long wait.
  */
 function splitsBeforeQueueing(transition: Transition, job: Job): boolean {
   if (transition.live(job.job).hasTriedSplit === true || !maySplit(transition, job)) return false
-  return !hasFitting(job) || earlierStages(job).length > 0
+  const isDue = job.spec.waitsWhileBusy === true && job.attempt % SPLIT_EVERY_ATTEMPTS === 0
+  return isDue || !hasFitting(job) || earlierStages(job).length > 0
 }
 
 /** Offers the job as a split to the user's own machines and friends, because no single free provider fits it. */

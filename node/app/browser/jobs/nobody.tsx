@@ -45,10 +45,10 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
   const maxCount = Math.max(1, ...funnelStages.map(([, count]) => count))
   // Do not suggest queueing a job that is already queued.
   const refusals = funnel.refusals
-    .filter(({ code }) => waiting === undefined || code !== 'busy')
+    .filter(({ code }) => waiting === undefined || (code !== 'busy' && code !== 'draining'))
     .toSorted((a, b) => b.count - a.count)
   const lines = refusalLines({ refusals }, 'YOUR-PEER-ID')
-  const advice = funnelAdvice(funnel, nodes)
+  const advice = waiting?.closed === undefined ? funnelAdvice(funnel, nodes) : ''
   return (
     <Card
       title={phase === 'ended' ? 'No provider accepted the job' : 'Waiting for a provider'}

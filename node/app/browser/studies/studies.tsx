@@ -9,6 +9,7 @@ import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card, Empty, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { MapCard } from './maps.tsx'
 import { CostLine } from '../parts/cost.tsx'
+import { trialState } from '../../../workloads/studies/state.ts'
 
 const POLL_INTERVAL_MS = 4000
 const MAX_ROWS = 30
@@ -78,7 +79,7 @@ function Study({ study }: { study: StudyView }): JSX.Element {
             .join(', '),
           trial.value === undefined ? '–' : String(Number(trial.value.toPrecision(5))),
           trial.step,
-          trial.number === best ? <span class="state good">best</span> : trial.phase
+          trial.number === best ? <span class="state good">best</span> : trialState(trial)
         ])}
       />
     </Card>

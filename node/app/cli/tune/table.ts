@@ -9,6 +9,7 @@ import type { Sink } from '../../terminal/output.ts'
 import { shortPath } from '../../job-text/summary.ts'
 import { costFields, costText } from '../../format/cost.ts'
 import { priceField } from '../../job-text/prices.ts'
+import { trialState } from '../../../workloads/studies/state.ts'
 
 /** @param nowAt the current time, used for the duration of running trials */
 export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialView[], nowAt: number): string {
@@ -41,11 +42,14 @@ function formatParameter(value: number | string | boolean | undefined): string {
   return typeof value === 'number' ? String(Number(value.toPrecision(4))) : plain(String(value ?? ''))
 }
 
-function stateOf({ colors }: Sink, { number, phase, losses }: TrialView, best: number | undefined): string {
+function stateOf({ colors }: Sink, trial: TrialView, best: number | undefined): string {
+  const { number, losses } = trial
+  const phase = trialState(trial)
   const lost = losses === 0 ? '' : colors.yellow(` (${losses} lost)`)
   if (number === best) return `${colors.green(colors.bold('best'))}${lost}`
   const colorByPhase = {
     asked: colors.dim,
+    waiting: colors.yellow,
     running: colors.cyan,
     stopping: colors.dim,
     stopped: colors.dim,
@@ -58,11 +62,12 @@ function stateOf({ colors }: Sink, { number, phase, losses }: TrialView, best: n
 /** The progress of a study in one line. */
 export function headline({ colors }: Sink, view: StudyView): string {
   const { trials, wanted, best, metric, asha, steps, state } = view
-  const countOf = (phase: string): number => trials.filter((trial) => trial.phase === phase).length
+  const countOf = (phase: string): number => trials.filter((trial) => trialState(trial) === phase).length
   const bestTrial = trials.find(({ number }) => number === best)
   const parts = [
     `${countOf('completed') + countOf('stopped') + countOf('failed')} of ${wanted} trials finished`,
     `${countOf('running')} running`,
+    ...(countOf('waiting') > 0 ? [`${countOf('waiting')} waiting`] : []),
     ...(countOf('failed') > 0 ? [colors.red(`${countOf('failed')} failed`)] : []),
     bestTrial === undefined
       ? 'no value yet'

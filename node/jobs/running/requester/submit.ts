@@ -320,6 +320,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     archive,
     data: data.map(asDataset),
     waitMs,
+    ...(isTrialOrReplica(submission) && { waitsWhileBusy: true }),
     times,
     dryRun: dryRun === true,
     confirm: confirm === true,
@@ -345,7 +346,11 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
  * user.
  */
 function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
-  return !needs.minNodes && origin?.isReplica !== true && origin?.study === undefined && !isDevSession(command)
+  return !needs.minNodes && !isTrialOrReplica({ origin }) && !isDevSession(command)
+}
+
+function isTrialOrReplica({ origin }: { origin?: JobSubmission['origin'] }): boolean {
+  return origin?.isReplica === true || origin?.study !== undefined
 }
 
 /**

@@ -115,7 +115,7 @@ class Fields(TypedDict, total=False):
     family: str
     # start only after this job has succeeded
     after: Union[Text, Sequence[Text]]
-    # if all matching providers are busy, stay queued for up to this long
+    # if all matching providers are busy, paused or outside their hours, stay queued for up to this long
     wait: Time
     # timeout for collecting bids (bids=3s), installing packages and transferring files (prepare, estimated by the
     # providers), starting the program (start=60s), or running while your node is offline (orphan=10m, longer with

@@ -7,7 +7,7 @@ import { JobPhase, type JobView } from '../../../jobs/job.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
 import { preparingText } from '../../../core/preparing.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
-import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
+import { poolWaitText, closedWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { ReplicaState } from './state.ts'
 import { formatAmount, formatTotal } from '../../../core/text/money.ts'
 import { priceExcess, obstacleText } from '../../../core/text/price-detail.ts'
@@ -55,6 +55,8 @@ export class ReplicaProgress {
       case ReplicaState.placing:
         return why || 'looking for a provider'
       case ReplicaState.waiting:
+        if (why === '' && waiting?.closed !== undefined)
+          return `${WAITING_FOR_PROVIDER_TEXT}: ${closedWaitText(waiting)}`
         return why || `${WAITING_FOR_PROVIDER_TEXT}${busyProvidersText(funnel, jobs())}`
       case ReplicaState.loading:
         return job.data?.some(({ path = '' }) => isHubAddress(path)) === true

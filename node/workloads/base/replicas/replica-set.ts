@@ -17,9 +17,8 @@ import { vacantStages } from './split.ts'
 import type { Stage } from '../../../../protocol/fit/split.ts'
 import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
+import { SEARCH_MS } from '../program-job.ts'
 
-/** How long a replica's job waits for a provider while all are busy. */
-const PROVIDER_WAIT_MS = 5 * 60_000
 /** The program is considered broken after this many consecutive replicas fail before becoming ready. */
 const MAX_FAILURES = 3
 /** The initial and maximum backoff before starting a replica after a failure. */
@@ -256,7 +255,7 @@ export class ReplicaSet {
         env,
         source: { archive: folder.archive },
         output: join(results, `${generation}-${this.#submittedAt}`),
-        waitMs: PROVIDER_WAIT_MS
+        waitMs: SEARCH_MS
       })
       const mostMicro = maxPriceMicroPerGpuHour * paidUnits(job.needs)
       this.#track(submitted.job, generation, { isResumed: false, mostMicro, plan })

@@ -6,7 +6,13 @@ import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { refusalLabel } from '../../../../../protocol/market/refusal-words.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView, ProgressView } from '../../../../jobs/job.ts'
-import { busyText, isPoolStarting, poolWaitText, type WaitingForBusy } from '../../../../core/text/waiting-for-busy.ts'
+import {
+  busyText,
+  closedWaitText,
+  isPoolStarting,
+  poolWaitText,
+  type WaitingForBusy
+} from '../../../../core/text/waiting-for-busy.ts'
 import { preparingText } from '../../../../core/preparing.ts'
 import type { Idle } from '../../../../core/usage/idle.ts'
 import { heldUpText } from '../../../format/held-up.ts'
@@ -129,7 +135,7 @@ function showWaiting({ steps, sink, asks }: ProgressContext, printedTopics: Set<
   const text = waitingText(waiting, event.t)
   // The topic includes this job's queue position but not the queue's length, so jobs that queue behind it cause no new
   // line.
-  const topic = `${poolWaitText(waiting)} ${waiting.queue?.place ?? ''}`
+  const topic = `${poolWaitText(waiting)} ${closedWaitText(waiting)} ${waiting.queue?.place ?? ''}`
   const isFirst = printedTopics.size === 0
   const isNewTopic = !printedTopics.has(topic)
   // Forget earlier positions, since a job that is overtaken returns to one of them.
