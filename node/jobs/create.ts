@@ -241,6 +241,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     members,
     ownTokens,
     isBanned,
+    stateOf,
     async state() {
       const status = await (await assembled.promise).status(INSTALL_SCAN_MAX_AGE_MS)
       return { status, live: stateOf().provider.live, isGuest: base.projectKey !== undefined }

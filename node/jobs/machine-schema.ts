@@ -9,6 +9,8 @@ export const MAX_NAME_CHARS = 200
 export const MAX_TEXT_CHARS = 1000
 export const MAX_ROWS = 256
 export const MAX_WARNINGS = 32
+/** Ten years. */
+export const MAX_SPAN_MS = 315_360_000_000
 
 const Name = z.string().max(MAX_NAME_CHARS)
 const Text = z.string().max(MAX_TEXT_CHARS)
@@ -62,6 +64,30 @@ export const ReportSchema = z.object({
   details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
 })
 
+const Span = Count.max(MAX_SPAN_MS)
+
+const ReportedJobSchema = z.object({
+  id: Name,
+  user: Name.optional(),
+  nodes: z.uint32().min(1),
+  count: Count.max(MAX_ROWS).describe('how many GPUs it needs here'),
+  gpus: z.array(Count.max(MAX_ROWS)).max(MAX_ROWS).describe('the GPUs that it holds, or that would fit it'),
+  ...all(Span, 'maxTimeMs', 'ageMs'),
+  leftMs: Span.optional().describe('absent if it waits'),
+  isReserved: z.boolean().optional(),
+  backfillMs: Span.optional()
+})
+
+const QueueReportSchema = z.object({
+  jobs: z.array(ReportedJobSchema).max(MAX_ROWS).describe('the waiting ones in the order of service'),
+  omitted: Count.optional(),
+  opensInMs: Span.optional().describe('0 if it accepts jobs now; absent if nobody knows when it will'),
+  ...all(Span.optional(), 'closesInMs', 'backfillMs')
+})
+
+/** A report as it is sent. Releases up to 0.6.0 ignore `queue`, and an invalid one leaves the rest usable. */
+export const SentReportSchema = ReportSchema.extend({ queue: QueueReportSchema.optional().catch(undefined) })
+
 export const KnownMachineSchema = z.object({
   lastContactAt: Time,
   token: z.string().optional(),
@@ -103,7 +129,7 @@ const QueueJobSchema = z.object({
   startAt: Count.optional().describe('for a waiting job, an estimate from time limits; absent if there is none'),
   untilAt: Count.optional().describe('when its time limit ends'),
   isReserved: z.boolean().describe('whether providers keep GPUs for this waiting job'),
-  backfillMs: Count.optional().describe('it would start now with at most this time limit'),
+  backfillMs: Count.optional().describe('for an own job: it would start now with at most this time limit'),
   machines: z
     .array(z.object({ peer: z.string(), gpus: z.array(Count).describe("positions among the machine's GPUs") }))
     .describe('where it runs, or is expected to')
@@ -118,6 +144,9 @@ export const QueueSchema = z.object({
 export type NetworkQueue = z.infer<typeof QueueSchema>
 export type QueueMachine = z.infer<typeof QueueMachineSchema>
 export type QueueJob = z.infer<typeof QueueJobSchema>
+export type ReportedJob = z.infer<typeof ReportedJobSchema>
+export type QueueReport = z.infer<typeof QueueReportSchema>
+export type SentReport = z.infer<typeof SentReportSchema>
 export type Report = z.infer<typeof ReportSchema>
 export type MachineDetails = z.infer<typeof DetailsSchema>
 export type KnownMachine = z.infer<typeof KnownMachineSchema>

@@ -56,7 +56,7 @@ import type {
   ProvidersSchema,
   StatusSchema
 } from './node-schema.ts'
-import type { MachineView } from './machine-schema.ts'
+import type { MachineView, NetworkQueue } from './machine-schema.ts'
 import type { MonthlyLimit } from './limit/monthly-limit.ts'
 import type { Wallet } from './wallet/wallet.ts'
 import type { WorkloadCosts } from './costs/ledger.ts'
@@ -257,7 +257,11 @@ export interface SwarmNode {
   readonly costs: WorkloadCosts
   readonly limit: MonthlyLimit
   /** This node's own machines, its friends' and those of its private network. */
-  readonly machines: { list: () => Promise<MachineView[]>; forget: (peer: PeerId) => Promise<void> }
+  readonly machines: {
+    list: () => Promise<MachineView[]>
+    queue: () => Promise<NetworkQueue>
+    forget: (peer: PeerId) => Promise<void>
+  }
 
   /** Invitations to services, and the connections that they allow. */
   readonly invited: Pick<ServiceInvitations, 'invite' | 'read' | 'connect' | 'onConnection'>

@@ -106,7 +106,7 @@ function byId(a: UnitOffer, b: UnitOffer): number {
   return a.unit < b.unit ? -1 : 1
 }
 
-function fitsGpu(needs: UnitNeeds, gpus: GpuRequest, unit: UnitOffer): boolean {
+export function fitsGpu(needs: UnitNeeds, gpus: GpuRequest, unit: UnitOffer): boolean {
   return (
     isGpu(unit) &&
     fitsModel(gpus, unit) &&

@@ -129,7 +129,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     map watch, tune list, tune show, tune watch, tune schema, pipeline list, pipeline show, pipeline watch, status,
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
-    peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify`
+    queue, peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

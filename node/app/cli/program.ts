@@ -68,6 +68,10 @@ function addJobGroup(program: Command): void {
   addDevCommands(program, NOTEBOOK_EXCLUDED_FLAGS)
   addNotebookCommand(program)
   addJobCommands(program)
+  add('queue', 'show who has the GPUs, who waits, and when your jobs start').runs(
+    () => import('./queue.ts'),
+    'showQueue'
+  )
   add('machines', "list your machines, your friends' and those of your private network")
     .runs(() => import('./machines.ts'), 'showMachines')
     .argument('[machine]', 'name or peer ID: show this machine in detail')

@@ -2108,6 +2108,60 @@ export interface Operations {
       forgotten: boolean
     }
   }
+  /** List the jobs that run or wait on those machines, with estimated starts */
+  'GET /v1/queue': {
+    answer: {
+      /** the node's time */
+      at: number
+      machines: Array<{
+        peer: string
+        name: string
+        /** why it offers you nothing, such as `paused`, `disk-full` or `not-allowed` */
+        notOffered?: string | undefined
+        gpus: number
+        /** why its jobs are missing */
+        unknown?: 'offline' | 'no-answer' | 'outdated' | 'not-shared' | undefined
+        /** how many jobs at the end of a long queue are missing */
+        omitted?: number | undefined
+        /** it has idle, reserved GPUs; a job with at most this time limit starts now */
+        backfillMs?: number | undefined
+      }>
+      /** running jobs by their end, then waiting jobs by their start */
+      jobs: Array<{
+        /** identifies the row; it is not a job ID */
+        id: string
+        state: 'running' | 'waiting'
+        /** only for jobs of this node */
+        own?:
+          | {
+              job: string
+              name: string
+            }
+          | undefined
+        /** only in a private network, if the user agreed and the job is not restricted */
+        user?: string | undefined
+        /** on all nodes together; 0 for a CPU job */
+        gpus: number
+        nodes: number
+        maxTimeMs: number
+        queuedAt?: number | undefined
+        /** for a waiting job, an estimate from time limits; absent if there is none */
+        startAt?: number | undefined
+        /** when its time limit ends */
+        untilAt?: number | undefined
+        /** whether providers keep GPUs for this waiting job */
+        isReserved: boolean
+        /** for an own job: it would start now with at most this time limit */
+        backfillMs?: number | undefined
+        /** where it runs, or is expected to */
+        machines: Array<{
+          peer: string
+          /** positions among the machine's GPUs */
+          gpus: Array<number>
+        }>
+      }>
+    }
+  }
   /** Get Prometheus metrics */
   'GET /v1/metrics': { answer: AsyncIterable<Uint8Array> }
   /** Get an unencrypted snapshot of the database, for `swarm backup`. Its format may change */

@@ -8,6 +8,7 @@ import type { ServiceList } from '../../workloads/serving/services.ts'
 export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/status',
   'GET /v1/peers',
+  'GET /v1/queue',
   'GET /v1/machines',
   'DELETE /v1/machines/:peer',
   'GET /v1/provider/usage',

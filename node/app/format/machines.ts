@@ -56,7 +56,7 @@ export function peerText(text: string): string {
   return plain(text).replace(/\p{Bidi_Control}/gu, '')
 }
 
-export function machineName({ name, peer }: MachineView): string {
+export function machineName({ name, peer }: Pick<MachineView, 'name' | 'peer'>): string {
   return peerText(name) || shortPeer(peer)
 }
 

@@ -361,7 +361,7 @@ export function createNodeDouble(): NodeDouble {
         node.state.sets = node.state.sets.filter((set) => set.name !== name)
       }
     },
-    machines: { list: async () => [], forget: async () => {} },
+    machines: { list: async () => [], queue: async () => ({ at: 1, machines: [], jobs: [] }), forget: async () => {} },
     bills: {
       statement: async (name, month = '2026-12') => statementOf({ month, issuer: node.peer, name, peers: [] }, []),
       statements: async (month = '2026-12') => ({ month, statements: [] }),

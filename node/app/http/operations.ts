@@ -47,7 +47,7 @@ import { GivenTakenSchema } from '../../jobs/receipts/schema.ts'
 import { ServicesSchema } from '../schema/service-list.ts'
 import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.ts'
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
-import { MachinesSchema } from '../../jobs/machine-schema.ts'
+import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
@@ -83,6 +83,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'Remove an offline member from that list until it is seen again',
       acknowledgement('forgotten')
     ],
+    'GET /v1/queue': ['List the jobs that run or wait on those machines, with estimated starts', QueueSchema],
     'GET /v1/metrics': ['Get Prometheus metrics', Text, 200, 'text/plain'],
     'GET /v1/store': [
       'Get an unencrypted snapshot of the database, for [`swarm backup`](../providers/backup.md). Its format may change',

@@ -1,5 +1,5 @@
 /** Explains why a job is waiting: all matching providers are busy or closed, or a pool has yet to start them. */
-import { roughly } from './duration.ts'
+import { formatDuration, MINUTE_MS, roughly } from './duration.ts'
 import type { AwaitedPool, JobQueue } from '../../../protocol/requester/state.ts'
 import { momentText } from '../offering/moment.ts'
 
@@ -39,6 +39,16 @@ export function busyText(waiting: WaitingForBusy): string {
   const others = { ...waiting, busy: waiting.busy - (waiting.pools?.length ?? 0) }
   if (others.busy <= 0) return pools || 'waiting for a provider of a pool'
   return pools === '' ? queueText(others) : `${queueText(others)}; ${pools}`
+}
+
+/**
+ * The flag with which a job ends before a reservation begins, or empty if the gap is too short. The gap shrinks, so
+ * this leaves a minute to type the command.
+ */
+export function maxTimeFlag(backfillMs = 0): string {
+  const minutes = Math.floor(backfillMs / MINUTE_MS) - 1
+  const rounded = minutes > 60 ? minutes - (minutes % 10) : minutes
+  return rounded < 1 ? '' : `--max-time ${formatDuration(rounded * MINUTE_MS)}`
 }
 
 /** `the only provider that fits is paused; it opens at 18:00`. Empty if no provider is closed. */

@@ -2,7 +2,7 @@
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
-import { type Report, ReportSchema } from '../machine-schema.ts'
+import { type SentReport, SentReportSchema } from '../machine-schema.ts'
 import { readOneLine } from '../people/one-line.ts'
 import { REPORT_KEY } from './reporter.ts'
 
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 8_000
 const MAX_REPORT_CHARS = 512 * 1024
 
 /** `none`: the machine sends this node no valid report, as with releases up to 0.5.0. `busy`: a retry may succeed. */
-export type ReportResponse = Report | 'none' | 'busy' | 'offline'
+export type ReportResponse = SentReport | 'none' | 'busy' | 'offline'
 
 export async function requestMachineReport(
   client: Pick<TransferClient, 'service'>,
@@ -23,7 +23,7 @@ export async function requestMachineReport(
     const connection = await client.service(peer, REPORT_KEY, signal)
     connection.on('error', () => {}).setEncoding('utf8')
     const line = await readOneLine(connection, signal, MAX_REPORT_CHARS).finally(() => connection.destroy())
-    return ReportSchema.safeParse(line).data ?? 'none'
+    return SentReportSchema.safeParse(line).data ?? 'none'
   } catch (error) {
     if (error instanceof SyntaxError) return 'none'
     const code = error instanceof TransferError ? error.code : undefined

@@ -12,9 +12,18 @@ import type { OwnTokens } from '../tokens/own-tokens.ts'
 import { Adverts } from './adverts.ts'
 import { requestMachineReport } from './ask.ts'
 import { DialQueue } from './dial-queue.ts'
+import type { ReceivedQueue } from './forecast.ts'
 import { type KnownMachines, withoutLiveFields } from './known-machines.ts'
+import { mergeQueues, type OwnJob } from './merge-queues.ts'
 import { advertReport } from './report.ts'
-import { type MachineView, MAX_NAME_CHARS, type Report, ReportSchema } from '../machine-schema.ts'
+import {
+  type MachineView,
+  MAX_NAME_CHARS,
+  type NetworkQueue,
+  type Report,
+  ReportSchema,
+  type SentReport
+} from '../machine-schema.ts'
 
 /** How often the last contact time of connected peers is updated. */
 const WATCH_INTERVAL_MS = 5_000
@@ -44,7 +53,8 @@ export interface MachinesOptions {
   members: Pick<MemberNames, 'all'>
   p2p: Pick<P2p, 'self' | 'peers' | 'lookup'>
   client: Pick<TransferClient, 'service'>
-  ownReport: () => Promise<Report>
+  ownReport: () => Promise<SentReport>
+  ownJobs: () => OwnJob[]
   now: () => number
 }
 
@@ -54,6 +64,7 @@ export class Machines {
   /** Dialing an offline machine takes until the timeout, so machines that are probably online have their own queue. */
   readonly #dials = { likely: new DialQueue(16), unlikely: new DialQueue(4) }
   readonly #responses = new Map<PeerId, { isOnline: boolean; atMono: number }>()
+  readonly #queues = new Map<PeerId, ReceivedQueue>()
   readonly #inFlight = new Map<PeerId, Promise<void>>()
   readonly #adverts: Adverts
   readonly #timers: NodeJS.Timeout[] = []
@@ -87,13 +98,20 @@ export class Machines {
       ...omitUndefined({ attestedImage: attested[peer] })
     }))
     const order: Relation[] = ['mine', 'friend', 'member']
+    const report = this.#takeQueue(p2p.self, await ownReport())
     return [
-      { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...(await ownReport()) },
+      { peer: p2p.self, relation: 'self', isOnline: true, lastContactAt: now(), ...report },
       ...others.sort(
         (a, b) =>
           order.indexOf(a.relation) - order.indexOf(b.relation) || a.name.localeCompare(b.name, 'en', { numeric: true })
       )
     ]
+  }
+
+  /** The running and waiting jobs of the listed machines. */
+  async queue(): Promise<NetworkQueue> {
+    const machines = await this.list()
+    return mergeQueues(machines, [...this.#queues.values()], this.#options.ownJobs(), this.#options.now())
   }
 
   /** Removes a network member or join-token machine from the list until it is seen again. @throws NodeError */
@@ -160,6 +178,7 @@ export class Machines {
     for (const peer of present) this.#recordContact(peer)
     for (const peer of known.all.keys()) if (!relations.has(peer)) known.forget(peer)
     for (const peer of this.#responses.keys()) if (!relations.has(peer)) this.#responses.delete(peer)
+    for (const peer of this.#queues.keys()) if (!relations.has(peer)) this.#queues.delete(peer)
     const due = present.filter((peer) => this.#isStale(peer, CACHE_TTL_MS.unwatched))
     if (due.length === 0) return
     const hasNewcomer = due.some((peer) => known.all.get(peer)?.report === undefined)
@@ -179,10 +198,17 @@ export class Machines {
 
   async #request(peer: PeerId): Promise<void> {
     const response = await requestMachineReport(this.#options.client, peer, this.#closing.signal)
-    const receivedReport = typeof response === 'string' ? undefined : response
+    this.#queues.delete(peer)
+    const receivedReport = typeof response === 'string' ? undefined : this.#takeQueue(peer, response)
     const report = response === 'none' ? await this.#reportFromAdvert(peer) : receivedReport
     if (response !== 'offline') this.#recordContact(peer, report)
     this.#responses.set(peer, { isOnline: response !== 'offline', atMono: performance.now() })
+  }
+
+  /** Keeps the queue in memory only, and returns the rest of the report. */
+  #takeQueue(peer: PeerId, { queue, ...report }: SentReport): Report {
+    if (queue !== undefined) this.#queues.set(peer, { ...queue, peer, at: this.#options.now() })
+    return report
   }
 
   #recordContact(peer: PeerId, report?: Report): void {

@@ -1,25 +1,50 @@
 /** Creates both sides of the machine list: the client that requests reports, and the reporter that serves them. */
 import { join } from 'node:path'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { PeerState } from '../../../protocol/peer.ts'
+import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
 import { networkFingerprintOf } from '../../core/networks/networks.ts'
+import type { QueueReport } from '../machine-schema.ts'
 import { KnownMachines } from './known-machines.ts'
 import { Machines, type MachinesOptions } from './machines.ts'
+import type { OwnJob } from './merge-queues.ts'
+import { queueReport } from './queue-report.ts'
 import { Reporter, type ReporterOptions } from './reporter.ts'
 
-export type OpenMachinesOptions = Omit<MachinesOptions, 'known' | 'isPrivate' | 'ownReport'> &
-  Omit<ReporterOptions, 'isPrivate' | 'sharesStatus'> & {
+export type OpenMachinesOptions = Omit<MachinesOptions, 'known' | 'isPrivate' | 'ownReport' | 'ownJobs'> &
+  Omit<ReporterOptions, 'isPrivate' | 'sharesStatus' | 'queueFor'> & {
+    stateOf: () => PeerState
+    clock: Clock
     config: Pick<Config, 'dataDir' | 'network' | 'shareStatus'>
     closedNetwork?: { secret: Uint8Array } | undefined
   }
 
 export function openMachines(options: OpenMachinesOptions): { machines: Machines; reporter: Reporter } {
-  const { config, closedNetwork, self } = options
+  const { config, closedNetwork, self, stateOf, clock } = options
   const isPrivate = closedNetwork !== undefined
-  const reporter = new Reporter({ ...options, isPrivate, sharesStatus: config.shareStatus })
+  const queueFor = (peer: PeerId): QueueReport => {
+    const at = { monoMs: clock.monoMs(), wallMs: clock.wallMs() }
+    return queueReport({ state: stateOf().provider, options: { self }, at }, peer)
+  }
+  const ownJobs = (): OwnJob[] => {
+    const { jobs, live } = stateOf().requester
+    return Object.values(jobs).map(({ job, state, spec: { name, needs } }) => {
+      const isWaiting = state === 'waiting' || (state === 'offered' && live[job]?.waits !== undefined)
+      return { job, name, needs, isWaiting }
+    })
+  }
+  const reporter = new Reporter({ ...options, isPrivate, queueFor, sharesStatus: config.shareStatus })
   // After the network's secret is rotated, list only the members that have the new one.
   const network =
     closedNetwork === undefined ? config.network : `${config.network}@${networkFingerprintOf(closedNetwork.secret)}`
   const known = new KnownMachines(join(config.dataDir, 'machines.json'), network)
-  const machines = new Machines({ ...options, known, isPrivate, ownReport: async () => await reporter.reportFor(self) })
+  const machines = new Machines({
+    ...options,
+    known,
+    isPrivate,
+    ownJobs,
+    ownReport: async () => await reporter.reportFor(self)
+  })
   return { machines, reporter }
 }

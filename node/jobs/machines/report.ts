@@ -1,4 +1,4 @@
-/** Builds this machine's reports for other nodes' machine lists. All data shared for those lists is selected here. */
+/** Builds this machine's reports for other nodes' machine lists. `queue-report.ts` adds the jobs. */
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerId, ResourceAdvert, UnitOffer } from '../../../protocol/messages/messages.ts'
 import { monthOf } from '../../../protocol/payment/money.ts'

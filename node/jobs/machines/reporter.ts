@@ -5,7 +5,7 @@ import type { Earnings } from '../bills/earnings.ts'
 import { encodeJsonLine } from '../people/one-line.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import { type OwnState, ownerReport, publicReport, sharedReport } from './report.ts'
-import type { Report } from '../machine-schema.ts'
+import type { QueueReport, SentReport } from '../machine-schema.ts'
 
 export const REPORT_KEY = 'machine-report'
 /** Earnings are summed from all receipts, which is too slow for every request. */
@@ -19,6 +19,7 @@ export interface ReporterOptions {
   people: Pick<PeopleNode, 'owners' | 'marked' | 'friendly' | 'contacts'>
   isBanned: (peer: PeerId) => boolean
   state: () => Promise<OwnState>
+  queueFor: (peer: PeerId) => QueueReport
   earnings: () => Promise<Earnings>
   now: () => number
 }
@@ -46,14 +47,16 @@ export class Reporter {
     }
   }
 
-  async reportFor(peer: PeerId): Promise<Report> {
-    const { self, people, sharesStatus, state, now } = this.#options
+  async reportFor(peer: PeerId): Promise<SentReport> {
+    const { self, people, sharesStatus, state, queueFor, now } = this.#options
     const ownState = await state()
     // The full report goes to this node, its owners and the machines that the user `marked` as their own. Machines that
     // merely joined with this node's token do not get it: they may be rented.
     if ([self, ...people.owners, ...people.marked].includes(peer))
-      return ownerReport(ownState, peer, await this.#recentEarnings(), now())
-    return sharesStatus ? sharedReport(ownState, peer) : publicReport(ownState, peer)
+      return { ...ownerReport(ownState, peer, await this.#recentEarnings(), now()), queue: queueFor(peer) }
+    if (!sharesStatus) return publicReport(ownState, peer)
+    const report = sharedReport(ownState, peer)
+    return report.use === undefined ? report : { ...report, queue: queueFor(peer) }
   }
 
   #isAuthorized(peer: PeerId): boolean {

@@ -36,6 +36,7 @@ export function nodeRoutes(context: ApiContext) {
     )
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))
+    .get('/queue', async (c) => c.json(await node.machines.queue()))
     .get('/machines', async (c) => c.json({ machines: await node.machines.list() }))
     .delete('/machines/:peer', async (c) => {
       await node.machines.forget(c.req.param('peer'))

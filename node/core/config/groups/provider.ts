@@ -197,7 +197,7 @@ export const provider = {
     kind: kinds.boolean,
     default: true,
     description:
-      "Let friends and the members of a private network see Swarm's use of the GPUs and this machine's warning codes in `swarm machines`"
+      "Let friends and the members of a private network see Swarm's use of the GPUs, the queue and this machine's warning codes"
   }),
   storageMib: setting<number>({
     name: 'max-storage',

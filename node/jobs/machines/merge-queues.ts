@@ -1,0 +1,89 @@
+/** Merges the providers' reports into one row for each job. */
+import type { JobId, Requirements } from '../../../protocol/messages/messages.ts'
+import { omitUndefined } from '../../core/given.ts'
+import type { MachineView, NetworkQueue, QueueJob, QueueMachine, ReportedJob } from '../machine-schema.ts'
+import { forecast, type ReceivedQueue } from './forecast.ts'
+import { rowIdOf } from './queue-report.ts'
+
+export interface OwnJob {
+  job: JobId
+  name: string
+  needs: Requirements
+  isWaiting: boolean
+}
+
+/** A job as one provider reports it. */
+type Part = ReportedJob & Pick<ReceivedQueue, 'peer' | 'at'>
+
+export function mergeQueues(
+  machines: readonly MachineView[],
+  received: readonly ReceivedQueue[],
+  ownJobs: readonly OwnJob[],
+  nowAt: number
+): NetworkQueue {
+  const current = machines.filter(({ isOnline, notOffered }) => isOnline && notOffered !== 'no-answer')
+  const queues = current.flatMap(({ peer }) => received.find((queue) => queue.peer === peer) ?? [])
+  const slots = forecast(queues, nowAt)
+  const parts = queues.flatMap(({ peer, at, jobs }) => jobs.map((job) => ({ ...job, peer, at })))
+  const rows = new Map<string, QueueJob>()
+  for (const [id, same] of Map.groupBy(parts, ({ id }) => id)) rows.set(id, { ...rowOf(same), ...slots.get(id) })
+  for (const { job, name, needs, isWaiting } of ownJobs) {
+    const id = rowIdOf(job)
+    const row = rows.get(id) ?? (isWaiting ? unreportedRow(id, needs) : undefined)
+    if (row !== undefined) rows.set(id, { ...row, own: { job, name } })
+  }
+  const timeOf = (job: QueueJob): number => (job.state === 'running' ? job.untilAt : job.startAt) ?? Number.MAX_VALUE
+  return {
+    at: nowAt,
+    machines: machines.flatMap((machine) => machineOf(machine, queues) ?? []),
+    jobs: [...rows.values()].sort((a, b) => a.state.localeCompare(b.state) || timeOf(a) - timeOf(b))
+  }
+}
+
+function rowOf(parts: readonly Part[]): QueueJob {
+  // A job that has just started may still be queued elsewhere.
+  const leases = parts.filter(({ leftMs }) => leftMs !== undefined)
+  const { id, user, count, maxTimeMs, nodes: asked } = leases[0] ?? (parts[0] as Part)
+  const nodes = Math.max(asked, leases.length)
+  const row = { id, ...omitUndefined({ user }), gpus: count * nodes, nodes, maxTimeMs }
+  const since = (some: readonly Part[]): number => Math.min(...some.map(({ at, ageMs }) => at - ageMs))
+  if (leases.length > 0) {
+    const untilAt = Math.max(...leases.map(({ at, leftMs = 0 }) => at + leftMs))
+    const machines = leases.map(({ peer, gpus }) => ({ peer, gpus }))
+    return { ...row, state: 'running', startAt: since(leases), untilAt, isReserved: false, machines }
+  }
+  const backfillMs = parts.flatMap((part) => part.backfillMs ?? []).sort((a, b) => b - a)[nodes - 1]
+  const isReserved = parts.some((part) => part.isReserved)
+  return {
+    ...row,
+    state: 'waiting',
+    queuedAt: since(parts),
+    isReserved,
+    ...omitUndefined({ backfillMs }),
+    machines: []
+  }
+}
+
+/** An own job that waits only for providers without a report. */
+function unreportedRow(id: string, { nodes, gpus, termMs }: Requirements): QueueJob {
+  const total = (gpus?.count ?? 0) * nodes
+  return { id, state: 'waiting', gpus: total, nodes, maxTimeMs: termMs, isReserved: false, machines: [] }
+}
+
+/** Undefined for a machine that is no provider. */
+function machineOf(machine: MachineView, queues: readonly ReceivedQueue[]): QueueMachine | undefined {
+  const { peer, name, notOffered, units } = machine
+  const queue = queues.find((one) => one.peer === peer)
+  if (notOffered === 'disabled' && !queue?.jobs.length) return undefined
+  const gpus = units.filter(({ model }) => model !== 'cpu').length
+  const unknown = queue === undefined ? whyUnknown(machine) : undefined
+  const { omitted, backfillMs } = queue ?? {}
+  return { peer, name, gpus, ...omitUndefined({ notOffered, unknown, omitted, backfillMs }) }
+}
+
+function whyUnknown({ isOnline, notOffered, warnings, use }: MachineView): QueueMachine['unknown'] {
+  if (!isOnline) return 'offline'
+  if (notOffered === 'no-answer') return 'no-answer'
+  if (warnings.includes('outdated')) return 'outdated'
+  return use === undefined ? 'not-shared' : 'no-answer'
+}
