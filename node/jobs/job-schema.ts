@@ -60,9 +60,12 @@ export const MemberSchema = z.object({
   replaceableInPlace: z.literal(true).optional().describe('`swarm job replace` needs no restart for it')
 })
 
+const BackfillMs = Count.optional().describe('idle units are reserved; the job would start now with this time limit')
+
 /** How many providers were left after each step of the search for a job, and why the others refused. */
 export const FunnelSchema = z.object({
   ...all(Count, 'seen', 'matched', 'asked', 'answered', 'bids'),
+  backfillMs: BackfillMs,
   couldShare: z
     .boolean()
     .optional()
@@ -114,6 +117,7 @@ const WaitingSchema = z.object({
       peer: z.string(),
       resource: z.enum(['gpu', 'cpu']),
       jobs: Count.describe('how many jobs wait there for this resource, including this one'),
+      backfillMs: BackfillMs,
       place: Count.optional().describe('1 if this job is next; absent if reputation or a lottery decides')
     })
     .optional()

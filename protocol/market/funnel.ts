@@ -22,6 +22,8 @@ export interface Funnel extends ReturnType<typeof emptyFunnel> {
   /** Matching pools. `room` is how many more providers each could start. They count as `busy` refusals. */
   pools?: Array<{ peer: PeerId; room: number; problem?: string }>
   shortfall?: Shortfall
+  /** The time limit with which enough providers would run the job now, on idle units that are reserved. */
+  backfillMs?: number
   /** Set by the search that gives the job its `JobSpec.prices`. */
   prices?: PriceRange[]
 }

@@ -327,8 +327,10 @@ export function funnelOf(
   const seen = Math.max(live.seen, answered - nonProviders)
   // Count nodes that are not providers only if no provider was seen.
   const omitted = seen > 0 ? nonProviders : 0
+  const backfillMs = refusals.map((each) => each.backfillMs ?? 0).sort((a, b) => b - a)[needs.nodes - feasible - 1]
   return {
     ...emptyFunnel(),
+    ...(backfillMs && { backfillMs }),
     seen,
     matched: Math.max(live.matched, feasible),
     unfit: live.unfit,

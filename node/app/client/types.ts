@@ -817,6 +817,8 @@ export interface JobState {
     asked: number
     answered: number
     bids: number
+    /** idle units are reserved; the job would start now with this time limit */
+    backfillMs?: number | undefined
     /** providers are busy, and the job needs a whole machine because it states no memory */
     couldShare?: boolean | undefined
     /** the pools that fit; `room` is how many more providers each could start */
@@ -916,6 +918,8 @@ export interface JobState {
               resource: 'gpu' | 'cpu'
               /** how many jobs wait there for this resource, including this one */
               jobs: number
+              /** idle units are reserved; the job would start now with this time limit */
+              backfillMs?: number | undefined
               /** 1 if this job is next; absent if reputation or a lottery decides */
               place?: number | undefined
             }

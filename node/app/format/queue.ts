@@ -13,7 +13,9 @@ const UNKNOWN_TEXTS = {
 }
 
 export function userText({ own, user = '' }: QueueJob): string {
-  return own === undefined ? peerText(user) || 'anonymous' : 'you'
+  if (own !== undefined) return 'you'
+  const name = peerText(user).trim()
+  return /^(?:you|anonymous)$/i.test(name) ? `"${name}"` : name || 'anonymous'
 }
 
 /** Why a machine's jobs are unknown, or empty. */
@@ -30,13 +32,14 @@ export function relativeTime(at: number, nowAt: number): string {
 
 /** Which time limits would start now: for the first of the user's jobs that has one, or else for a new job. */
 export function backfillHints({ jobs, machines }: NetworkQueue): string[] {
-  for (const { own, backfillMs } of jobs) {
+  for (const { own, gpus, backfillMs } of jobs) {
     const flag = maxTimeFlag(backfillMs)
-    if (own && flag) return [`idle GPUs are reserved; ${peerText(own.name)} would start now with ${flag}`]
+    if (own && flag)
+      return [`idle ${gpus > 0 ? 'GPUs' : 'cores'} are reserved; ${peerText(own.name)} would start now with ${flag}`]
   }
   return machines.flatMap((machine) => {
     const flag = maxTimeFlag(machine.backfillMs)
-    return flag ? `idle GPUs on ${machineName(machine)} are reserved; a job for one would start now with ${flag}` : []
+    return flag ? `idle GPUs on ${machineName(machine)} are reserved; a one-GPU job would start now with ${flag}` : []
   })
 }
 

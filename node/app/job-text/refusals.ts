@@ -9,6 +9,7 @@ import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
 import { priceDetail, type PriceRefusal } from '../../core/text/price-detail.ts'
+import { maxTimeFlag } from '../../core/text/waiting-for-busy.ts'
 import { obstacleIn } from '../../../protocol/requester/payment/obstacles.ts'
 import type { MismatchFields } from '../../../protocol/fit/mismatch.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
@@ -147,10 +148,12 @@ export function restrictionLines({ outcome }: Pick<JobView, 'outcome'>): string[
  * otherwise. `alternativeAdvice` is advice about other regions or GPUs, which takes precedence over the general advice.
  */
 export function funnelAdvice(
-  { seen, matched, asked, answered, bids, couldShare, refusals, pools = [] }: JobFunnel,
+  { seen, matched, asked, answered, bids, couldShare, backfillMs, refusals, pools = [] }: JobFunnel,
   nodes: number,
   alternativeAdvice = ''
 ): string {
+  const flag = maxTimeFlag(backfillMs)
+  if (flag !== '') return `idle capacity is reserved for a larger job (see \`swarm queue\`); ${flag} would start now`
   const busy = refusals.find(({ code }) => code === RefusalCode.busy)?.count ?? 0
   if (pools.some(({ problem }) => problem !== undefined))
     return "the pool's owner sees its state in `swarm status`; --wait 1h keeps trying"

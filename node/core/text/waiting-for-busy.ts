@@ -10,7 +10,9 @@ export interface WaitingForBusy {
   /** The number of busy providers that have queued the job, and will notify this node once they are free. */
   calls: number
   pools?: AwaitedPool[] | undefined
-  queue?: (Omit<JobQueue, 'place'> & { place?: number | undefined }) | undefined
+  queue?:
+    | (Omit<JobQueue, 'place' | 'backfillMs'> & { place?: number | undefined; backfillMs?: number | undefined })
+    | undefined
 }
 
 export function isPoolStarting(waiting: WaitingForBusy | undefined): boolean {
@@ -43,12 +45,13 @@ export function busyText(waiting: WaitingForBusy): string {
 
 /**
  * The flag with which a job ends before a reservation begins, or empty if the gap is too short. The gap shrinks, so
- * this leaves a minute to type the command.
+ * this leaves time to type the command.
  */
 export function maxTimeFlag(backfillMs = 0): string {
+  if (backfillMs < 2 * MINUTE_MS) return backfillMs < 20_000 ? '' : `--max-time ${Math.floor(backfillMs / 2000)}s`
   const minutes = Math.floor(backfillMs / MINUTE_MS) - 1
   const rounded = minutes > 60 ? minutes - (minutes % 10) : minutes
-  return rounded < 1 ? '' : `--max-time ${formatDuration(rounded * MINUTE_MS)}`
+  return `--max-time ${formatDuration(rounded * MINUTE_MS)}`
 }
 
 /** `the only provider that fits is paused; it opens at 18:00`. Empty if no provider is closed. */
@@ -68,6 +71,9 @@ function queueText(waiting: WaitingForBusy): string {
   const closedClause = closedWaitText(waiting)
   const [busyClause, freeSubject] =
     busy === 1 ? ['the only provider that fits is busy', 'it is'] : [`all ${busy} providers are busy`, 'one is']
+  const flag = maxTimeFlag(queue?.backfillMs)
+  if (queue !== undefined && flag !== '')
+    return `queued: ${queuePositionText(queue)}; ${flag} would start now, before a reservation`
   // Put the queue position first, because a narrow terminal truncates the line.
   if (queue !== undefined)
     return `queued: ${queuePositionText(queue)}${busy === 1 ? '' : ' at one provider'}; ${closedClause || busyClause}`

@@ -2,9 +2,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { saveMembership } from '../../core/config/membership.ts'
-import { saveNetworkSecret, newSecret } from '../../core/networks/networks.ts'
+import { saveNetworkSecret, saveShownName, newSecret } from '../../core/networks/networks.ts'
 import { HOUR_MS } from '../../core/text/duration.ts'
-import type { MachineView } from '../machine-schema.ts'
+import type { MachineView, NetworkQueue } from '../machine-schema.ts'
 import type { SwarmNode } from '../node.ts'
 import { needs, type Stage, TestNetwork, unit } from '../running/_network.ts'
 import { readToken } from '../tokens/token.ts'
@@ -32,8 +32,8 @@ async function befriend(guest: SwarmNode, host: SwarmNode, name: string): Promis
   await guest.people.join(host.people.invite(name, Date.now() + HOUR_MS))
 }
 
-async function privateNetwork(t: ExecutionContext, names: readonly string[]): Promise<TestNetwork> {
-  const network = await TestNetwork.create(t, IDLE)
+async function privateNetwork(t: ExecutionContext, names: readonly string[], stage = IDLE): Promise<TestNetwork> {
+  const network = await TestNetwork.create(t, stage)
   const secret = newSecret()
   for (const name of names) {
     mkdirSync(join(network.dir, name), { mode: 0o700 })
@@ -71,6 +71,9 @@ test('the owner gets details, a friend gets the use, and a stranger gets nothing
   const asFriend = await rowOf(anna, tower.peer, (row) => row.use?.busy === 1)
   t.like(asFriend, { name: 'tower', version: '0.1.0', details: undefined })
   t.false(JSON.stringify(asFriend).includes('secret-plan'))
+  t.like((await anna.machines.queue()).jobs, [{ state: 'running', own: { job }, user: undefined }])
+  t.like((await laptop.machines.queue()).jobs, [{ state: 'running', own: undefined, user: undefined }])
+  t.deepEqual((await stranger.machines.queue()).jobs, [])
 
   tower.provider.pause()
   t.like(await rowOf(anna, tower.peer, (row) => row.notOffered !== undefined), { notOffered: 'paused' })
@@ -80,6 +83,42 @@ test('the owner gets details, a friend gets the use, and a stranger gets nothing
     (await tower.machines.list()).map(({ name, relation }) => `${name} ${relation}`),
     ['tower self', 'laptop mine', 'anna friend']
   )
+})
+
+test('the queue names only those who agreed, and says which time limit would start now', async (t) => {
+  const done = Promise.withResolvers<number>()
+  t.teardown(() => done.resolve(0))
+  const network = await privateNetwork(t, ['tower', 'daniel', 'eva'], { program: async () => await done.promise })
+  const units = [GPU, { ...GPU, unit: 'gpu:1' }, { ...GPU, unit: 'gpu:2' }]
+  const tower = await network.start('tower', 'provider', { settings: { units, diskMib: 100_000, versions: VERSIONS } })
+  const daniel = await network.start('daniel', 'requester')
+  const eva = await network.start('eva', 'requester')
+  saveShownName(join(network.dir, 'daniel'), network.name, 'Dan')
+  const submit = async (node: SwarmNode, count: number, hours: number, fields = {}): Promise<string> => {
+    const gpus = { count, models: [], minMemoryGb: 0, maxMemoryGb: 0 }
+    const job = { name: 'secret', needs: { ...needs, nodes: 1, gpus, termMs: hours * HOUR_MS }, waitMs: HOUR_MS }
+    return (await node.submit(await network.submission(undefined, { ...job, ...fields }))).job
+  }
+  const queueWith = async (expected: string): Promise<NetworkQueue> => {
+    const deadline = AbortSignal.timeout(90_000)
+    for (;;) {
+      const queue = await eva.machines.queue()
+      const rows = queue.jobs.map((job) => `${job.user ?? '?'} ${job.isReserved ? 'reserved' : job.state}`).join(', ')
+      if (rows === expected) return queue
+      if (deadline.aborted) throw new Error(`the queue has ${rows}`)
+      await new Promise((resolve) => setTimeout(resolve, 100))
+    }
+  }
+  await rowOf(daniel, tower.peer)
+  const jobs = [await submit(daniel, 1, 2), await submit(daniel, 1, 3, { only: tower.peer })]
+  await queueWith('Dan running, ? running')
+  jobs.push(await submit(tower, 3, 1))
+  const queue = await queueWith('Dan running, ? running, ? reserved')
+  t.is(queue.jobs[2]?.startAt, queue.jobs[1]?.untilAt)
+  for (const secret of [...jobs, 'secret', daniel.peer]) t.false(JSON.stringify(queue.jobs).includes(secret))
+  const refused = await eva.wait(await submit(eva, 1, 5, { waitMs: 0 }))
+  for (const source of [queue.machines.find(({ peer }) => peer === tower.peer), refused.funnel])
+    t.is(Math.round((source?.backfillMs ?? 0) / HOUR_MS), 3)
 })
 
 test('the price is the one that the viewer would pay', async (t) => {
@@ -108,6 +147,7 @@ test('members see the reason as a code, unless the owner has turned that off', a
   t.like(row, { relation: 'member', notOffered: 'disk-full', units: [{ model: 'rtx4090', memoryGb: 24 }] })
   t.false(JSON.stringify(row).includes(network.dir))
   t.like(await rowOf(admin, shy.peer), { name: 'shy', notOffered: 'no-advert', use: undefined })
+  t.is((await admin.machines.queue()).machines.find(({ peer }) => peer === shy.peer)?.unknown, 'not-shared')
   const privateHardware = await rowOf(admin, laptop.peer)
   t.is(privateHardware.notOffered, 'disabled')
   t.deepEqual(privateHardware.units, [])

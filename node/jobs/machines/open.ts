@@ -6,26 +6,29 @@ import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
 import { networkFingerprintOf } from '../../core/networks/networks.ts'
 import type { QueueReport } from '../machine-schema.ts'
+import type { MemberNames } from '../people/member-names.ts'
 import { KnownMachines } from './known-machines.ts'
 import { Machines, type MachinesOptions } from './machines.ts'
 import type { OwnJob } from './merge-queues.ts'
-import { queueReport } from './queue-report.ts'
+import { queueReport, requestersOf } from './queue-report.ts'
 import { Reporter, type ReporterOptions } from './reporter.ts'
 
 export type OpenMachinesOptions = Omit<MachinesOptions, 'known' | 'isPrivate' | 'ownReport' | 'ownJobs'> &
   Omit<ReporterOptions, 'isPrivate' | 'sharesStatus' | 'queueFor'> & {
     stateOf: () => PeerState
     clock: Clock
+    members: MemberNames
     config: Pick<Config, 'dataDir' | 'network' | 'shareStatus'>
     closedNetwork?: { secret: Uint8Array } | undefined
   }
 
 export function openMachines(options: OpenMachinesOptions): { machines: Machines; reporter: Reporter } {
-  const { config, closedNetwork, self, stateOf, clock } = options
+  const { config, closedNetwork, self, stateOf, clock, members } = options
   const isPrivate = closedNetwork !== undefined
-  const queueFor = (peer: PeerId): QueueReport => {
+  const queueFor = async (peer: PeerId): Promise<QueueReport> => {
+    await members.refresh(requestersOf(stateOf().provider))
     const at = { monoMs: clock.monoMs(), wallMs: clock.wallMs() }
-    return queueReport({ state: stateOf().provider, options: { self }, at }, peer)
+    return queueReport({ state: stateOf().provider, options: { self }, at }, peer, members)
   }
   const ownJobs = (): OwnJob[] => {
     const { jobs, live } = stateOf().requester

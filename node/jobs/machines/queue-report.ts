@@ -13,13 +13,20 @@ import type { Waiting } from '../../../protocol/provider/queue-state.ts'
 import { isSameJob, type QueueView } from '../../../protocol/provider/waiting.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { MAX_ROWS, MAX_SPAN_MS, type QueueReport, type ReportedJob } from '../machine-schema.ts'
+import type { MemberNames } from '../people/member-names.ts'
 
 /** The same at every provider, so that their reports can be merged. */
 export function rowIdOf(job: JobId): string {
   return hash('sha256', `swarm/queue|${job}`).slice(0, 16)
 }
 
-export function queueReport(view: QueueView, to: PeerId): QueueReport {
+/** Who holds units or waits for them. */
+export function requestersOf({ table, live: { queue } }: QueueView['state']): Set<PeerId> {
+  const leases = Object.values(table.leases).filter(({ phase }) => takesUnits(phase))
+  return new Set([...leases, ...(queue?.waiting ?? []), ...(queue?.claims ?? [])].map(({ requester }) => requester))
+}
+
+export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNames, 'agreedName'>): QueueReport {
   const { live, table } = view.state
   const { monoMs, wallMs } = view.at
   if (live.settings === undefined) return { jobs: [] }
@@ -28,8 +35,9 @@ export function queueReport(view: QueueView, to: PeerId): QueueReport {
   const gpuIds = [...gpus, ...withheld].map(({ unit }) => unit)
   const fitting = (needs: Requirements): number[] =>
     gpus.flatMap((unit, index) => (needs.gpus !== undefined && fitsGpu(needs, needs.gpus, unit) ? index : []))
-  const describe = ({ job, needs }: { job: JobId; needs: Requirements }) => ({
+  const describe = ({ requester, job, needs }: Pick<Waiting, 'requester' | 'job' | 'needs'>) => ({
     id: rowIdOf(job),
+    ...omitUndefined({ user: members.agreedName({ requester, job }) }),
     maxTimeMs: span(needs.termMs)
   })
 
@@ -44,7 +52,7 @@ export function queueReport(view: QueueView, to: PeerId): QueueReport {
       leftMs: span(Math.min(limitMono(view, row) - monoMs, (leasesEndAt ?? Infinity) - wallMs))
     })
   )
-  const claims = claimsOf(view)
+  const claims = claimsOf(view).filter(({ needs }) => needs.gpus !== undefined)
   const queued = [...queuePositionsOf(view)]
   const waiting = queued.slice(0, MAX_ROWS).map(
     ([entry, { place }]): ReportedJob => ({
@@ -66,7 +74,7 @@ export function queueReport(view: QueueView, to: PeerId): QueueReport {
       opensInMs: offering ? 0 : offeredAgainAt && span(offeredAgainAt - wallMs),
       closesInMs: offering ? leasesEndAt && span(leasesEndAt - wallMs) : undefined
     }),
-    ...(offering && isWelcome(live.settings, to) && backfillOf(view, newJobOf(to, monoMs)))
+    ...(offering && isWelcome(live.settings, to) && backfillOf(view, newJobOf(to, view.at)))
   }
 }
 
@@ -76,10 +84,12 @@ function backfillOf(view: QueueView, entry: Waiting): { backfillMs?: number } {
 }
 
 /** A long job for any one GPU, as if it were submitted now. */
-function newJobOf(requester: PeerId, monoMs: number): Waiting {
+function newJobOf(requester: PeerId, { monoMs, wallMs }: QueueView['at']): Waiting {
   const gpus = { count: 1, models: [], minMemoryGb: 0, maxMemoryGb: 0 }
   const needs = { ...NO_REQUIREMENTS, nodes: 1, gpus, acceptClaimed: true, termMs: MAX_SPAN_MS }
-  return { requester, job: '', attempt: 1, needs, origin: '', sinceMono: monoMs, askedMono: monoMs }
+  const turn = { queuedAt: wallMs, sinceAt: wallMs, inUse: 0 }
+  // With `askedMono` 0, the requester's real offers say what it holds elsewhere.
+  return { requester, job: '', attempt: 1, needs, origin: '', sinceMono: monoMs, askedMono: 0, turn }
 }
 
 /** One duration out of range would invalidate the whole report. */

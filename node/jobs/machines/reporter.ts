@@ -19,7 +19,7 @@ export interface ReporterOptions {
   people: Pick<PeopleNode, 'owners' | 'marked' | 'friendly' | 'contacts'>
   isBanned: (peer: PeerId) => boolean
   state: () => Promise<OwnState>
-  queueFor: (peer: PeerId) => QueueReport
+  queueFor: (peer: PeerId) => Promise<QueueReport>
   earnings: () => Promise<Earnings>
   now: () => number
 }
@@ -53,10 +53,10 @@ export class Reporter {
     // The full report goes to this node, its owners and the machines that the user `marked` as their own. Machines that
     // merely joined with this node's token do not get it: they may be rented.
     if ([self, ...people.owners, ...people.marked].includes(peer))
-      return { ...ownerReport(ownState, peer, await this.#recentEarnings(), now()), queue: queueFor(peer) }
+      return { ...ownerReport(ownState, peer, await this.#recentEarnings(), now()), queue: await queueFor(peer) }
     if (!sharesStatus) return publicReport(ownState, peer)
     const report = sharedReport(ownState, peer)
-    return report.use === undefined ? report : { ...report, queue: queueFor(peer) }
+    return report.use === undefined ? report : { ...report, queue: await queueFor(peer) }
   }
 
   #isAuthorized(peer: PeerId): boolean {

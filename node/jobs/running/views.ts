@@ -246,7 +246,7 @@ function funnelView(job: Job, live: JobLive): JobFunnel {
     asked,
     answered,
     bids,
-    ...omitUndefined({ pools: funnel.pools, shortfall: job.funnel.shortfall }),
+    ...omitUndefined({ pools: funnel.pools, shortfall: job.funnel.shortfall, backfillMs: funnel.backfillMs }),
     refusals: [
       ...[...refused.filter(({ count }) => count > 0), ...(funnel.unfit ?? [])].map((row) =>
         withDriverReason(withLimitUnit(row, job), job.spec.driverReason)
