@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { momentText } from './moment.ts'
+import { momentText } from '../text/moment.ts'
 import { OfferTimes } from './times.ts'
 
 const at = (text: string) => new Date(text).getTime()

@@ -1,7 +1,7 @@
 /** Explains why a job is waiting: all matching providers are busy or closed, or a pool has yet to start them. */
 import { formatDuration, MINUTE_MS, roughly } from './duration.ts'
 import type { AwaitedPool, JobQueue } from '../../../protocol/requester/state.ts'
-import { momentText } from '../offering/moment.ts'
+import { momentText } from './moment.ts'
 
 export interface WaitingForBusy {
   /** The number of matching providers that are busy or closed. */

@@ -1,6 +1,6 @@
 /** Shows whether this machine accepts jobs from others, with the buttons to change that. */
 import type { JSX } from 'preact'
-import { momentText } from '../../../core/offering/moment.ts'
+import { momentText } from '../../../core/text/moment.ts'
 import { formatAmount } from '../../../core/text/money.ts'
 import { count, HOUR_MS } from '../../format/units.ts'
 import { units } from '../../format/gpus.ts'
