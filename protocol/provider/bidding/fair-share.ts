@@ -117,9 +117,10 @@ export function passTurn(transition: Transition, ended: LeaseRow): void {
   const { live } = transition.state
   if (live.queue === undefined || ended.startedAt === undefined) return
   if (trustTierOf(live, transition.options.self, ended.requester) === undefined) return
+  const { monoMs, wallMs } = transition.at
   const restart = (entry: Waiting): Waiting =>
     userOf(live, entry.requester) === userOf(live, ended.requester) && restartsAge(ended.needs, entry.needs)
-      ? { ...entry, restartedMono: transition.at.monoMs }
+      ? { ...entry, restartedMono: monoMs, ...(entry.turn && { turn: { ...entry.turn, sinceAt: wallMs } }) }
       : entry
   updateQueue(transition, { waiting: live.queue.waiting.map(restart), claims: live.queue.claims.map(restart) })
 }

@@ -29,10 +29,11 @@ export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
   const others = waiting.filter((entry) => !ordered.has(entry)).sort((a, b) => a.sinceMono - b.sinceMono)
   const all = [...ordered, ...others]
   const byKind = Map.groupBy(all, wantsGpus)
+  const places = new Map([...byKind.values()].flatMap((entries) => entries.map((entry, index) => [entry, index + 1])))
   return new Map(
     all.map((entry) => {
-      const competing = byKind.get(wantsGpus(entry)) ?? []
-      return [entry, { jobs: competing.length, ...(ordered.has(entry) && { place: competing.indexOf(entry) + 1 }) }]
+      const jobs = byKind.get(wantsGpus(entry))?.length ?? 0
+      return [entry, ordered.has(entry) ? { jobs, place: places.get(entry) ?? 0 } : { jobs }]
     })
   )
 }

@@ -42,9 +42,9 @@ function run(seed: number, letters: string, providers = 1): { order: string; log
 
 const ORDERS: Array<[title: string, submitted: string, providers: number, started: string]> = [
   ["one friend's four jobs delay another's first by one job", 'aaaab', 1, 'abaaa'],
-  ['three friends are served round robin', 'aaaabbbcc', 1, 'abcabcaba'],
+  ['three friends take turns', 'aaaabbbcc', 1, 'abcabcaba'],
   ["a map's many workers do not starve a latecomer", 'aaaaaaaaaaaabb', 1, 'ababaaaaaaaaaa'],
-  ['jobs on two providers are served round robin', 'AAAAB', 2, 'ABAAA'],
+  ['jobs on two providers take turns', 'AAAAB', 2, 'ABAAA'],
   ['a job on one provider is served between jobs on two', 'AAAAb', 2, 'AbAAA']
 ]
 
@@ -53,8 +53,8 @@ for (const [title, submitted, providers, started] of ORDERS)
     for (const seed of SEEDS) t.is(run(seed, submitted, providers).order, started, `seed ${seed}`)
   })
 
-test("a job on two providers starts at the latest when another friend's single jobs are done", (t) => {
-  for (const seed of SEEDS) t.true(run(seed, 'aaaaaaaaB', 2).order.includes('B'), `seed ${seed}`)
+test("a job on two providers starts before another friend's queued single jobs", (t) => {
+  for (const seed of SEEDS) t.is(run(seed, 'aaaaaaaaB', 2).order, 'aaBaaaaaa', `seed ${seed}`)
 })
 
 test('a waiting job hears its place whenever that changes', (t) => {

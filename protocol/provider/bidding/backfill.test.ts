@@ -1,0 +1,126 @@
+import test from 'ava'
+import { WAITING_MS } from '../../limits.ts'
+import { refusal } from '../../messages/make.ts'
+import { type JobOffer, LEAVES_QUEUE_FIELD, type Turn } from '../../messages/messages.ts'
+import { Bench } from '../_bench.ts'
+import { alice, awardOf, commitOf, gpu, named, NEEDS, SETTINGS, TERMS } from '../_fixtures.ts'
+
+const HOUR_MS = 3_600_000
+
+interface Shape extends Partial<Turn> {
+  gpus?: number
+  nodes?: number
+  hours?: number
+  isOld?: boolean
+}
+
+/** A provider with four GPUs. A job is named `user/anything`. */
+class Machine extends Bench {
+  constructor(network: 'private' | 'friends' | 'open' = 'private') {
+    const units = [0, 1, 2, 3].map((index) => gpu(`GPU-${index}`))
+    const friends = network === 'friends' ? ['dan', 'eva', 'fay'] : []
+    super(alice, { ...SETTINGS, units, friends, maxTermMs: 168 * HOUR_MS })
+    this.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: network === 'private' })
+  }
+
+  offerOf(job: string, { gpus = 1, nodes = 1, hours = 24, isOld = false, ...turn }: Shape = {}): JobOffer {
+    const needs = { ...NEEDS, nodes, gpus: { ...NEEDS.gpus!, count: gpus }, termMs: hours * HOUR_MS }
+    const stated = isOld ? {} : { turn: { queuedAt: this.wall, sinceAt: this.wall, inUse: 0, ...turn } }
+    const ids = named(job, userOf(job))
+    return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...ids, ...stated }
+  }
+
+  ask(job: string, shape?: Shape): this {
+    return this.wait(1).hear(userOf(job), this.offerOf(job, shape))
+  }
+
+  claim(job: string, shape: Shape): this {
+    return this.ask(job, shape).ask(job, { claimInMs: 0, ...shape })
+  }
+
+  bidsFor(job: string, shape?: Shape): boolean {
+    return this.ask(job, shape).sent('bid').length === 1
+  }
+
+  run(name: string, shape?: Shape): this {
+    const { job, trace, needs } = this.offerOf(name, shape)
+    this.job = job
+    const grant = this.granted({ job, trace, needs }, userOf(name))
+    this.prepared().hear(userOf(name), commitOf([grant], { job, trace, terms: { ...TERMS, termMs: needs.termMs } }))
+    return this.report({ type: 'workReady', ...this.about() })
+  }
+
+  /** Returns who is called. */
+  end(name: string): string[] {
+    this.job = this.offerOf(name).job
+    this.wait(1).hear(userOf(name), { type: 'release', job: this.job, attempt: 1, cause: 'stopped' })
+    return this.stopped()
+      .sent('free')
+      .map(({ to }) => to)
+  }
+}
+
+const userOf = (job: string): string => job.split('/')[0]!
+
+for (const network of ['private', 'friends'] as const) {
+  const claimed = (shape: Shape = {}): Machine =>
+    new Machine(network).run('dan/0', { hours: 2 }).claim('eva/large', { gpus: 4, ...shape })
+
+  test(`${network}: only a job that ends in time passes a claim, and the others learn that limit`, (t) => {
+    const machine = claimed()
+    t.is(machine.ask('fay/long', { hours: 3 }).sent('refusal')[0]?.body.backfillMs, 2 * HOUR_MS - 3)
+    t.true(machine.bidsFor('fay/short', { hours: 1 }))
+    t.true(machine.bidsFor(`${alice}/own`))
+    t.deepEqual(machine.end('dan/0'), ['eva'])
+  })
+
+  test(`${network}: an older requester's job on one provider claims without asking`, (t) => {
+    t.false(claimed({ isOld: true }).bidsFor('fay/0'))
+  })
+
+  test(`${network}: a claim ends when its job leaves, or its requester is silent`, (t) => {
+    const leaving = refusal('free', claimed().offerOf('eva/large'), { code: 'superseded', field: LEAVES_QUEUE_FIELD })
+    t.true(claimed().hear('eva', leaving).bidsFor('fay/0'))
+    t.false(claimed().hear('dan', leaving).bidsFor('fay/0'))
+    t.true(claimed().wait(WAITING_MS).bidsFor('fay/0'))
+  })
+
+  test(`${network}: a freed GPU goes to the one who holds the fewest`, (t) => {
+    const machine = new Machine(network).run('dan/0', { gpus: 3 }).run('eva/0')
+    t.deepEqual(machine.ask('dan/1', { inUse: 3 }).ask('eva/1', { inUse: 1 }).end('eva/0'), ['eva'])
+  })
+
+  test(`${network}: gangs go by rank alone, also the owner's`, (t) => {
+    const gang = { gpus: 4, nodes: 2 }
+    const machine = new Machine(network).claim('eva/gang', { ...gang, claimInMs: HOUR_MS })
+    t.false(machine.bidsFor(`${alice}/later`, gang))
+    t.true(machine.bidsFor('fay/earlier', { ...gang, sinceAt: machine.wall - HOUR_MS }))
+  })
+}
+
+test('GPUs at other providers count only in a private network, and only if every requester states them', (t) => {
+  const called = (machine: Machine, isOld = false): string[] =>
+    machine.run('fay/0', { gpus: 3 }).run('fay/1').ask('dan/0', { inUse: 5 }).ask('eva/0', { isOld }).end('fay/1')
+  t.deepEqual(called(new Machine('private')), ['eva'])
+  t.deepEqual(called(new Machine('private'), true), ['dan'])
+  t.deepEqual(called(new Machine('friends')), ['dan'])
+})
+
+test('of two jobs that got a bid for the one spare GPU, only one gets it', (t) => {
+  const machine = new Machine().run('dan/0', { gpus: 2, hours: 2 }).claim('eva/large', { gpus: 3 })
+  t.true(machine.bidsFor('fay/0') && machine.bidsFor('fay/1'))
+  const { job, trace, needs } = machine.run('fay/0').offerOf('fay/1')
+  t.like(machine.hear('fay', awardOf({ job, trace, needs })).sent('refusal'), [{ body: { code: 'busy' } }])
+})
+
+test('a claim beyond the horizon keeps nothing free', (t) => {
+  const passes = (hours: number): boolean =>
+    new Machine().run('dan/0', { hours }).claim('eva/large', { gpus: 4 }).bidsFor('fay/0', { hours: 168 })
+  t.deepEqual([72, 73].map(passes), [false, true])
+})
+
+test('a stranger cannot claim, and learns no times', (t) => {
+  const machine = new Machine('open').run('dan/0').claim('eva/large', { gpus: 4 })
+  t.true(machine.bidsFor('fay/0'))
+  t.like(machine.ask('eva/large', { gpus: 4 }).sent('refusal'), [{ body: { code: 'busy', startsInMs: undefined } }])
+})
