@@ -146,6 +146,7 @@ export const JobSchema = z.object({
   unshared: UnsharedField,
   cachedModels: CachedModelsField,
   restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers, such as `--only mine`'),
+  othersWaiting: Count.optional().describe('how many jobs of other users wait for its GPUs'),
   noLongerAllowed: z
     .array(z.string())
     .optional()

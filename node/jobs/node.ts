@@ -3,6 +3,7 @@
  * ending in `At` are wall-clock timestamps in ms, and fields ending in `Ms` are durations.
  */
 import type { PriceRange } from '../../protocol/payment/prices.ts'
+import type { WorkerLease } from '../../protocol/map/yielding.ts'
 import type { QuotedJob } from './prices/quote.ts'
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
@@ -244,6 +245,9 @@ export interface SwarmNode {
 
   /** Marks a provider as having returned wrong results. For a few days, jobs try it last. */
   foundWrong(provider: PeerId): void
+
+  /** The queued jobs for which a map could return this worker, if there are any. */
+  contestedLease(job: JobId): WorkerLease | undefined
 
   /** This machine's named datasets. */
   readonly data: DataNode

@@ -941,6 +941,9 @@ export namespace swarm {
         /** Requirements packed. */
         packed?: (boolean|null);
 
+        /** Requirements divisible. */
+        divisible?: (boolean|null);
+
         /** Requirements sync. */
         sync?: (string|null);
 
@@ -1080,6 +1083,9 @@ export namespace swarm {
 
             /** Requirements packed */
             packed?: (boolean|null);
+
+            /** Requirements divisible */
+            divisible?: (boolean|null);
 
             /** Requirements sync */
             sync?: (string|null);
@@ -5011,6 +5017,9 @@ export namespace swarm {
         /** Heartbeat endsInMs. */
         endsInMs?: (number|null);
 
+        /** Heartbeat contention. */
+        contention?: (swarm.Contention.$Properties|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -5091,12 +5100,181 @@ export namespace swarm {
             /** Heartbeat endsInMs */
             endsInMs?: (number|null);
 
+            /** Heartbeat contention */
+            contention?: (swarm.Contention.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Heartbeat. */
         type $Shape = swarm.Heartbeat.$Properties;
+    }
+
+    /**
+     * Properties of a Contention.
+     * @deprecated Use swarm.Contention.$Properties instead.
+     */
+    interface IContention extends swarm.Contention.$Properties {
+    }
+
+    /** Represents a Contention. */
+    class Contention {
+
+        /**
+         * Constructs a new Contention.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Contention.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Contention jobs. */
+        jobs: number;
+
+        /** Contention rivals. */
+        rivals: swarm.Rival.$Properties[];
+
+        /**
+         * Encodes the specified Contention message. Does not implicitly {@link swarm.Contention.verify|verify} messages.
+         * @param message Contention message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Contention.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Contention message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Contention & swarm.Contention.$Shape} Contention
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Contention & swarm.Contention.$Shape;
+
+        /**
+         * Creates a plain object from a Contention message. Also converts values to other types if specified.
+         * @param message Contention
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Contention, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Contention to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Contention {
+
+        /** Properties of a Contention. */
+        interface $Properties {
+
+            /** Contention jobs */
+            jobs?: (number|null);
+
+            /** Contention rivals */
+            rivals?: (swarm.Rival.$Properties[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Contention. */
+        type $Shape = swarm.Contention.$Properties;
+    }
+
+    /**
+     * Properties of a Rival.
+     * @deprecated Use swarm.Rival.$Properties instead.
+     */
+    interface IRival extends swarm.Rival.$Properties {
+    }
+
+    /** Represents a Rival. */
+    class Rival {
+
+        /**
+         * Constructs a new Rival.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Rival.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Rival job. */
+        job: string;
+
+        /** Rival nodes. */
+        nodes: number;
+
+        /** Rival aboveUnits. */
+        aboveUnits?: (number|null);
+
+        /** Rival ageMs. */
+        ageMs: number;
+
+        /**
+         * Encodes the specified Rival message. Does not implicitly {@link swarm.Rival.verify|verify} messages.
+         * @param message Rival message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Rival.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Rival message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Rival & swarm.Rival.$Shape} Rival
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Rival & swarm.Rival.$Shape;
+
+        /**
+         * Creates a plain object from a Rival message. Also converts values to other types if specified.
+         * @param message Rival
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Rival, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Rival to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Rival {
+
+        /** Properties of a Rival. */
+        interface $Properties {
+
+            /** Rival job */
+            job?: (string|null);
+
+            /** Rival nodes */
+            nodes?: (number|null);
+
+            /** Rival aboveUnits */
+            aboveUnits?: (number|null);
+
+            /** Rival ageMs */
+            ageMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Rival. */
+        type $Shape = swarm.Rival.$Properties;
     }
 
     /**

@@ -1560,6 +1560,7 @@ Requirements.prototype.forget = null;
 Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
+Requirements.prototype.divisible = null;
 Requirements.prototype.sync = null;
 Requirements.prototype.isolation = null;
 Requirements.prototype.archiveSketch = null;
@@ -1591,6 +1592,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_packed", {
 get: $util.oneOfGetter($oneOfFields = ["packed"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_divisible", {
+get: $util.oneOfGetter($oneOfFields = ["divisible"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1701,6 +1708,8 @@ if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDe
 writer.uint32(216).bool(message.rayOnDemand);
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 writer.uint32(224).uint32(message.maxNodes);
+if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
+writer.uint32(328).bool(message.divisible);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -1973,6 +1982,13 @@ message.packed = reader.bool();
 message._packed = "packed";
 continue;
 }
+case 41: {
+if (wireType !== 0)
+break;
+message.divisible = reader.bool();
+message._divisible = "divisible";
+continue;
+}
 case 60: {
 if (wireType !== 2)
 break;
@@ -2190,6 +2206,8 @@ if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDe
 object.rayOnDemand = message.rayOnDemand;
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 object.maxNodes = message.maxNodes;
+if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
+object.divisible = message.divisible;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -9915,6 +9933,7 @@ Heartbeat.prototype.checkpointAttempt = null;
 Heartbeat.prototype.givesUp = null;
 Heartbeat.prototype.nodesWanted = null;
 Heartbeat.prototype.endsInMs = null;
+Heartbeat.prototype.contention = null;
 
 let $oneOfFields;
 
@@ -9966,6 +9985,12 @@ get: $util.oneOfGetter($oneOfFields = ["endsInMs"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_contention", {
+get: $util.oneOfGetter($oneOfFields = ["contention"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Heartbeat.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -9999,6 +10024,8 @@ if (message.nodesWanted != null && $Object.hasOwnProperty.call(message, "nodesWa
 writer.uint32(168).uint32(message.nodesWanted);
 if (message.endsInMs != null && $Object.hasOwnProperty.call(message, "endsInMs"))
 writer.uint32(176).uint64(message.endsInMs);
+if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
+$root.swarm.Contention.encode(message.contention, writer.uint32(322).fork(), _depth + 1).ldelim();
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 writer.uint32(1360).uint32(message.checkpointAttempt);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -10141,6 +10168,13 @@ message.endsInMs = reader.uint64();
 message._endsInMs = "endsInMs";
 continue;
 }
+case 40: {
+if (wireType !== 2)
+break;
+message.contention = $root.swarm.Contention.decode(reader, reader.size(), $undefined, _depth + 1, message.contention);
+message._contention = "contention";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -10237,6 +10271,8 @@ else if (typeof message.endsInMs === "number")
 object.endsInMs = options.longs === $String ? $String(message.endsInMs) : message.endsInMs;
 else
 object.endsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.endsInMs) : options.longs === $Number ? new $util.LongBits(message.endsInMs.low >>> 0, message.endsInMs.high >>> 0).toNumber(true) : message.endsInMs;
+if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
+object.contention = $root.swarm.Contention.toObject(message.contention, options, _depth + 1);
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 object.checkpointAttempt = message.checkpointAttempt;
 return object;
@@ -10247,6 +10283,293 @@ return Heartbeat.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return Heartbeat;
+})();
+
+swarm.Contention = (function() {
+
+const Contention = function (properties) {
+this.rivals = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Contention.prototype.jobs = 0;
+Contention.prototype.rivals = $util.emptyArray;
+
+Contention.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs") && message.jobs !== 0)
+writer.uint32(8).uint32(message.jobs);
+if (message.rivals != null && message.rivals.length)
+for (let i = 0; i < message.rivals.length; ++i)
+$root.swarm.Rival.encode(message.rivals[i], writer.uint32(18).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Contention.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Contention();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.jobs = value;
+else
+delete message.jobs;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if (!(message.rivals && message.rivals.length))
+message.rivals = [];
+message.rivals.push($root.swarm.Rival.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Contention.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.rivals = [];
+if (options.defaults)
+object.jobs = 0;
+if (message.jobs != null && $Object.hasOwnProperty.call(message, "jobs"))
+object.jobs = message.jobs;
+if (message.rivals && message.rivals.length) {
+object.rivals = $Array(message.rivals.length);
+for (let j = 0; j < message.rivals.length; ++j)
+object.rivals[j] = $root.swarm.Rival.toObject(message.rivals[j], options, _depth + 1);
+}
+return object;
+};
+
+Contention.prototype.toJSON = function() {
+return Contention.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Contention;
+})();
+
+swarm.Rival = (function() {
+
+const Rival = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Rival.prototype.job = "";
+Rival.prototype.nodes = 0;
+Rival.prototype.aboveUnits = null;
+Rival.prototype.ageMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Rival.prototype, "_aboveUnits", {
+get: $util.oneOfGetter($oneOfFields = ["aboveUnits"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Rival.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.job != null && $Object.hasOwnProperty.call(message, "job") && message.job !== "")
+writer.uint32(10).string(message.job);
+if (message.nodes != null && $Object.hasOwnProperty.call(message, "nodes") && message.nodes !== 0)
+writer.uint32(16).uint32(message.nodes);
+if (message.aboveUnits != null && $Object.hasOwnProperty.call(message, "aboveUnits"))
+writer.uint32(24).uint64(message.aboveUnits);
+if (message.ageMs != null && $Object.hasOwnProperty.call(message, "ageMs") && (typeof message.ageMs === "object" ? message.ageMs.low || message.ageMs.high : message.ageMs !== 0))
+writer.uint32(32).uint64(message.ageMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Rival.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Rival();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.job = value;
+else
+delete message.job;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.nodes = value;
+else
+delete message.nodes;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+message.aboveUnits = reader.uint64();
+message._aboveUnits = "aboveUnits";
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.ageMs = value;
+else
+delete message.ageMs;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Rival.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.job = "";
+object.nodes = 0;
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.ageMs = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.ageMs = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+}
+if (message.job != null && $Object.hasOwnProperty.call(message, "job"))
+object.job = message.job;
+if (message.nodes != null && $Object.hasOwnProperty.call(message, "nodes"))
+object.nodes = message.nodes;
+if (message.aboveUnits != null && $Object.hasOwnProperty.call(message, "aboveUnits"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.aboveUnits = typeof message.aboveUnits === "number" ? $BigInt(message.aboveUnits) : $util.Long.fromBits(message.aboveUnits.low >>> 0, message.aboveUnits.high >>> 0, true).toBigInt();
+else if (typeof message.aboveUnits === "number")
+object.aboveUnits = options.longs === $String ? $String(message.aboveUnits) : message.aboveUnits;
+else
+object.aboveUnits = options.longs === $String ? $util.Long.prototype.toString.call(message.aboveUnits) : options.longs === $Number ? new $util.LongBits(message.aboveUnits.low >>> 0, message.aboveUnits.high >>> 0).toNumber(true) : message.aboveUnits;
+if (message.ageMs != null && $Object.hasOwnProperty.call(message, "ageMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.ageMs = typeof message.ageMs === "number" ? $BigInt(message.ageMs) : $util.Long.fromBits(message.ageMs.low >>> 0, message.ageMs.high >>> 0, true).toBigInt();
+else if (typeof message.ageMs === "number")
+object.ageMs = options.longs === $String ? $String(message.ageMs) : message.ageMs;
+else
+object.ageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.ageMs) : options.longs === $Number ? new $util.LongBits(message.ageMs.low >>> 0, message.ageMs.high >>> 0).toNumber(true) : message.ageMs;
+return object;
+};
+
+Rival.prototype.toJSON = function() {
+return Rival.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Rival;
 })();
 
 swarm.Held = (function() {

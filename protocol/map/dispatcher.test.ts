@@ -105,3 +105,13 @@ test('answers count only for pieces that the worker was given, so nobody confirm
   t.is(answer('b', 1), 'done')
   t.is(answer('gone', 2), 'late')
 })
+
+test('a paused worker finishes only its long piece, and the next one moves without costing a try', (t) => {
+  const dispatcher = new Dispatcher(new Pieces(20))
+  dispatcher.join('a', 'anna', [0, 1], 0)
+  t.deepEqual(dispatcher.recall('a', 1000), [])
+  t.deepEqual(dispatcher.recall('a', 60_000), [1])
+  dispatcher.join('b', 'ben', [], 60_000)
+  t.deepEqual(dispatcher.assignPieces(60_000, ['a']), [{ worker: 'b', pieces: [1, 2] }])
+  t.deepEqual([dispatcher.has('a'), dispatcher.triesOf(1)], [[0], 0])
+})

@@ -19,6 +19,9 @@ export const MAX_FAILURES = 2
 /** The weight of the latest piece in the moving average of piece durations. */
 const SMOOTHING_WEIGHT = 0.2
 
+/** A worker that is to be returned finishes its queue, unless a piece takes longer than this. */
+const LONG_PIECE_MS = 20_000
+
 /** A job that processes pieces sequentially. Times are monotonic. */
 interface Worker {
   provider: string
@@ -128,6 +131,15 @@ export class Dispatcher {
     if (draining !== undefined) draining.isLeaving = true
   }
 
+  /** Requeues and returns the pieces that wait behind a worker's long piece. That does not count as a try. */
+  recall(id: string, now: number): number[] {
+    const worker = this.#workers.get(id)
+    if (worker === undefined || now - worker.since < LONG_PIECE_MS) return []
+    const pieces = worker.has.splice(1)
+    for (const piece of pieces) this.#requeue(piece)
+    return pieces
+  }
+
   /** How many runs of a piece have failed or were lost. */
   triesOf(piece: number): number {
     return (this.#failedProviders.get(piece)?.length ?? 0) + (this.#losses.get(piece) ?? 0)
@@ -173,12 +185,12 @@ export class Dispatcher {
     return verdict
   }
 
-  /** Assigns pieces to workers, and returns the new assignments. */
-  assignPieces(now: number): PieceAssignment[] {
+  /** Assigns pieces to all workers but the `paused` ones, and returns the new assignments. */
+  assignPieces(now: number, paused: readonly string[] = []): PieceAssignment[] {
     const assignments: PieceAssignment[] = []
     const workers = [...this.#workers].sort(([, a], [, b]) => a.has.length - b.has.length)
     for (const [id, worker] of workers) {
-      if (worker.isLeaving) continue
+      if (worker.isLeaving || paused.includes(id)) continue
       const pieces = this.#nextFor(worker)
       if (pieces.length === 0 && worker.has.length === 0) pieces.push(...this.#pickSpeculative(id, worker, now))
       if (pieces.length === 0) continue
@@ -253,7 +265,8 @@ export class Dispatcher {
     while (pieces.length < batchSize) {
       const piece = this.#nextRetry(provider) ?? this.#nextUnassigned()
       if (piece === undefined) break
-      pieces.push(piece)
+      // A requeued piece from before a restart also counts as never assigned.
+      if (!pieces.includes(piece)) pieces.push(piece)
     }
     return pieces
   }

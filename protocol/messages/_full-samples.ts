@@ -33,6 +33,7 @@ function fullNeeds(needs: Requirements): Requirements {
     relayCommit: true,
     features: ['volumes'],
     packed: true,
+    divisible: true,
     sync: 'local',
     isolation: 'full',
     archiveSketch: 'YXJjaGl2ZQ',
@@ -116,7 +117,15 @@ function full(body: Message): Message {
     case 'tunnelAnswer':
       return { ...body, streams: 2 }
     case 'heartbeat':
-      return { ...body, stopping: true, checkpointAttempt: 2, givesUp: true, nodesWanted: 3, endsInMs: 3_600_000 }
+      return {
+        ...body,
+        stopping: true,
+        checkpointAttempt: 2,
+        givesUp: true,
+        nodesWanted: 3,
+        endsInMs: 3_600_000,
+        contention: { jobs: 2, rivals: [{ job: body.job, nodes: 2, aboveUnits: 1, ageMs: 500 }] }
+      }
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':

@@ -172,6 +172,8 @@ export interface Requirements {
   isolation?: string | undefined
   /** The job may share a CPU unit with others. Providers that ignore this give it the whole unit. */
   packed?: boolean | undefined
+  /** The job is a worker of a map, which its requester returns for a `Rival`. */
+  divisible?: boolean | undefined
   /** How the members' training processes synchronize. If absent, the program handles it. */
   sync?: SyncMode | undefined
   /** The features that providers must support. See `Feature`. */

@@ -71,6 +71,8 @@ const LATER_FIELDS: string[] = [
   'backfillMs',
   'outageMs',
   'givesUp',
+  'divisible',
+  'contention',
   'nodesWanted',
   'endsInMs',
   'lostEpoch'

@@ -1,5 +1,5 @@
 /** Messages while a program runs: heartbeats, signed usage, progress, and lost members. */
-import type { AttemptRef, LeaseRef, PeerId } from './common.ts'
+import type { AttemptRef, JobId, LeaseRef, PeerId } from './common.ts'
 import type { EndCause, Outcome, ProgramReport, Reason } from './end.ts'
 import type { SyncState } from './sync.ts'
 import type { Voucher } from './payment.ts'
@@ -43,6 +43,24 @@ export interface Heartbeat extends LeaseRef {
   nodesWanted?: number
   /** With `nodesWanted`: how much longer the lead's owner lets its lease run. */
   endsInMs?: number
+  /** To the requester, while queued jobs could use this lease's units. */
+  contention?: Contention
+}
+
+export interface Contention {
+  /** How many of them belong to other users. */
+  jobs: number
+  rivals: Rival[]
+}
+
+/** A queued job for which a map should return this lease, or a Ray job should stop growing. */
+export interface Rival {
+  job: JobId
+  nodes: number
+  /** It goes first only if the lease's user holds more units than this. Absent: in any case. */
+  aboveUnits?: number
+  /** The age of the offer from which `aboveUnits` follows. */
+  ageMs: number
 }
 
 /**

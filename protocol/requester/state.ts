@@ -7,6 +7,7 @@ import type { MismatchCount } from '../fit/advert.ts'
 import { mismatchText } from '../fit/nvidia.ts'
 import { bidMismatch, type ReceivedBid } from '../market/bid.ts'
 import type {
+  Contention,
   Introduction,
   JobId,
   LeaseGrant,
@@ -94,6 +95,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   nodesWanted?: number
   /** How much longer the lead could run at that time. */
   leadEndsInMs?: number | undefined
+  /** What each member last reported about the jobs that wait for its units. */
+  contention?: Readonly<Record<PeerId, Contention>>
+  /** The size beyond which a Ray job does not grow while it has rivals. */
+  maxMembers?: number | undefined
   /** Whether the user has been told that a provider could not stay long enough to be added. */
   hasPassedOver?: true
   /** When an unreachable lead last became reachable again. */

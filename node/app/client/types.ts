@@ -671,6 +671,8 @@ export interface JobState {
     | undefined
   /** the rules that restrict its providers, such as `--only mine` */
   restrictedBy?: Array<string> | undefined
+  /** how many jobs of other users wait for its GPUs */
+  othersWaiting?: number | undefined
   /** providers that still run it, although a later ban or change of friends excludes them */
   noLongerAllowed?: Array<string> | undefined
   /** with `--sync`: whether the mode became active in the latest attempt, and lines for the summary */
@@ -1563,6 +1565,8 @@ export interface ServiceState extends WorkloadState {
     strangers?: Array<string> | undefined
     /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
     doing?: string | undefined
+    /** how many jobs of other users wait for its GPUs */
+    othersWaiting?: number | undefined
     /** when `doing` started */
     sinceAt?: number | undefined
     /** time to first byte; absent before the first request */
@@ -3185,6 +3189,8 @@ export interface Operations {
         strangers?: Array<string> | undefined
         /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
         doing?: string | undefined
+        /** how many jobs of other users wait for its GPUs */
+        othersWaiting?: number | undefined
         /** when `doing` started */
         sinceAt?: number | undefined
         /** time to first byte; absent before the first request */
@@ -3354,6 +3360,8 @@ export interface Operations {
         strangers?: Array<string> | undefined
         /** its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB` */
         doing?: string | undefined
+        /** how many jobs of other users wait for its GPUs */
+        othersWaiting?: number | undefined
         /** when `doing` started */
         sinceAt?: number | undefined
         /** time to first byte; absent before the first request */

@@ -3,6 +3,7 @@
  * lead, `job.again` marks a restart, and the funnel counts the providers that remain at each stage of the search.
  */
 import { Feature } from '../../../protocol/fit/features.ts'
+import { othersWaiting } from '../../../protocol/requester/running/contention.ts'
 import { LOST_CONDA } from '../../lease/environment/check/declarations.ts'
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
@@ -67,6 +68,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...omitUndefined({
       waitsFor: awaitedJobs(state, job),
       readyAt: job.readyAt,
+      othersWaiting: othersWaiting(state.requester, job) || undefined,
       refusal: job.state === JobState.ended ? record?.refusal : undefined,
       leftOut: record?.leftOut,
       cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),

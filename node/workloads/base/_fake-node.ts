@@ -1,5 +1,6 @@
 /** A node double whose jobs are HTTP servers in this process. Ports of jobs lead to them. */
 import type { PriceRange } from '../../../protocol/payment/prices.ts'
+import type { WorkerLease } from '../../../protocol/map/yielding.ts'
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
@@ -70,6 +71,7 @@ export class FakeNode implements ReplicaNode {
   refusal: TransferErrorCode | undefined
   /** Jobs whose providers cannot be reached. */
   readonly away = new Set<string>()
+  contestedLease = (_job: string): WorkerLease | undefined => undefined
   readonly #running = new Map<string, Running>()
   #stopping = Promise.withResolvers<never>()
   #program: Program

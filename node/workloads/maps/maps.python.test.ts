@@ -362,3 +362,17 @@ test('a map that an older release ran gives its estimate to its account when the
   await open().open()
   t.like(seeded, ['map/test', [{ currency: 'USD', spentMicro: 30_000_000, isEstimate: true }]])
 })
+
+test('a worker that others wait for is returned between pieces, which costs no try', async (t) => {
+  const { begin, until, ended, node, output, dir, write } = setUp(t)
+  const rivals = [{ job: 'rival', nodes: 1, ageMs: 0, isOwn: false }]
+  node.contestedLease = (job) => (job === 'j-1' ? { provider: job, inUse: 2, rivals } : undefined)
+  const script = '[ -e "$0/hurry" ] || sleep 1; echo $1'
+  await begin(['1..200'], ['sh', '-c', script, dir, '{}'])
+  await until(() => node.views.get('j-1')?.phase === 'ended')
+  write({ hurry: '' })
+  t.like(await ended(), { state: 'completed', done: 200, failed: 0, warnings: [] })
+  t.true(node.submitted[0]?.needs.divisible)
+  const rows = readFileSync(join(output, 'pieces.csv'), 'utf8').trim().split('\n').slice(1)
+  t.deepEqual([...new Set(rows.map((row) => row.split(',')[5]))], ['1'])
+})

@@ -1,5 +1,6 @@
 /** Builds the status view of a service, and the error that clients get when it has no replica. */
 import { isHubAddress, parseHubAddress } from '../../files/models/address.ts'
+import { othersWaitingText } from '../../core/text/others-waiting.ts'
 import type { Refusal } from '../base/api-errors.ts'
 import { committedCost } from '../base/replicas/budget.ts'
 import type { ReplicaSet } from '../base/replicas/replica-set.ts'
@@ -93,7 +94,10 @@ function stateOf({ setup, replicas, scaler }: ServiceSnapshot): ServiceView['sta
 }
 
 function noteOf(service: ServiceSnapshot): string {
-  return [progressOf(service), budgetNote(service), service.trouble].filter((part) => part !== '').join('; ')
+  const waiting = Math.max(0, ...service.replicas.all.map(({ view }) => view.othersWaiting ?? 0))
+  return [progressOf(service), budgetNote(service), service.trouble, othersWaitingText(waiting)]
+    .filter((part) => part !== '')
+    .join('; ')
 }
 
 /** How many of the minimum number of replicas the budget cannot pay for. */

@@ -97,3 +97,14 @@ test('a service rests without replicas, says how to wake it, and does so after a
   const body = JSON.stringify({ model: 'chat' })
   t.is((await fetch(`${address}/chat/completions`, { method: 'POST', headers, body })).status, 200)
 })
+
+test('a service says that others wait for its GPUs', async (t) => {
+  const { node, services, begin } = await setUp(t, strict)
+  const viewOf = node.job.bind(node)
+  node.job = (job) => ({ ...viewOf(job), othersWaiting: 2 })
+  await begin()
+  t.like(await until(services, isReady), {
+    note: '2 jobs of other users wait for its GPUs',
+    replicas: [{ othersWaiting: 2 }]
+  })
+})

@@ -3,6 +3,7 @@
  * time limits, that cannot delay the first claim.
  */
 import { isGpu } from '../../fit/units.ts'
+import { yieldsTo } from './precedence.ts'
 import { MAX_SLOTS_PER_REQUESTER, MAX_WAITING } from '../../limits.ts'
 import { isSameKind, sizeOf } from '../../market/turn.ts'
 import type { Refusal, Requirements } from '../../messages/messages.ts'
@@ -88,7 +89,7 @@ function takenAt(view: QueueView, entry: Waiting, mono: number): UnitInUse[] {
 function fitsByMono(view: QueueView, entry: Waiting): number {
   const ends = rows(view).flatMap((row) => (takesUnits(row.phase) ? plannedEndMono(view, entry, row) : []))
   const fitsAt = (mono: number): boolean => {
-    const taken = takenUnits(view, [], (row) => plannedEndMono(view, entry, row) <= mono)
+    const taken = takenUnits(view, [], (row) => plannedEndMono(view, entry, row) <= mono || yieldsTo(view, entry, row))
     return allocate(settingsOf(view), entry.needs, taken) !== undefined
   }
   return [view.at.monoMs, ...ends.sort((a, b) => a - b)].find(fitsAt) ?? Infinity

@@ -54,6 +54,15 @@ export function largerJobsAhead(transition: Transition, entry: Waiting, others: 
   return others.filter((other) => isLarger(other.needs) && compare(other, entry) < 0).sort(compare)
 }
 
+/** Whether a job is served before the lottery. */
+export function hasPriority(
+  transition: Transition,
+  { requester, needs }: Pick<Waiting, 'requester' | 'needs'>
+): boolean {
+  const tier = trustTierOf(transition.state.live, transition.options.self, requester)
+  return tier !== undefined || allowanceFor(transition, requester, needs) > 0
+}
+
 /** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */
 function effectiveAllowance(transition: Transition, entry: Waiting): number {
   const { requester, needs, introduced } = entry

@@ -3,6 +3,7 @@
  * members (README, section 9). A `Gang` is the lead's state for the attempt.
  */
 import { HEARTBEAT_EVERY_MS, LEAD_HEARD_MS, LOST_ALL_MS, LOST_FORMING_MS, LOST_MS, STALLED_MS } from '../../limits.ts'
+import { contentionField } from '../bidding/contention.ts'
 import { EndCause, type MessageOf, type PeerId, ReasonCode, type Heartbeat } from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { LeasePhase } from '../lease-phases.ts'
@@ -80,6 +81,7 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
           ...hearsLeadField(transition, row),
           ...givesUpField(transition, row),
           ...demandFields(transition, row),
+          ...(count > 0 && contentionField(transition, row)),
           ...(settings && leavingField(settings, transition.at.wallMs))
         }
   const leadFields = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}

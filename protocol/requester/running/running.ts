@@ -1,5 +1,6 @@
 /** A running job: its start, heartbeats and lease renewals. Fields call the lead `driver`. */
 import { refusal } from '../../messages/make.ts'
+import { noteContention } from './contention.ts'
 import { WATCH_EVERY_MS } from '../../limits.ts'
 import type { Heartbeat, JobId, LeaseRenew, PeerId, RenewAsk, Signed, Started } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
@@ -118,6 +119,7 @@ export function onHeartbeat(transition: Transition, message: Signed<Heartbeat>):
   if (gang === undefined || releaseIfLost(transition, job, gang, from)) return
   noteLink(transition, job, gang, message)
   noteDemand(transition, job, gang, message)
+  noteContention(transition, job, gang, message)
   if (gang.replacing !== undefined) return replaceIfStored(transition, job, gang)
   if (headwayOf(transition, job).stored > storedBefore) seekFasterProvider(transition, job, gang)
 }

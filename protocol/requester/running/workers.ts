@@ -19,10 +19,15 @@ export function noteDemand(transition: Transition, job: Job, gang: Gang, { from,
 }
 
 export function missingWorkers(transition: Transition, job: Job, gang: Amendable): number {
-  const { nodesWanted = 0, unreachableSinceAt, unreachableMembers = {} } = transition.live(job.job)
+  const {
+    nodesWanted = 0,
+    maxMembers = Infinity,
+    unreachableSinceAt,
+    unreachableMembers = {}
+  } = transition.live(job.job)
   // A newcomer needs a tunnel to every member.
   if (unreachableSinceAt !== undefined || Object.keys(unreachableMembers).length > 0) return 0
-  const target = Math.min(Math.max(job.spec.needs.nodes, nodesWanted), gang.commit.maxNodes ?? 0)
+  const target = Math.min(Math.max(job.spec.needs.nodes, Math.min(nodesWanted, maxMembers)), gang.commit.maxNodes ?? 0)
   // A member counts until the lead has given it up, even if its lease has ended.
   return Math.max(0, target - gang.members.length + lostPeers(gang).length)
 }

@@ -34,13 +34,31 @@ export interface LongJob {
   spec?: Partial<JobSpec>
   demand?: JobPlan['demand']
   faults?: FaultPlan[]
+  /** A job of this provider's owner, which waits for its GPU from 50 s on. */
+  rival?: { peer: string; untilMs: number }
   /** Providers without the features. */
   older?: string[]
   settings?: (peer: string) => Partial<ProviderSettings>
 }
 
+function rivalJob({ peer, untilMs }: NonNullable<LongJob['rival']>): JobPlan {
+  const spec = { ...gangSpec(1, ['1000', '0']), only: [{ label: '--only', names: [], peers: [peer] }] }
+  return {
+    atMs: 50_000,
+    requester: peer,
+    job: jobIdOf(hash, peer, 't'),
+    trace: 't',
+    stopAtMs: untilMs,
+    mayEndEarly: true,
+    spec
+  }
+}
+
 /** Runs a job of 400 s, by default on two of four providers. Times are in seconds. */
-export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = [], older = [], settings }: LongJob) {
+export function runLongJob(
+  t: ExecutionContext,
+  { needs, spec, demand, faults = [], older = [], settings, rival }: LongJob
+) {
   const plain = gangSpec(2, ['400000', '0', '0'])
   const nodes = PEERS.map((self) => ({
     self,
@@ -61,7 +79,7 @@ export function runLongJob(t: ExecutionContext, { needs, spec, demand, faults = 
   const scenario = {
     seed: 1,
     nodes: nodes.map((node) => (older.includes(node.self) ? node : upgraded(node))),
-    jobs: [job],
+    jobs: rival === undefined ? [job] : [job, rivalJob(rival)],
     network: { dropPerMille: 0, duplicatePerMille: 0, slowPerMille: 0, slowMs: 0 },
     faults,
     healAtMs: 900_000

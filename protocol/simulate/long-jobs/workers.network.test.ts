@@ -65,6 +65,15 @@ test('a range adds a provider that leaves before its lead only if it can lose on
   t.is(runLongJob(t, { ...job, settings, needs: { ...job.needs, minNodes: 1 } }).outputs, 2)
 })
 
+test('a range does not grow while a job waits for its GPUs, but replaces a lost worker', (t) => {
+  const job = { needs: { ...RANGE, minNodes: 1 }, demand: demandOf(2, 3) }
+  const { lead: peer, peersOf } = runLongJob(t, job)
+  const delayed = runLongJob(t, { ...job, rival: { peer, untilMs: 200_000 } })
+  t.true(delayed.outputs === 3 && delayed.timeOf('job:member-added') > 200)
+  const faults = outage(String(peersOf('job:member-added')[0]), PEERS, 150_000, 700_000)
+  t.is(runLongJob(t, { ...job, faults, rival: { peer, untilMs: 500_000 } }).peersOf('job:member-added').length, 2)
+})
+
 test('a range grows only within its audience', (t) => {
   const spec = { only: [{ label: '--only', names: [], peers: ['p1', 'p2'] }] }
   const run = runLongJob(t, { needs: RANGE, spec, demand: demandOf(3) })

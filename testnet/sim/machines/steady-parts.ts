@@ -160,7 +160,8 @@ export class SteadyLease {
     if (settings === undefined || settings.leaving === true || settings.leasesEndAt !== undefined) return false
     return (
       queue === undefined ||
-      queue.waiting.length + queue.reservations.length + Object.keys(queue.share.runs).length === 0
+      queue.waiting.length + queue.claims.length + queue.reservations.length + Object.keys(queue.share.runs).length ===
+        0
     )
   }
 }
@@ -226,8 +227,9 @@ export class SteadyJob {
   }
 
   /** Whether this is a routine heartbeat that has no effects. */
-  expects(from: PeerId, { attempt, stored, givesUp }: Heartbeat): boolean {
+  expects(from: PeerId, { attempt, stored, givesUp, contention }: Heartbeat): boolean {
     if (givesUp === true) return false
+    if ((contention ?? this.#live.contention?.[from] ?? this.#live.maxMembers) !== undefined) return false
     if (this.#job.attempt !== attempt || !this.#members.has(from) || this.heard[from] === undefined) return false
     return stored === undefined || stored === this.#live.stored || from !== this.#job.gangs[attempt]?.head
   }

@@ -1,6 +1,7 @@
 /** A short badge with a job's state. The CSS class `rest` is the neutral color. */
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
+import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
 import { outageText } from '../../format/members.ts'
 
@@ -8,6 +9,12 @@ export function JobState({ job }: { job: JobView }): JSX.Element {
   const { phase, outcome, waiting, startedAt, dryRun } = job
   const outage = outageText(job)
   if (outage !== '') return <span class="state warn">{outage}</span>
+  if (job.othersWaiting !== undefined)
+    return (
+      <span class="state warn" title={othersWaitingText(job.othersWaiting)}>
+        running, others wait
+      </span>
+    )
   if (phase !== 'ended' || outcome === undefined) {
     const isWaiting = waiting !== undefined || phase === 'waiting'
     return <span class={`state ${phase === 'running' ? 'good' : 'rest'}`}>{isWaiting ? 'waiting' : phase}</span>

@@ -1,5 +1,6 @@
 /** `swarm job list`: prints this node's jobs and workloads, newest first. */
 import { commaList } from '../../../core/text/comma-list.ts'
+import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
 import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.ts'
 import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
@@ -74,6 +75,8 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
   for (const [why, jobs] of jobsByWaitReason)
     if (why !== undefined)
       err.line(`${jobs.length === 1 ? jobs[0]?.job : `each of ${jobs.length} jobs`}: ${plain(why)}`)
+  for (const { name, othersWaiting } of page.jobs)
+    if (othersWaiting !== undefined) err.line(`${plain(name)}: ${othersWaitingText(othersWaiting)}`)
   const workloads = rows.filter(isWorkload)
   // A workload's jobs are hidden, so its note is the only explanation of why it makes no progress.
   for (const { name, note } of workloads.filter(isActive)) if (note !== '') err.line(`${plain(name)}: ${oneLine(note)}`)

@@ -1,5 +1,6 @@
 /** `swarm job show JOB`: prints everything that is known about a job. */
 import { awaitedText } from '../../../core/text/waits-for.ts'
+import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { responseJson } from '../../http/client.ts'
 import type { ReceiptJson } from '../../schema/receipts.ts'
 import type { LogEvent } from '../../../core/events/events.ts'
@@ -117,6 +118,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
   return fieldList(sink, {
     job: `${view.job}  ${plain(view.name)}`,
     state: `${coloredJobState(sink, view)}${outcome === undefined ? '' : `  ${outcomeText(view, outcome)}`}`,
+    demand: othersWaitingText(view.othersWaiting),
     sandbox: held.join('\n'),
     command: (view.typedCommand ?? view.command).map(plain).join(' '),
     image: plain(view.image ?? ''),

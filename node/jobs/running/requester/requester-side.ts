@@ -1,5 +1,7 @@
 /** The requester role of a running node: manages its jobs from submission to result. */
 import type { PriceRange } from '../../../../protocol/payment/prices.ts'
+import { contestedLease } from '../../../../protocol/requester/running/contention.ts'
+import type { WorkerLease } from '../../../../protocol/map/yielding.ts'
 import { quote, type QuotedJob } from '../../prices/quote.ts'
 import type { Duplex } from 'node:stream'
 import { ownValue } from '../../../../protocol/own-value.ts'
@@ -185,6 +187,10 @@ export class RequesterSide {
   reportNetworkSize(): void {
     const { interpreter, p2p } = this.parts
     interpreter.report({ type: 'networkSize', nodes: p2p.networkNodes() })
+  }
+
+  contestedLease(job: JobId): WorkerLease | undefined {
+    return contestedLease(this.#state.requester, job)
   }
 
   /** Marks a provider as having returned wrong results. See `SwarmNode.foundWrong`. */

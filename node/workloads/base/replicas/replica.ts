@@ -99,6 +99,7 @@ export class Replica {
   #isTermEnding = false
   /** Whether one of its providers has announced that it will soon stop running jobs. */
   #isProviderLeaving = false
+  #othersWaiting: number | undefined
   #responseCount = 0
   /** When its program first passed a health check. */
   #firstReadyAt: number | undefined
@@ -192,6 +193,7 @@ export class Replica {
       providers: this.#providers,
       ...(this.#providers.length > 1 && splitView(this.job, knownJob(this.#options.node, this.id))),
       ...this.#progress.view,
+      ...(this.#othersWaiting !== undefined && { othersWaiting: this.#othersWaiting }),
       outstanding,
       answered: this.#responseCount,
       ...(meanDelayMs === undefined ? {} : { firstByteMs: Math.round(meanDelayMs) })
@@ -303,7 +305,7 @@ export class Replica {
   async #runHealthChecks(): Promise<void> {
     const { now, plan } = this.#options
     for (let unresponsiveMs = 0, checkedAt = now(); !this.#ended.signal.aborted; ) {
-      this.#checkProviderLeaving()
+      this.#checkProviders()
       const isHealthy = await this.#checkHealth()
       // An iteration takes longer than this only if this process stalled, which is not the replica's fault.
       unresponsiveMs = isHealthy ? 0 : unresponsiveMs + Math.min(now() - checkedAt, CHECK_TIMEOUT_MS + READY_CHECK_MS)
@@ -325,13 +327,14 @@ export class Replica {
     }
   }
 
-  /** Checks whether a provider has announced that it will soon stop running jobs. */
-  #checkProviderLeaving(): void {
+  /** Checks whether a provider has announced that it will soon stop running jobs, or that others wait. */
+  #checkProviders(): void {
     const { node, job, plan, onChange } = this.#options
-    const { members } = node.job(job)
+    const { members, othersWaiting } = node.job(job)
     const leadMs = Math.min(plan.loadMs, MAX_REPLACEMENT_LEAD_MS)
     const isProviderLeaving = members.some(({ leavesAt }) => leavesAt !== undefined && leavesAt - Date.now() < leadMs)
-    if (isProviderLeaving === this.#isProviderLeaving) return
+    if (isProviderLeaving === this.#isProviderLeaving && othersWaiting === this.#othersWaiting) return
+    this.#othersWaiting = othersWaiting
     this.#isProviderLeaving = isProviderLeaving
     onChange()
   }

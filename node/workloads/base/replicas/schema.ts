@@ -18,6 +18,7 @@ export const ReplicaSchema = z.object({
     .string()
     .optional()
     .describe('its activity while it takes no requests, such as `fetching model: 26 % of 8.0 GB`'),
+  othersWaiting: Count.optional().describe('how many jobs of other users wait for its GPUs'),
   sinceAt: Count.optional().describe('when `doing` started'),
   firstByteMs: Count.optional().describe('time to first byte; absent before the first request')
 })

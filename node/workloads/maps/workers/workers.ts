@@ -1,6 +1,7 @@
 /** The jobs that run a map's pieces. They are managed as a replica set, like a service's replicas. */
 import { join } from 'node:path'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { Yielding } from '../../../../protocol/map/yielding.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
 import type { WorkloadFolder } from '../../base/workload-folder.ts'
 import { withSlurm } from '../../../../protocol/fit/features.ts'
@@ -41,7 +42,7 @@ export interface Origin {
 }
 
 /** The part of a node that maps use. */
-export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'logs' | 'findJob'>
+export type MapNode = ReplicaNode & Pick<SwarmNode, 'peers' | 'foundWrong' | 'contestedLease' | 'logs' | 'findJob'>
 
 export interface WorkersOptions
   extends Pick<WorkerLinkOptions, 'list' | 'arriving' | 'isWanted' | 'onNoInput' | 'onWarning' | 'onLoopProblem'> {
@@ -83,6 +84,7 @@ interface ConnectedWorker {
 export class Workers {
   readonly #options: WorkersOptions
   readonly #replicas: ReplicaSet
+  readonly #yielding: Yielding
   /** Provider names, keyed by peer ID. */
   readonly #names = new Map<PeerId, string>()
   readonly #linked = new Map<JobId, ConnectedWorker>()
@@ -90,6 +92,8 @@ export class Workers {
   readonly #resumedJobs = new Set<JobId>()
   /** All jobs whose workers have run. */
   readonly #started = new Set<JobId>()
+  /** The workers that the dispatcher had when pieces were last assigned. */
+  #joined = new Set<JobId>()
   /** The number of workers dropped since the last result. */
   #droppedInARow = 0
 
@@ -97,11 +101,13 @@ export class Workers {
     const { node, folder, logs, wanted, now, onChange, giveUp } = options
     this.#options = options
     const setup = asReplicaSet(options)
+    this.#yielding = new Yielding(setup.job.needs.gpus?.count ?? 1)
     this.#replicas = new ReplicaSet({
       node,
       folder,
       results: logs,
-      wanted,
+      wanted: () =>
+        Math.min(wanted(), this.#yielding.mayGrow(now()) ? Infinity : this.#replicas.all.filter(isActive).length),
       now,
       onChange,
       giveUp,
@@ -189,7 +195,9 @@ export class Workers {
       else if (linked.replica.state === ReplicaState.leaving) dispatcher.drain(linked.replica.id)
     }
     for (const { worker, pieces } of dispatcher.cancelFinished()) this.#linked.get(worker)?.link.drop(pieces)
-    for (const { worker, pieces } of dispatcher.assignPieces(now())) this.#linked.get(worker)?.link.assign(pieces)
+    const paused = this.#returnWorkers()
+    for (const { worker, pieces } of dispatcher.assignPieces(now(), paused))
+      this.#linked.get(worker)?.link.assign(pieces)
     for (const linked of this.#linked.values()) this.#updateInFlight(linked)
   }
 
@@ -222,6 +230,30 @@ export class Workers {
   async ended(limitMs: number): Promise<void> {
     const signal = AbortSignal.timeout(limitMs)
     await Promise.allSettled([...this.#started].map(async (job) => await this.#options.node.wait(job, { signal })))
+  }
+
+  /** Stops workers between pieces for the jobs that wait for them. Returns those that must get no more pieces. */
+  #returnWorkers(): JobId[] {
+    const { node, dispatcher, now } = this.#options
+    const { all } = this.#replicas
+    // A new worker gets its first pieces in any case, so that its start was not in vain.
+    const joined = this.#joined
+    this.#joined = new Set(dispatcher.workers)
+    const workers = all.map((replica) => ({
+      id: replica.id,
+      isActive: isActive(replica),
+      isIdle: joined.has(replica.id) && dispatcher.has(replica.id).length === 0,
+      lease: node.contestedLease(replica.id)
+    }))
+    const { drain, stop } = this.#yielding.decide(workers, now())
+    for (const id of drain) {
+      const pieces = dispatcher.recall(id, now())
+      if (pieces.length > 0) this.#linked.get(id)?.link.drop(pieces)
+    }
+    // Leaving calls `reconcile` again, which must not give pieces to the others.
+    for (const id of stop) dispatcher.drain(id)
+    for (const replica of all) if (stop.includes(replica.id)) void replica.leave()
+    return drain.filter((id) => joined.has(id))
   }
 
   #link(replica: Replica): void {
@@ -318,6 +350,10 @@ export class Workers {
   }
 }
 
+function isActive({ isPlaced, state }: Replica): boolean {
+  return isPlaced && state !== ReplicaState.leaving
+}
+
 /** The end causes that are blamed on the piece that was running. */
 const PIECE_FAULT_CAUSES: readonly (EndCause | undefined)[] = [EndCause.outOfMemory, EndCause.failed]
 
@@ -346,7 +382,7 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
     // A map has many jobs, so notifications about them are turned off.
     job: {
       ...job,
-      needs: withSlurm(needs, job.command),
+      needs: { ...withSlurm(needs, job.command), divisible: true },
       hasWorkloadLimit: maxCostMicro !== undefined,
       origin,
       command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
