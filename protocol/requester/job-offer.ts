@@ -7,7 +7,7 @@ import { mayWait } from './waiting.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
 import { hasRevision, Revision } from '../revision.ts'
-import { turnField } from './placing/turn.ts'
+import { turnField } from './turn.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte

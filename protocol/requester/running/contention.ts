@@ -6,7 +6,7 @@ import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { liveOf, type RequesterState } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { unitsInUse } from '../placing/turn.ts'
+import { unitsInUse } from '../turn.ts'
 import { presentMembers } from './amendment.ts'
 
 export function noteContention(transition: Transition, job: Job, gang: Gang, { from, body }: Signed<Heartbeat>): void {

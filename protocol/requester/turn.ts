@@ -1,11 +1,11 @@
 /** A job's rank in the providers' queues (README, section 5.1). */
-import { isSameKind, restartsAge, sizeOf } from '../../market/turn.ts'
-import type { JobOffer, Requirements } from '../../messages/messages.ts'
-import { hasRevision, Revision } from '../../revision.ts'
-import { gangOf, type Job, queuedAt } from '../job.ts'
-import { JobState } from '../job-states.ts'
-import type { RequesterState } from '../state.ts'
-import type { Transition } from '../transition.ts'
+import { isSameKind, restartsAge, sizeOf } from '../market/turn.ts'
+import type { JobOffer, Requirements } from '../messages/messages.ts'
+import { hasRevision, Revision } from '../revision.ts'
+import { gangOf, type Job, queuedAt } from './job.ts'
+import { JobState } from './job-states.ts'
+import type { RequesterState } from './state.ts'
+import type { Transition } from './transition.ts'
 
 const LEASED_STATES: readonly JobState[] = [JobState.committing, JobState.forming, JobState.running]
 

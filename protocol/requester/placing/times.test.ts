@@ -1,8 +1,8 @@
-import { DEFAULT_TERMS } from '../limits.ts'
+import { DEFAULT_TERMS } from '../../limits.ts'
 import test from 'ava'
-import type { Commit } from '../messages/messages.ts'
-import { JOB, Script, specOf, submitOf } from './_script.ts'
-import type { JobTimes } from '../job-spec.ts'
+import type { Commit } from '../../messages/messages.ts'
+import { JOB, Script, specOf, submitOf } from '../_script.ts'
+import type { JobTimes } from '../../job-spec.ts'
 
 /** The terms of a job with these times, whose bidder needs 2 s to prepare. */
 function termsWith(times?: JobTimes): Commit['terms'] | undefined {
