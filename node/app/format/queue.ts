@@ -30,14 +30,15 @@ export function relativeTime(at: number, nowAt: number): string {
   return at > nowAt ? `in ${duration(ms)}` : `${duration(ms)} ago`
 }
 
-/** Which time limits would start now: for the first of the user's jobs that has one, or else for a new job. */
+/** Which time limit would start now: for the first of the user's jobs that has one, or else for a new job. */
 export function backfillHints({ jobs, machines }: NetworkQueue): string[] {
   for (const { own, gpus, backfillMs } of jobs) {
     const flag = maxTimeFlag(backfillMs)
     if (own && flag)
       return [`idle ${gpus > 0 ? 'GPUs' : 'cores'} are reserved; ${peerText(own.name)} would start now with ${flag}`]
   }
-  return machines.flatMap((machine) => {
+  const longestFirst = machines.toSorted((a, b) => (b.backfillMs ?? 0) - (a.backfillMs ?? 0))
+  return longestFirst.slice(0, 1).flatMap((machine) => {
     const flag = maxTimeFlag(machine.backfillMs)
     return flag ? `idle GPUs on ${machineName(machine)} are reserved; a one-GPU job would start now with ${flag}` : []
   })

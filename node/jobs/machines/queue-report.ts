@@ -30,7 +30,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const { live, table } = view.state
   const { monoMs, wallMs } = view.at
   if (live.settings === undefined) return { jobs: [] }
-  const { units, withheld = [], offering, offeredAgainAt, leasesEndAt } = live.settings
+  const { units, withheld = [], offering, offeredAgainAt, leasesEndAt, maxTermMs } = live.settings
   const gpus = units.filter(isGpu)
   const gpuIds = [...gpus, ...withheld].map(({ unit }) => unit)
   const fitting = (needs: Requirements): number[] =>
@@ -38,7 +38,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const describe = ({ requester, job, needs }: Pick<Waiting, 'requester' | 'job' | 'needs'>) => ({
     id: rowIdOf(job),
     ...omitUndefined({ user: members.agreedName({ requester, job }) }),
-    maxTimeMs: span(needs.termMs)
+    maxTimeMs: span(Math.min(needs.termMs, maxTermMs))
   })
 
   const leases = Object.values(table.leases).filter(({ phase }) => takesUnits(phase))
