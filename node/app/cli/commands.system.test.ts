@@ -192,6 +192,7 @@ test('a running study comes before a job of its name, and the shortcuts name its
   const submitted = new Promise<void>((resolve) => (node.onSubmit = () => resolve()))
   const started = await run('tune', 'study.yaml', '--detach')
   t.is(started.code, 0, started.stderr)
+  t.regex(started.stderr, /needs this machine awake.*--on HOST/)
   await submitted
   // The double has a single job, which now has the trial's name.
   node.change({ name: 'train' })

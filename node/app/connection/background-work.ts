@@ -1,7 +1,7 @@
 /** Follows workloads that outlive their command, such as maps and studies, and prints how to reattach. */
 import { ExitCode } from '../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../terminal/interrupt.ts'
-import { type Output, printJson, type Sink } from '../terminal/output.ts'
+import { isOnHost, type Output, printJson, type Sink } from '../terminal/output.ts'
 
 /** Maps subcommands, such as `map stop`, to their descriptions. */
 export type Commands = Readonly<Record<string, string>>
@@ -33,7 +33,7 @@ export async function followWork<View extends { name: string; state: string }>(
   if (isDetached) {
     if (output.json) printJson(output, brief)
     else out.line(initialView.name)
-    printReattachHint(err, goesOn, initialView.name, commands)
+    printDetached(err, goesOn, initialView.name, commands)
     return ExitCode.ok
   }
   using interrupt = listenForInterrupt()
@@ -44,12 +44,18 @@ export async function followWork<View extends { name: string; state: string }>(
     close()
     if (!interrupt.signal.aborted) throw error
     err.line()
-    printReattachHint(err, goesOn, view.name, commands)
+    printDetached(err, goesOn, view.name, commands)
     if (output.json) printJson(output, view)
     return INTERRUPT_EXIT_CODE
   }
   close()
   return await end(view)
+}
+
+/** For work that this node queues and restarts. */
+export function printDetached(err: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
+  printReattachHint(err, goesOn, name, commands)
+  if (!isOnHost()) err.line('queued work needs this machine awake; to let it sleep, submit with --on HOST')
 }
 
 export function printReattachHint(

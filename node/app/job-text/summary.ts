@@ -7,7 +7,7 @@ import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { EndCause, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { PROJECT_REJECTED_WARNING } from '../../core/config/project-key.ts'
 import { clockWarnings } from '../../network/clocks.ts'
-import { printReattachHint } from '../connection/background-work.ts'
+import { printDetached } from '../connection/background-work.ts'
 import { fieldList } from '../format/table.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { bytes, count, dateTime, duration } from '../format/units.ts'
@@ -304,7 +304,7 @@ export function failureLines(
 
 /** Prints the commands for a job that continues in the background. */
 export function printJobDetached(err: Sink, job: string): void {
-  printReattachHint(err, 'the job continues in the background', job, {
+  printDetached(err, 'the job continues in the background', job, {
     'job wait': 'follow it until it finishes',
     'job logs -f': 'follow only its log',
     'job stop': 'stop it'

@@ -27,11 +27,16 @@ export function warn(err: Sink, text: string): void {
   err.line(`${err.colors.yellow('warning:')} ${text}`)
 }
 
-let rewrite = (message: string): string => message
+let rewrite: ((message: string) => string) | undefined
 
 /** Installs a transform for all later stderr lines. `--on` uses it to add its flag to suggested commands. */
 export function rewriteMessages(change: typeof rewrite): void {
   rewrite = change
+}
+
+/** Whether the command runs with `--on`. */
+export function isOnHost(): boolean {
+  return rewrite !== undefined
 }
 
 export function processOutput(json: boolean, env: NodeJS.ProcessEnv = process.env): Output {
@@ -43,7 +48,7 @@ function sink(stream: NodeJS.WriteStream, env: NodeJS.ProcessEnv): Sink {
   const coloured = isTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb'
   return {
     write: (text) => void stream.write(text),
-    line: (text = '') => void stream.write(`${stream === process.stderr ? rewrite(text) : text}\n`),
+    line: (text = '') => void stream.write(`${stream === process.stderr && rewrite ? rewrite(text) : text}\n`),
     colors: picocolors.createColors(coloured),
     isTerminal,
     get width() {

@@ -171,7 +171,7 @@ withSshd('a pipeline, a study and a map are collected later [needs root, sshd]',
   t.regex((await run(2, 'run', 'steps.yaml', '--data-dir', '../other')).stderr, /cannot follow a file/)
   t.regex((await run(2, 'map', 'in/a', '--api-socket', '../other.sock', '--', 'cat', '{}')).stderr, /two nodes/)
   await run(0, 'run', '--detach', ...SMALL, 'steps.yaml')
-  await run(0, 'tune', '--detach', 'study.yaml')
+  t.notRegex((await run(0, 'tune', '--detach', 'study.yaml')).stderr, /awake/)
   write(workDir, { 'step.sh': 'echo second >second' })
   await run(0, 'pipeline', 'watch', 'steps')
   t.deepEqual(read('swarm-results/steps/one/lab/*'), ['first\n'])
