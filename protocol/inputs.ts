@@ -64,7 +64,9 @@ export type Command =
    * Ends the holds and leases of a job, or of these requesters. With neither, ends all of them, as after a second
    * Ctrl+C.
    */
-  | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[] }
+  | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[]; reasonCode?: string }
+  /** Stops the guests whose units this queued job of the owner needs. */
+  | { type: 'reclaim'; job: JobId }
 
 /**
  * What the effect interpreter reports about effects. Reports about a lease carry its key and epoch (a fencing token);

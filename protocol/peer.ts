@@ -270,5 +270,5 @@ function reportTarget(report: Report): Target {
 
 function commandTarget(command: Command): Target {
   if (command.type === 'setProvider') return 'both'
-  return command.type === 'endLeases' || command.type === 'eraseJob' ? 'provider' : 'requester'
+  return ['endLeases', 'reclaim', 'eraseJob'].includes(command.type) ? 'provider' : 'requester'
 }

@@ -19,6 +19,7 @@ export const NodeErrorCode = {
   notReplaceable: 'ERR_NOT_REPLACEABLE',
   limitRefused: 'ERR_LIMIT_REFUSED',
   rangeRefused: 'ERR_RANGE_REFUSED',
+  reclaimRefused: 'ERR_RECLAIM_REFUSED',
   sharedRefused: 'ERR_SHARED_REFUSED',
   syncRefused: 'ERR_SYNC_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',

@@ -61,6 +61,7 @@ import type { MachineView, NetworkQueue } from './machine-schema.ts'
 import type { MonthlyLimit } from './limit/monthly-limit.ts'
 import type { Wallet } from './wallet/wallet.ts'
 import type { WorkloadCosts } from './costs/ledger.ts'
+import type { Reclaimed } from './hosted/reclaim.ts'
 
 /** A lease on this node's units. */
 export type LeaseView = z.infer<typeof LeaseSchema>
@@ -140,6 +141,8 @@ export interface Provider {
    * ERR_JOB_UNKNOWN if no job with this ID runs here.
    */
   endJobs(selection: JobsToEnd): LeaseView[]
+  /** Makes room for the owner's only queued job, or the one whose ID begins so. Throws ERR_RECLAIM_REFUSED. */
+  reclaim(prefix?: string): Promise<Reclaimed>
   /** Ends the leases of this provider at once, as a second Ctrl+C does. Resolves when their outputs are packed. */
   endLeases(): Promise<void>
   /** Shortens grace periods and downloads, so that a shutdown that starts now completes within this time. */

@@ -5005,6 +5005,9 @@ export namespace swarm {
         /** Heartbeat stopping. */
         stopping?: (boolean|null);
 
+        /** Heartbeat stopCode. */
+        stopCode?: (string|null);
+
         /** Heartbeat checkpointAttempt. */
         checkpointAttempt?: (number|null);
 
@@ -5087,6 +5090,9 @@ export namespace swarm {
 
             /** Heartbeat stopping */
             stopping?: (boolean|null);
+
+            /** Heartbeat stopCode */
+            stopCode?: (string|null);
 
             /** Heartbeat checkpointAttempt */
             checkpointAttempt?: (number|null);

@@ -9929,6 +9929,7 @@ Heartbeat.prototype.held = null;
 Heartbeat.prototype.leavingMs = null;
 Heartbeat.prototype.hearsLead = null;
 Heartbeat.prototype.stopping = null;
+Heartbeat.prototype.stopCode = null;
 Heartbeat.prototype.checkpointAttempt = null;
 Heartbeat.prototype.givesUp = null;
 Heartbeat.prototype.nodesWanted = null;
@@ -9958,6 +9959,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Heartbeat.prototype, "_stopping", {
 get: $util.oneOfGetter($oneOfFields = ["stopping"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_stopCode", {
+get: $util.oneOfGetter($oneOfFields = ["stopCode"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -10026,6 +10033,8 @@ if (message.endsInMs != null && $Object.hasOwnProperty.call(message, "endsInMs")
 writer.uint32(176).uint64(message.endsInMs);
 if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
 $root.swarm.Contention.encode(message.contention, writer.uint32(322).fork(), _depth + 1).ldelim();
+if (message.stopCode != null && $Object.hasOwnProperty.call(message, "stopCode"))
+writer.uint32(362).string(message.stopCode);
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 writer.uint32(1360).uint32(message.checkpointAttempt);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -10138,6 +10147,13 @@ if (wireType !== 0)
 break;
 message.stopping = reader.bool();
 message._stopping = "stopping";
+continue;
+}
+case 45: {
+if (wireType !== 2)
+break;
+message.stopCode = reader.stringVerify();
+message._stopCode = "stopCode";
 continue;
 }
 case 170: {
@@ -10273,6 +10289,8 @@ else
 object.endsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.endsInMs) : options.longs === $Number ? new $util.LongBits(message.endsInMs.low >>> 0, message.endsInMs.high >>> 0).toNumber(true) : message.endsInMs;
 if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
 object.contention = $root.swarm.Contention.toObject(message.contention, options, _depth + 1);
+if (message.stopCode != null && $Object.hasOwnProperty.call(message, "stopCode"))
+object.stopCode = message.stopCode;
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
 object.checkpointAttempt = message.checkpointAttempt;
 return object;

@@ -1,5 +1,6 @@
 /** Providers that failed a requester's earlier jobs are ranked last for some hours. */
 import { EndCause, type PeerId, type Outcome } from '../messages/messages.ts'
+import { isOwnerStop } from '../messages/owner-stop.ts'
 
 /** When each provider was last at fault for the end of a job, by this peer's wall clock. */
 export type PastFailures = Readonly<Record<PeerId, number>>
@@ -16,18 +17,18 @@ const PROVIDER_FAULTS: readonly EndCause[] = [
   EndCause.restarted
 ]
 
-/** Whether an end with this cause is the fault of the provider that it names. */
-export function isProviderFault(cause: EndCause): boolean {
-  return PROVIDER_FAULTS.includes(cause)
+/** Whether this end is the fault of the provider that it names. */
+export function isProviderFault(end: Pick<Outcome, 'cause' | 'reasonCode'>): boolean {
+  return PROVIDER_FAULTS.includes(end.cause) && !isOwnerStop(end)
 }
 
 /** When each provider was last at fault for one of these ends of jobs and attempts. */
 export function failuresIn(
-  ends: ReadonlyArray<{ outcome: Pick<Outcome, 'peer' | 'cause'> | undefined; at: number | undefined }>
+  ends: ReadonlyArray<{ outcome: Pick<Outcome, 'peer' | 'cause' | 'reasonCode'> | undefined; at: number | undefined }>
 ): PastFailures {
   const failures: Record<PeerId, number> = {}
   for (const { outcome, at = 0 } of ends) {
-    if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause)) continue
+    if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome)) continue
     failures[outcome.peer] = Math.max(failures[outcome.peer] ?? 0, at)
   }
   return failures

@@ -120,6 +120,7 @@ function full(body: Message): Message {
       return {
         ...body,
         stopping: true,
+        stopCode: 'reclaimed',
         checkpointAttempt: 2,
         givesUp: true,
         nodesWanted: 3,

@@ -47,6 +47,8 @@ export const ReasonCode = {
   leadLost: 'lead-lost',
   replaced: 'replaced',
   idle: 'idle',
+  reclaimed: 'reclaimed',
+  paused: 'paused',
   advanceUsedUp: 'advance-used-up',
   maxCost: 'max-cost',
   monthlyLimit: 'monthly-limit',

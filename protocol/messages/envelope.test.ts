@@ -63,6 +63,7 @@ const NEXT_RELEASE = '0.7.0'
 const LATER_FIELDS: string[] = [
   'reasonCode',
   'checkpointAttempt',
+  'stopCode',
   'poolProvider',
   'closure',
   'maxNodes',

@@ -37,6 +37,8 @@ export interface Heartbeat extends LeaseRef {
    * it.
    */
   stopping?: true
+  /** With `stopping`: the `ReasonCode`, if there is one. */
+  stopCode?: string
   /** To the requester, with `Terms.outageMs`: the lead's node has died, or this member's process has failed. */
   givesUp?: true
   /** From the lead to the requester: how many members Ray's pending demand needs in all. */

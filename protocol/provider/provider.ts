@@ -29,6 +29,7 @@ import { reserveForWaiting } from './bidding/reservations.ts'
 import { QUEUE_POSITIONS_TIMER, sendQueuePositions, watchQueuePositions } from './bidding/places.ts'
 import { noteOwnEpochs } from './lease/hold.ts'
 import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
+import { reclaim, settleReclaims } from './reclaim/reclaim.ts'
 
 export type { ProviderRecord, ProviderState, ProviderTable }
 
@@ -48,6 +49,7 @@ export function createProvider(options: PeerOptions) {
         origin: input.type === 'message' ? input.origin : ''
       })
       for (const lease of handle(transition, input)) settle(transition, lease)
+      settleReclaims(transition)
       reserveForWaiting(transition)
       watchQueuePositions(transition, state.live)
       emitAccounts(transition, state.table)
@@ -95,8 +97,9 @@ function receive(transition: Transition, message: Signed<Message>, via: 'gossip'
 function onCommand(transition: Transition, request: Command): LeaseKey[] {
   if (request.type === 'setProvider') changeSettings(transition, request.settings)
   if (request.type === 'eraseJob') eraseJob(transition, request)
-  if (request.type !== 'endLeases') return []
-  endLeases(transition, request)
+  if (request.type === 'reclaim') reclaim(transition, request.job)
+  else if (request.type === 'endLeases') endLeases(transition, request)
+  else return []
   return allLeaseKeys(transition)
 }
 

@@ -50,6 +50,8 @@ export interface Reservation extends Attempt {
   readonly introduced?: Introducer | undefined
   /** The requester now has a hold, which cannot be preempted until the reservation expires. */
   readonly isClaimed: boolean
+  /** Set if the owner took these units back: whether guests are still stopping, or her job was sent Free. */
+  readonly reclaim?: 'stopping' | 'called'
 }
 
 /**

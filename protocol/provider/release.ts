@@ -3,7 +3,7 @@
  * the provider's owner stops them.
  */
 import type { Command } from '../inputs.ts'
-import { type EndCause, type MessageOf, RefusalCode } from '../messages/messages.ts'
+import { type EndCause, type MessageOf, ReasonCode, RefusalCode } from '../messages/messages.ts'
 import { hasRevision, Revision } from '../revision.ts'
 import { sendLatest, decideOutcome, endUnstarted } from './gang/gang.ts'
 import { announceStop } from './gang/heartbeat.ts'
@@ -16,6 +16,7 @@ import type { Transition } from './transition.ts'
 import { outcomeOf, refusal } from '../messages/make.ts'
 import { othersContinueWithoutSelf } from './lease/drop-out.ts'
 import { isLossOf } from '../messages/roster.ts'
+import { stopReason } from '../messages/owner-stop.ts'
 
 /** Responds with Withdrawn if nothing was started and nothing will be, and otherwise with Finish or LeaseEnd. */
 export function onRelease(
@@ -64,13 +65,14 @@ function releaseGang(transition: Transition, row: LeaseRow, gang: Gang, cause: E
 /** Ends all or selected holds and leases at the owner's request, and with them the gangs that this node leads. */
 export function endLeases(
   transition: Transition,
-  { cause, job, requesters }: Extract<Command, { type: 'endLeases' }>
+  { cause, job, requesters, reasonCode }: Omit<Extract<Command, { type: 'endLeases' }>, 'type'>
 ): void {
+  const holdCode = reasonCode === ReasonCode.reclaimed ? RefusalCode.preempted : RefusalCode.draining
   for (const row of rows(transition)) {
     if ((job ?? row.job) !== row.job || requesters?.includes(row.requester) === false) continue
-    if (row.phase === LeasePhase.held) dropHold(transition, row, RefusalCode.draining, 'hold:released')
+    if (row.phase === LeasePhase.held) dropHold(transition, row, holdCode, 'hold:released')
     else if (isLive(row.phase)) {
-      endLease(transition, row, cause, 'the provider stopped')
+      endLease(transition, row, cause, stopReason(reasonCode))
       announceStop(transition, row.lease)
     }
   }

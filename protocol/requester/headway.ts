@@ -5,6 +5,7 @@ import { restartsOf } from './losses.ts'
 import { elapsedMs } from './phases.ts'
 import type { Judged } from './records.ts'
 import type { Transition } from './transition.ts'
+import { isOwnerStop, MAX_OWNER_STOPS } from '../messages/owner-stop.ts'
 
 /** Without checkpoints or reports, running this much longer than any earlier attempt counts as progress. */
 const LONGER_BY_MS = 60_000
@@ -52,16 +53,17 @@ export function noteCheckpoint(transition: Transition, { job, attempt }: Job, ch
  * (`headway`), and the number of consecutive restarts without progress (`fruitless`). `judged` is empty unless a
  * restartable attempt was lost.
  */
-export function judgeLoss(transition: Transition, job: Job, { cause }: Outcome): { again: boolean; judged: Judged } {
+export function judgeLoss(transition: Transition, job: Job, outcome: Outcome): { again: boolean; judged: Judged } {
   const isRestartable = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
-  if (!LOSS_CAUSES.has(cause)) return { again: false, judged: {} }
+  if (!LOSS_CAUSES.has(outcome.cause)) return { again: false, judged: {} }
   if (job.again === true) return { again: true, judged: {} }
   if (!isRestartable) return { again: false, judged: {} }
   const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)
   const current = headwayOf(transition, job)
   const longestMs = job.headway?.ranMs ?? 0
   const hasProgressed = isFurther(current, job.headway) || ranMs >= longestMs + LONGER_BY_MS
-  const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : restartsWithoutProgress(job) + 1
+  const isExcused = isOwnerStop(outcome) && restartsOf(job) < MAX_OWNER_STOPS
+  const fruitless = restartsOf(job) === 0 || hasProgressed ? 0 : restartsWithoutProgress(job) + (isExcused ? 0 : 1)
   const headway = { ...furthest(current, job.headway), ranMs: Math.max(longestMs, ranMs) }
   return { again: fruitless < restartLimit(transition, job), judged: { headway, fruitless } }
 }

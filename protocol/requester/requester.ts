@@ -133,6 +133,7 @@ function onCommand(transition: Transition, command: Command): void {
     }
     case 'eraseJob':
     case 'endLeases':
+    case 'reclaim':
       return undefined
   }
 }

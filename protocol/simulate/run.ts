@@ -270,9 +270,11 @@ class Run {
       case 'contacts':
         this.#kernel.after(fault.atMs, () => this.#node(fault.peer).setContacts(fault.contacts))
         return undefined
+      case 'reclaim':
       case 'endLeases': {
-        const command = { type: 'endLeases', cause: fault.cause ?? EndCause.stopped } as const
-        this.#kernel.after(fault.atMs, () => this.#node(fault.peer).input({ type: 'command', command }))
+        const { atMs, peer, ...fields } = fault
+        const command = { cause: EndCause.stopped, ...fields }
+        this.#kernel.after(atMs, () => this.#node(peer).input({ type: 'command', command }))
         return undefined
       }
       case 'rank':

@@ -104,7 +104,8 @@ export type FaultPlan =
   | { type: 'starve'; atMs: number; peer: PeerId; forMs: number }
   /** The owner changes her friends or bans. */
   | { type: 'contacts'; atMs: number; peer: PeerId; contacts: Contacts }
-  | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause }
+  | { type: 'endLeases'; atMs: number; peer: PeerId; cause?: EndCause; reasonCode?: string }
+  | { type: 'reclaim'; atMs: number; peer: PeerId; job: JobId }
   /**
    * Injects a fault into the member with this rank in the first job, which must use `sync`. `forMs` is the duration of
    * a crash or a partition (`cut`). With `takeBack`, the provider's owner reclaims the machine.

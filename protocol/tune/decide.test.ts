@@ -140,6 +140,19 @@ test('a trial that loses too many jobs fails; a job that found no provider does 
   t.like(study.trials[0], { phase: 'failed', reason: 'trial 0 lost its job 2 times: gone too' })
 })
 
+test('a preempted trial queues again without using up its losses, but not forever', (t) => {
+  let study = begun(1, { ...PLAN, maxLosses: 0 })
+  for (let round = 0; round <= 20; round++) {
+    t.like(study.trials[0], { phase: 'running', lostJobs: 0 })
+    study = after(
+      study,
+      { type: 'jobEnded', job: `j-${round}`, end: 'lost', detail: '', byOwner: true },
+      { type: 'submitted', trial: 0, job: `j-${round + 1}` }
+    )
+  }
+  t.is(study.trials[0]?.phase, 'failed')
+})
+
 test('three failures in a row end the study and stop its running trials; with a success between them it continues', (t) => {
   const fail = (trial: number): StudyInput => ({
     type: 'jobEnded',

@@ -6,6 +6,7 @@ import type { Study, StudyPlan, StudyRecord, Trial } from './study.ts'
 import { dueRung, hasEndedWithoutResult, lastValue, valuesAtRung } from './study.ts'
 import { hasJob, isOver, TrialPhase } from './trial-phases.ts'
 import { endedWithStudy } from '../older-texts.ts'
+import { MAX_OWNER_STOPS } from '../messages/owner-stop.ts'
 
 /**
  * How a trial's job ended. `lost`: its provider or runtime was lost. `unplaced`: no provider could run it, so nothing
@@ -35,7 +36,7 @@ export type StudyInput =
    * the metric was missing.
    */
   | ReportedInput
-  | { type: 'jobEnded'; job: JobId; end: JobEnd; detail: string }
+  | { type: 'jobEnded'; job: JobId; end: JobEnd; detail: string; byOwner?: boolean }
   /** A trial has not reported anything within the study's `reportTimeout`. */
   | { type: 'silent'; job: JobId; forMs: number }
   /** The trial can never be submitted, because its requirements are invalid. */
@@ -186,7 +187,7 @@ function onEnd(
   study: Study,
   plan: StudyPlan,
   trial: Trial,
-  { end, detail }: Extract<StudyInput, { type: 'jobEnded' }>
+  { end, detail, byOwner }: Extract<StudyInput, { type: 'jobEnded' }>
 ): StudyRecord[] {
   const { number, job = '' } = trial
   if (trial.phase === TrialPhase.stopping) return endTrial(study, plan, trial, trial.ends ?? 'stopped', trial.reason)
@@ -207,6 +208,8 @@ function onEnd(
     case 'unplaced':
       return [{ type: 'trial/lost', trial: number, job, reason: detail, placed: false }]
     case 'lost':
+      if (byOwner === true && trial.losses < MAX_OWNER_STOPS)
+        return [{ type: 'trial/lost', trial: number, job, reason: detail, placed: true, byOwner }]
       if (trial.lostJobs < plan.maxLosses)
         return [{ type: 'trial/lost', trial: number, job, reason: detail, placed: true }]
       return endTrial(

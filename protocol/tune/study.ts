@@ -77,7 +77,7 @@ export type StudyRecord =
       reason: string
       reasonCode?: TrialCode
     }
-  | { type: 'trial/lost'; trial: number; job: JobId; reason: string; placed: boolean }
+  | { type: 'trial/lost'; trial: number; job: JobId; reason: string; placed: boolean; byOwner?: true }
   | {
       type: 'trial/ended'
       trial: number
@@ -189,7 +189,7 @@ function applyTrialRecord(trial: Trial, record: TrialRecord): Trial {
     case 'trial/lost':
       return transition('lose', {
         losses: trial.losses + (record.placed ? 1 : 0),
-        lostJobs: trial.lostJobs + (record.placed ? 1 : 0),
+        lostJobs: trial.lostJobs + (record.placed && record.byOwner !== true ? 1 : 0),
         at: undefined,
         reason: record.reason
       })

@@ -66,6 +66,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
     ['--allow everyone --sandbox none', /--sandbox/]
   ],
   'provider pause': [['--now --for soon', /soon/]],
+  'provider reclaim': [[ENDED_JOB, /nobody was stopped/]],
   'provider end': [[ENDED_JOB, /is running here/]],
   drain: [['--deadline soon', /soon/]],
   'service install': [['--region eu --deadline soon', /soon/]],

@@ -300,6 +300,9 @@ function addProviderCommands(program: Command): void {
     () => import('./provider/price.ts'),
     'showPrice'
   )
+  add('reclaim', "take this machine's GPUs back for your queued job; guests get their grace period")
+    .runs(loadPause, 'reclaim')
+    .argument('[job]', 'ID or ID prefix of your job, if several are queued')
   add('end', "stop someone else's job on this machine, after a grace period")
     .runs(loadPause, 'endJob')
     .argument('<job>', 'job ID or ID prefix')

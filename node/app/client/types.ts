@@ -2303,6 +2303,16 @@ export interface Operations {
       ending: Array<string>
     }
   }
+  /** Stop as many guests on this machine as your queued `job` needs, and start it next */
+  'POST /v1/provider/reclaim': {
+    body: {
+      job?: string | undefined
+    }
+    answer: {
+      job: string
+      ending: Array<string>
+    }
+  }
   /** Accept jobs again after a pause or a drain */
   'POST /v1/provider/resume': { answer: ProviderState }
   /** Search for providers by querying the nodes that store their advertisements */

@@ -409,6 +409,7 @@ export function createNodeDouble(): NodeDouble {
         node.calls.push(['endJobs', which])
         return []
       },
+      reclaim: async (job = '') => ({ job, ending: [] }),
       limitShutdown() {},
       async endLeases() {
         node.calls.push(['endLeases'])

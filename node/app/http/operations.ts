@@ -127,6 +127,10 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       "Stop another user's job on this machine, after it has had time to save its work",
       z.object({ ending: z.array(z.string()) })
     ],
+    'POST /v1/provider/reclaim': [
+      'Stop as many guests on this machine as your queued `job` needs, and start it next',
+      z.object({ job: z.string(), ending: z.array(z.string()) })
+    ],
     'POST /v1/provider/resume': ['Accept jobs again after a pause or a drain', ProviderSchema],
     'POST /v1/providers/search': [
       'Search for providers by querying the nodes that store their advertisements',

@@ -120,16 +120,16 @@ function jobNotification(event: LogEvent, job: string, { name, output, isComplet
   const incompleteNote = isResultIncomplete
     ? `, but part of its result is missing: swarm job result ${job} shows what is missing`
     : ''
-  const text = `${name} (${job}) ${outcomeText(String(cause), exitCode, signal, detail)}${incompleteNote}`
+  const text = `${name} (${job}) ${outcomeText(String(cause), exitCode, signal, detail, event['reasonCode'])}${incompleteNote}`
   return { event: 'job-ended', text, details }
 }
 
-function outcomeText(cause: string, exitCode: unknown, signal: unknown, detail: unknown): string {
+function outcomeText(cause: string, exitCode: unknown, signal: unknown, detail: unknown, reasonCode: unknown): string {
   if (cause === 'succeeded') return 'has succeeded'
   if (cause === 'stopped') return 'was stopped'
   const exitText = typeof signal === 'string' && signal !== '' ? signal : `exit code ${String(exitCode)}`
   // If the program itself failed, the detail only repeats its exit status.
   const addsDetail = typeof detail === 'string' && !['', exitText, `ended by ${exitText}`].includes(detail)
   const why = addsDetail ? `: ${detail}` : ''
-  return cause === 'failed' ? `failed with ${exitText}${why}` : `did not succeed: ${causeName(cause)}${why}`
+  return cause === 'failed' ? `failed with ${exitText}${why}` : `did not succeed: ${causeName(cause, reasonCode)}${why}`
 }

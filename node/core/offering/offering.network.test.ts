@@ -1,8 +1,10 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
 import { systemClock } from '../clock.ts'
 import { publicName } from '../text/public-name.ts'
 import { needs, TestNetwork } from '../../jobs/running/_network.ts'
 import type { RunningNode } from '../../jobs/running/running-node.ts'
+import { endDetail } from '../../jobs/job-end.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -47,9 +49,26 @@ test('a pause lets jobs go on, and with now ends them', async (t) => {
   t.is(leases[0]?.phase, 'started')
   t.is(requester.job(job).phase, 'running')
   t.deepEqual(provider.provider.pause({ now: true }).closed, closed, 'the pause keeps its end')
-  t.is((await requester.wait(job)).outcome?.cause, 'driver-lost')
+  t.like((await requester.wait(job)).outcome, { cause: 'driver-lost', reasonCode: 'paused' })
   t.like(provider.provider.view(), { closed: { by: 'pause' }, draining: false })
   ends.resolve(0)
+})
+
+test('an owner reclaims her machine for her queued job, and only then', async (t) => {
+  const ends = Promise.withResolvers<number>()
+  const network = await TestNetwork.create(t, { program: async () => await ends.promise })
+  const owner = await network.start('one', 'provider')
+  const guest = await network.start('two', 'requester')
+  const submission = async () => await network.submission(undefined, { needs: { ...needs, nodes: 1 }, waitMs: HOUR_MS })
+  const theirs = await guest.submit(await submission())
+  await guest.wait(theirs.job, { until: 'running' })
+  await t.throwsAsync(owner.provider.reclaim(), { message: /^nobody was stopped: no job of yours/ })
+  const { job } = await owner.submit(await submission())
+  while (owner.job(job).phase !== 'waiting') await delay(20)
+  t.deepEqual(await owner.provider.reclaim(), { job, ending: [theirs.job] })
+  t.is(endDetail((await guest.wait(theirs.job)).outcome!), 'preempted, its owner took it back to run a job')
+  ends.resolve(0)
+  t.is((await owner.wait(job)).outcome?.cause, 'succeeded')
 })
 
 test('what still runs at the end of the hours is ended', async (t) => {

@@ -136,7 +136,7 @@ export const RULES = {
       const failures = new Map<PeerId, JobView[]>()
       for (const job of jobs) {
         const { outcome, endedAt = 0 } = job
-        if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome.cause) || nowAt - endedAt > DAY_MS)
+        if (outcome === undefined || outcome.peer === '' || !isProviderFault(outcome) || nowAt - endedAt > DAY_MS)
           continue
         failures.set(outcome.peer, [job, ...(failures.get(outcome.peer) ?? [])])
       }

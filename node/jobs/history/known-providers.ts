@@ -21,7 +21,7 @@ export async function knownProviders(
   for await (const { role, provider, job, cause, unitMs } of receipts) {
     if (role === 'provider') continue
     const faultByJob = jobs.get(provider) ?? new Map<JobId, boolean>()
-    jobs.set(provider, faultByJob.set(job, faultByJob.get(job) === true || isProviderFault(cause)))
+    jobs.set(provider, faultByJob.set(job, faultByJob.get(job) === true || isProviderFault({ cause })))
     unitMsByProvider.set(provider, (unitMsByProvider.get(provider) ?? 0) + unitMs)
   }
   const { providers: speeds } = learnSpeeds(runs)

@@ -8,7 +8,7 @@ import { hasAbility } from '../../machine/privileged/abilities.ts'
 import { subscriptionTopics } from '../../../protocol/advert/keys.ts'
 import { isLive, LeasePhase } from '../../../protocol/provider/lease-phases.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
-import { Egress, EndCause } from '../../../protocol/messages/messages.ts'
+import { Egress, EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
@@ -30,6 +30,7 @@ import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import { narrowAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
 import { checkChargeable } from '../hosted/charging.ts'
+import { type Reclaimed, reclaimFor } from '../hosted/reclaim.ts'
 
 const WINDOWS_TTL_MS = 86_400_000
 
@@ -177,7 +178,7 @@ export class ProviderSide implements Provider {
       if (!keepsPause) this.#times.pause(forMs === undefined ? undefined : nowAt + forMs)
     } finally {
       this.#apply(this.#settings)
-      if (now) this.#endLeases()
+      if (now) this.#endLeases({ reasonCode: ReasonCode.paused })
     }
     return this.view()
   }
@@ -394,6 +395,11 @@ export class ProviderSide implements Provider {
     return leases
   }
 
+  async reclaim(prefix?: string): Promise<Reclaimed> {
+    this.#parts.stopping.signal.throwIfAborted()
+    return await reclaimFor(this.#parts, prefix)
+  }
+
   /** Applies changes to this node's addresses and reachability. */
   refreshAddresses(): void {
     const { addrs, udp, relays } = this.#settings
@@ -467,7 +473,7 @@ export class ProviderSide implements Provider {
     hosting.work.limitGrace?.(withinMs / 2)
   }
 
-  #endLeases(which?: JobsToEnd): void {
+  #endLeases(which?: JobsToEnd | { reasonCode: ReasonCode }): void {
     const command = { type: 'endLeases', cause: EndCause.withdrawn, ...which } as const
     this.#parts.interpreter.input({ type: 'command', command })
   }

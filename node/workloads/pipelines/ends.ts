@@ -9,6 +9,7 @@ import type { SavedStep } from './setup.ts'
 import { providerOf } from './view.ts'
 import { MapState } from '../maps/state.ts'
 import { unpayableText } from '../base/replicas/replica-progress.ts'
+import { isOwnerStop, MAX_OWNER_STOPS } from '../../../protocol/messages/owner-stop.ts'
 
 /** How many times a step is retried after its provider is lost. */
 const MAX_LOSSES = 3
@@ -39,11 +40,20 @@ export function afterJob(step: SavedStep, view: JobView, { providers }: JobResul
   // If another step's result failed to transfer, retry: the next submission detects whether the provider that held it
   // is gone.
   const isLost = outcome.cause === EndCause.dataFailed ? resultsReadBy(step).length > 0 : RETRYABLE_ENDS.includes(end)
+  const { ownerStops = 0 } = step
+  const isExcused = isLost && isOwnerStop(outcome) && ownerStops < MAX_OWNER_STOPS
+  if (isExcused && (step.job.maxCostMicro === undefined || wasFree(step, view)))
+    return { ...endedStep, phase: StepPhase.waiting, reason, ownerStops: ownerStops + 1 }
   if (isLost && step.job.maxCostMicro !== undefined && view.startedAt !== undefined)
     return markFailed(endedStep, `${reason}; ${BEYOND_MAX_COST}`)
   return isLost && outcome.cause !== EndCause.noProvider
     ? markForRetry(endedStep, reason)
     : markFailed(endedStep, reason)
+}
+
+/** A job that can restart may have paid other providers before these. */
+function wasFree({ job }: SavedStep, { members }: JobView): boolean {
+  return job.needs.minNodes === 0 && members.every(({ priceMicroPerGpuHour }) => priceMicroPerGpuHour === 0)
 }
 
 /** A step's next state when the result of `source` is lost. If that state is `waiting`, `source` is run again. */

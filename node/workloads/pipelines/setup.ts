@@ -94,6 +94,8 @@ export interface SavedStep extends Omit<StepSubmission, 'dir' | 'without'> {
   pieces?: PieceCounts | undefined
   /** How many of its jobs were lost through no fault of the step. */
   losses: number
+  /** How many of its jobs were stopped by a provider's owner. They are no `losses`. */
+  ownerStops?: number
 }
 
 /** The content of `steps.json`. */

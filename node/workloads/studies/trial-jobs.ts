@@ -15,6 +15,7 @@ import { endDetail, jobEnd } from '../../jobs/job-end.ts'
 import type { StudySetup } from './view.ts'
 import { isPoolStarting, poolWaitText } from '../../core/text/waiting-for-busy.ts'
 import { priceProblemText } from '../base/replicas/replica-progress.ts'
+import { isOwnerStop } from '../../../protocol/messages/owner-stop.ts'
 
 /** The part of a node that studies use. */
 export type StudyNode = Pick<
@@ -173,7 +174,7 @@ export class TrialJobs {
     const { outcome } = view ?? {}
     const end = outcome === undefined ? 'lost' : jobEnd(outcome)
     const detail = outcome === undefined ? 'the node no longer knows its job' : endDetail(outcome)
-    this.#options.listener.onEvent({ type: 'jobEnded', job, end, detail }, view)
+    this.#options.listener.onEvent({ type: 'jobEnded', job, end, detail, byOwner: isOwnerStop(outcome) }, view)
   }
 
   /** Catches up on the reports and ends of jobs from while the study was not running. */

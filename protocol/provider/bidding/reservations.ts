@@ -176,7 +176,7 @@ function blockingReservations(transition: Transition, request: Attempt, needs: R
     (each) =>
       each.untilMono > transition.at.monoMs &&
       !isSameJob(each, request) &&
-      !(isPrivileged && !isOwnerOrFriend(transition, each.requester)) &&
+      !(isPrivileged && each.reclaim === undefined && !isOwnerOrFriend(transition, each.requester)) &&
       !(needs.nodes > 1 && each.needs.nodes > 1)
   )
 }

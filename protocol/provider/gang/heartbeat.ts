@@ -23,6 +23,7 @@ import { rankOf } from '../lease/ranks.ts'
 import { GangPhase } from '../gang-phases.ts'
 import { sendSyncStatus } from '../lease/sync.ts'
 import { givesUpField, outageLimitMs } from './outage.ts'
+import { stopReason } from '../../messages/owner-stop.ts'
 
 const SYNC_EVERY_BEATS = 5
 
@@ -84,7 +85,11 @@ function sendHeartbeat(transition: Transition, row: LeaseRow, to: PeerId): void 
           ...(count > 0 && contentionField(transition, row)),
           ...(settings && leavingField(settings, transition.at.wallMs))
         }
-  const leadFields = to === row.commit?.driver && stopsAllRanks(transition, row) ? ({ stopping: true } as const) : {}
+  const stopCode = row.ending?.reasonCode
+  const leadFields =
+    to === row.commit?.driver && stopsAllRanks(transition, row)
+      ? ({ stopping: true, ...(stopCode && { stopCode }) } as const)
+      : {}
   transition.send(to, {
     type: 'heartbeat',
     job,
@@ -128,11 +133,11 @@ function stopsAllRanks(transition: Transition, row: LeaseRow): boolean {
   return ending.cause === EndCause.withdrawn && !shouldKillImmediately(transition, row, ending.cause, false)
 }
 
-function onMemberStopping(transition: Transition, gang: Gang, peer: PeerId): void {
+function onMemberStopping(transition: Transition, gang: Gang, peer: PeerId, stopCode?: string): void {
   if (gang.phase !== GangPhase.running || isLost(gang, peer)) return
   if (canContinueWithout(transition, gang, peer, EndCause.withdrawn)) return
   transition.updateMember(gang.lease, { stopping: peer })
-  onMemberLost(transition, gang, peer, EndCause.withdrawn, 'the provider stopped')
+  onMemberLost(transition, gang, peer, EndCause.withdrawn, stopReason(stopCode))
 }
 
 /**
@@ -244,7 +249,7 @@ export function onHeartbeat(transition: Transition, row: LeaseRow, { from, body 
   const { confirmed } = transition.member(row.lease)
   const confirms = body.count > 0 && gang.started !== undefined && !confirmed.includes(from)
   if (confirms) transition.updateMember(row.lease, { confirmed: [...confirmed, from] })
-  if (body.stopping === true && epoch !== undefined) onMemberStopping(transition, gang, from)
+  if (body.stopping === true && epoch !== undefined) onMemberStopping(transition, gang, from, body.stopCode)
   if (gang.outcome === undefined && isLost(gang, from) && from !== gang.requester)
     return sendMemberList(transition, gang, from)
   if (gang.phase === GangPhase.closed && gang.ends[from] === undefined && from !== gang.requester)

@@ -20,6 +20,7 @@ import { isOriginal, isLossOf, isReturned } from '../../messages/roster.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { reasonFrom } from '../../messages/make.ts'
 import { reasonCodeOf } from '../../older-texts.ts'
+import { isOwnerStop } from '../../messages/owner-stop.ts'
 
 /** The initial backoff exponent for restarts: 250 ms × 2² = at most 1 s. */
 const FIRST_BACKOFF = 2
@@ -73,6 +74,7 @@ export function restartWhenEnded(transition: Transition, job: Job, timeIsOver = 
   if (mustWait && !timeIsOver) return
   const excluded = { ...job.excluded }
   for (const peer of lostPeers(gang).filter((each) => !isReturned(gang.lost?.[each]))) {
+    if (isOwnerStop(gang.lost?.[peer])) continue
     const previous = excluded[peer] ?? { failures: 0, hard: false }
     excluded[peer] = { ...previous, failures: previous.failures + 1 }
   }

@@ -128,7 +128,7 @@ function entriesOf(event: LogEvent, view: JobView): TimelineEntry[] {
       if (event['dryRun'] === true) return entry('Dry run ended')
       return event['cause'] === 'succeeded'
         ? entry('Ended: succeeded', 'good')
-        : entry(`Ended: ${causeName(String(event['cause']))}`, 'bad')
+        : entry(`Ended: ${causeName(String(event['cause']), event['reasonCode'])}`, 'bad')
     default:
       return []
   }

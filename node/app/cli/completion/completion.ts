@@ -48,7 +48,7 @@ async function printJobs({ flags, env, output }: Invocation<{ state?: string }>)
     for (const { job, name, phase, outcome, dryRun } of jobs) {
       // Print only valid job IDs, because bash applies shell expansion to completion words.
       if (!isJobId(job)) continue
-      const state = phase === 'ended' ? causeName(outcome?.cause ?? phase) : phase
+      const state = phase === 'ended' ? causeName(outcome?.cause ?? phase, outcome?.reasonCode) : phase
       output.out.line(`${job}\t${plain(`${name}, ${dryRun === true ? 'dry run' : state}`).replaceAll('\n', ' ')}`)
     }
   } catch {

@@ -1,4 +1,4 @@
-/** `swarm provider pause` and `resume`: temporarily stop accepting jobs from others. */
+/** `swarm provider pause`, `resume`, `end` and `reclaim`: how an owner takes her machine back. */
 import { printLeases } from '../../format/node.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -59,4 +59,13 @@ export async function endJob(invocation: Invocation<unknown>): Promise<void> {
   )
   if (output.json) return printJson(output, result)
   output.err.line(`${result.ending.join(', ')} can save a checkpoint and will then stop`)
+}
+
+export async function reclaim(invocation: Invocation<unknown>): Promise<void> {
+  const { args, output } = invocation
+  const client = await connect(invocation)
+  const result = await responseJson(client.provider.reclaim.$post({ json: { job: args[0] } }))
+  if (output.json) return printJson(output, result)
+  if (result.ending.length > 0) output.err.line(`${result.ending.join(', ')} can save a checkpoint and will then stop`)
+  output.err.line(`your job ${result.job} starts next`)
 }

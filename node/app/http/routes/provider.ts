@@ -47,5 +47,8 @@ export function providerRoutes({ node, settings }: ApiContext) {
       const ending = node.provider.endJobs(c.req.valid('json'))
       return c.json({ ending: ending.map(({ job }) => job) })
     })
+    .post('/provider/reclaim', accept('json', EndJobSchema.partial()), async (c) =>
+      c.json(await node.provider.reclaim(c.req.valid('json').job))
+    )
     .post('/provider/resume', (c) => c.json(node.provider.resume()))
 }

@@ -1,0 +1,21 @@
+/** A provider's owner took the machine back. That is neither the job's failure nor the provider's. */
+import { ownValue } from '../own-value.ts'
+import { type Reason, ReasonCode } from './end.ts'
+
+/** The reason is only the provider's word, so work that was interrupted this often counts it as a loss again. */
+export const MAX_OWNER_STOPS = 20
+
+const DETAILS: Readonly<Record<string, string>> = {
+  [ReasonCode.reclaimed]: 'its owner took it back to run a job',
+  [ReasonCode.paused]: 'its owner paused it'
+}
+
+export function isOwnerStop(why: Pick<Reason, 'reasonCode'> | undefined): boolean {
+  return Object.hasOwn(DETAILS, why?.reasonCode ?? '')
+}
+
+/** Why a provider ends a lease on its own. */
+export function stopReason(reasonCode = ''): Reason {
+  const detail = ownValue(DETAILS, reasonCode)
+  return detail === undefined ? { detail: 'the provider stopped' } : { detail, reasonCode }
+}
