@@ -944,6 +944,9 @@ export namespace swarm {
         /** Requirements divisible. */
         divisible?: (boolean|null);
 
+        /** Requirements isService. */
+        isService?: (boolean|null);
+
         /** Requirements sync. */
         sync?: (string|null);
 
@@ -1086,6 +1089,9 @@ export namespace swarm {
 
             /** Requirements divisible */
             divisible?: (boolean|null);
+
+            /** Requirements isService */
+            isService?: (boolean|null);
 
             /** Requirements sync */
             sync?: (string|null);

@@ -1561,6 +1561,7 @@ Requirements.prototype.relayCommit = null;
 Requirements.prototype.features = $util.emptyArray;
 Requirements.prototype.packed = null;
 Requirements.prototype.divisible = null;
+Requirements.prototype.isService = null;
 Requirements.prototype.sync = null;
 Requirements.prototype.isolation = null;
 Requirements.prototype.archiveSketch = null;
@@ -1598,6 +1599,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Requirements.prototype, "_divisible", {
 get: $util.oneOfGetter($oneOfFields = ["divisible"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_isService", {
+get: $util.oneOfGetter($oneOfFields = ["isService"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -1710,6 +1717,8 @@ if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes")
 writer.uint32(224).uint32(message.maxNodes);
 if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
 writer.uint32(328).bool(message.divisible);
+if (message.isService != null && $Object.hasOwnProperty.call(message, "isService"))
+writer.uint32(336).bool(message.isService);
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 writer.uint32(482).string(message.sync);
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))
@@ -1989,6 +1998,13 @@ message.divisible = reader.bool();
 message._divisible = "divisible";
 continue;
 }
+case 42: {
+if (wireType !== 0)
+break;
+message.isService = reader.bool();
+message._isService = "isService";
+continue;
+}
 case 60: {
 if (wireType !== 2)
 break;
@@ -2208,6 +2224,8 @@ if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes")
 object.maxNodes = message.maxNodes;
 if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
 object.divisible = message.divisible;
+if (message.isService != null && $Object.hasOwnProperty.call(message, "isService"))
+object.isService = message.isService;
 if (message.sync != null && $Object.hasOwnProperty.call(message, "sync"))
 object.sync = message.sync;
 if (message.archiveSketch != null && $Object.hasOwnProperty.call(message, "archiveSketch"))

@@ -34,6 +34,7 @@ function fullNeeds(needs: Requirements): Requirements {
     features: ['volumes'],
     packed: true,
     divisible: true,
+    isService: true,
     sync: 'local',
     isolation: 'full',
     archiveSketch: 'YXJjaGl2ZQ',

@@ -174,6 +174,8 @@ export interface Requirements {
   packed?: boolean | undefined
   /** The job is a worker of a map, which its requester returns for a `Rival`. */
   divisible?: boolean | undefined
+  /** A service's replica. Another takes over at the end of its term, so no claim counts on its units. */
+  isService?: boolean | undefined
   /** How the members' training processes synchronize. If absent, the program handles it. */
   sync?: SyncMode | undefined
   /** The features that providers must support. See `Feature`. */

@@ -73,6 +73,7 @@ const LATER_FIELDS: string[] = [
   'outageMs',
   'givesUp',
   'divisible',
+  'isService',
   'contention',
   'nodesWanted',
   'endsInMs',

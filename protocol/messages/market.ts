@@ -183,7 +183,7 @@ export interface Refusal extends AttemptRef {
   line?: number
   /** The job's position in the queue. The provider resends the Refusal when that changes. */
   queue?: QueuePlace
-  /** When the job could start here, by the time limits of running jobs and of the claims ahead of it. */
+  /** When the job could start here, by the time limits of leases and earlier claims. Absent if it may not claim. */
   startsInMs?: number
   /** The units are free but claimed. With a time limit up to this, the job would start now. */
   backfillMs?: number

@@ -8,6 +8,7 @@ import { payingNeeds } from './payment/allowance.ts'
 import { lacksPrices } from './payment/prices.ts'
 import { hasRevision, Revision } from '../revision.ts'
 import { turnField } from './turn.ts'
+import { sizeOf } from '../market/turn.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -24,7 +25,9 @@ export function offerOf(transition: Transition, job: Job): JobOffer {
   const needs = payingNeeds(transition, job)
   const addrs = takeWithinLength(transition.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
-  const priceField = lacksPrices(job) && { asksPrice: true }
+  // A job must not claim a provider above its price ceiling.
+  const checksCeiling = job.spec.hasCeiling === true && sizeOf(needs) > 1
+  const priceField = (lacksPrices(job) || checksCeiling) && { asksPrice: true }
   const offer = { type: 'jobOffer', job: id, attempt, needs, addrs, trace, oneIn: 0, ...priceField } as const
   // Offers are public, so the job's name is revealed only in Awards.
   if (hasRevision(transition.context, Revision.queues))

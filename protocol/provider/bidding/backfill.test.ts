@@ -12,6 +12,7 @@ interface Shape extends Partial<Turn> {
   nodes?: number
   hours?: number
   isOld?: boolean
+  isService?: boolean
 }
 
 /** A provider with four GPUs. A job is named `user/anything`. */
@@ -23,8 +24,11 @@ class Machine extends Bench {
     this.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: network === 'private' })
   }
 
-  offerOf(job: string, { gpus = 1, nodes = 1, hours = 24, isOld = false, ...turn }: Shape = {}): JobOffer {
-    const needs = { ...NEEDS, nodes, gpus: { ...NEEDS.gpus!, count: gpus }, termMs: hours * HOUR_MS }
+  offerOf(
+    job: string,
+    { gpus = 1, nodes = 1, hours = 24, isOld = false, isService = false, ...turn }: Shape = {}
+  ): JobOffer {
+    const needs = { ...NEEDS, nodes, isService, gpus: { ...NEEDS.gpus!, count: gpus }, termMs: hours * HOUR_MS }
     const stated = isOld ? {} : { turn: { queuedAt: this.wall, sinceAt: this.wall, inUse: 0, ...turn } }
     const ids = named(job, userOf(job))
     return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...ids, ...stated }
@@ -123,4 +127,30 @@ test('a stranger cannot claim, and learns no times', (t) => {
   const machine = new Machine('open').run('dan/0').claim('eva/large', { gpus: 4 })
   t.true(machine.bidsFor('fay/0'))
   t.like(machine.ask('eva/large', { gpus: 4 }).sent('refusal'), [{ body: { code: 'busy', startsInMs: undefined } }])
+})
+
+test('of two claims that were queued at the same time, one starts', (t) => {
+  const machine = new Machine().run('dan/0')
+  const large = { gpus: 4, queuedAt: machine.wall, sinceAt: machine.wall }
+  t.deepEqual(machine.claim('eva/1', large).claim('eva/2', large).end('dan/0'), ['eva'])
+})
+
+test("a job that needs a service's GPU keeps nothing free, so the next replica starts", (t) => {
+  const replica = { isService: true }
+  t.true(new Machine().run('dan/0', replica).claim('eva/large', { gpus: 4 }).bidsFor('dan/1', replica))
+})
+
+test('a job that could not finish before the provider closes keeps nothing free', (t) => {
+  const passes = (hours: number): boolean => {
+    const machine = new Machine().run('dan/0', { hours: 10 })
+    const settings = { ...machine.state.live.settings!, leasesEndAt: machine.wall + 12 * HOUR_MS }
+    machine.feed({ type: 'command', command: { type: 'setProvider', settings } })
+    return machine.claim('eva/large', { gpus: 4, hours }).bidsFor('fay/0')
+  }
+  t.deepEqual([1, 4].map(passes), [false, true])
+})
+
+test('a job behind a gang can start only after that gang has waited and run', (t) => {
+  const machine = new Machine().claim('eva/gang', { gpus: 4, nodes: 2, claimInMs: 20 * HOUR_MS })
+  t.is(machine.ask('fay/large', { gpus: 4 }).sent('refusal')[0]?.body.startsInMs, 44 * HOUR_MS - 1)
 })

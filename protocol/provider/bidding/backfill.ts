@@ -16,9 +16,10 @@ import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
 import { isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
-import { dayMsOf, inServingOrder, trustTierOf } from './fair-share.ts'
+import { dayMsOf, inServingOrder, trustTierOf, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
 import { largerJobsAhead } from './waiting-order.ts'
+import { hoursProblem } from '../hours.ts'
 
 /** A claim that starts later than this keeps nothing free. */
 const HORIZON_DAYS = 3
@@ -40,10 +41,14 @@ export function claimsOf(view: QueueView): Waiting[] {
   const implied = waiting.filter(
     (entry) => claimsUnasked(view, entry) && !claims.some((each) => isSameJob(each, entry))
   )
-  const horizonMono = view.at.monoMs + HORIZON_DAYS * dayMsOf(view)
   return [...claims, ...implied].filter(
-    (claim) => isFresh(view, claim) && !isAtSlotLimit(view, claim) && claimMono(view, claim) <= horizonMono
+    (claim) => isFresh(view, claim) && !isAtSlotLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
   )
+}
+
+function mayClaimAt(view: QueueView, { needs }: Waiting, mono: number): boolean {
+  if (mono > view.at.monoMs + HORIZON_DAYS * dayMsOf(view)) return false
+  return hoursProblem(settingsOf(view), needs, wallMsOf(view, mono)) === undefined
 }
 
 /** A requester cannot tell how much of a CPU unit its job needs, and older versions send no claims. */
@@ -68,11 +73,11 @@ export function limitMono(view: QueueView, { phase, startedMono, heldMono, needs
   return Math.max(view.at.monoMs, phase === LeasePhase.stopping ? 0 : (startedMono ?? heldMono) + termMs(view, needs))
 }
 
-/**
- * The end of a lease as a queued job plans with it. For a job without GPUs, leases older than itself count as just
- * begun. So small jobs pass it while it waits for a service, and it waits for at most one more round of leases.
- */
+/** The end of a lease as a queued job plans with it. */
 function plannedEndMono(view: QueueView, entry: Waiting, row: LeaseRow): number {
+  if (row.phase === LeasePhase.stopping || yieldsTo(view, entry, row)) return view.at.monoMs
+  if (row.needs.isService === true) return Infinity
+  // Small jobs without GPUs keep passing while older leases block this one anyway. That delays it by at most one round.
   const isOpenEnded = entry.needs.gpus === undefined && row.heldMono <= entry.sinceMono
   return isOpenEnded ? view.at.monoMs + termMs(view, row.needs) : limitMono(view, row)
 }
@@ -89,7 +94,7 @@ function takenAt(view: QueueView, entry: Waiting, mono: number): UnitInUse[] {
 function fitsByMono(view: QueueView, entry: Waiting): number {
   const ends = rows(view).flatMap((row) => (takesUnits(row.phase) ? plannedEndMono(view, entry, row) : []))
   const fitsAt = (mono: number): boolean => {
-    const taken = takenUnits(view, [], (row) => plannedEndMono(view, entry, row) <= mono || yieldsTo(view, entry, row))
+    const taken = takenUnits(view, [], (row) => plannedEndMono(view, entry, row) <= mono)
     return allocate(settingsOf(view), entry.needs, taken) !== undefined
   }
   return [view.at.monoMs, ...ends.sort((a, b) => a - b)].find(fitsAt) ?? Infinity
@@ -148,15 +153,14 @@ export function outlookOf(view: QueueView, entry: Waiting): Pick<Refusal, 'start
   if (!isTrusted(view, entry) || !hasRevision(view.options, Revision.current)) return {}
   const { needs } = entry
   const ahead = claimsAhead(view, entry, claimsOf(view))
-  const aheadMs = ahead.reduce(
-    (sum, claim) => sum + (isSameKind(claim.needs, needs) ? termMs(view, claim.needs) : 0),
-    0
-  )
-  const startsInMs = Math.ceil(fitsByMono(view, entry) - view.at.monoMs + aheadMs)
+  const afterClaimsMono = ahead
+    .filter((claim) => isSameKind(claim.needs, needs))
+    .reduce((mono, claim) => Math.max(mono, claimMono(view, claim)) + termMs(view, claim.needs), 0)
+  const startMono = Math.max(afterClaimsMono, fitsByMono(view, entry))
   const units = allocate(settingsOf(view), needs, takenUnits(view, queueOf(view).reservations))
   const freeMs = units === undefined ? 0 : Math.floor(backfillMs(view, ahead, units))
   return {
-    ...(startsInMs < Infinity && { startsInMs }),
+    ...(mayClaimAt(view, entry, startMono) && { startsInMs: Math.ceil(startMono - view.at.monoMs) }),
     ...(freeMs > 0 && freeMs < termMs(view, needs) && { backfillMs: freeMs })
   }
 }

@@ -45,10 +45,13 @@ export function inServingOrder(view: QueueView, entries: readonly Waiting[]): Wa
   const statedRank = ({ sinceAt, inUse }: Turn): number => sinceAt + inUse * dayMsOf(view)
   const gangs = order
     .filter(isRankedGang)
-    .sort(
-      (a, b) => statedRank(a.turn) - statedRank(b.turn) || a.turn.queuedAt - b.turn.queuedAt || (a.job < b.job ? -1 : 1)
-    )
+    .sort((a, b) => statedRank(a.turn) - statedRank(b.turn) || a.turn.queuedAt - b.turn.queuedAt || byId(a, b))
   return order.map((entry) => (isRankedGang(entry) ? (gangs.shift() as Waiting) : entry))
+}
+
+/** Breaks ties, or two claims would each wait for the other. */
+function byId(a: Waiting, b: Waiting): number {
+  return a.job < b.job ? -1 : 1
 }
 
 function isRankedGang(entry: Waiting): entry is Waiting & { turn: Turn } {
@@ -60,7 +63,7 @@ function byRank(view: QueueView, entries: Waiting[]): Waiting[] {
   if (entries.length < 2) return entries
   const held = new Map<string, number>()
   const ranked = entries
-    .toSorted((a, b) => turnOf(view, a).queuedAt - turnOf(view, b).queuedAt)
+    .toSorted((a, b) => turnOf(view, a).queuedAt - turnOf(view, b).queuedAt || byId(a, b))
     .map((entry) => {
       const share = `${entry.needs.gpus === undefined} ${userOf(view.state.live, entry.requester)}`
       const units = held.get(share) ?? heldBy(view, entry, entries)
@@ -83,7 +86,7 @@ function turnOf(view: QueueView, { turn, sinceMono }: Waiting): Pick<Turn, 'queu
   return { queuedAt, sinceAt: queuedAt }
 }
 
-function wallMsOf({ at }: QueueView, mono: number): number {
+export function wallMsOf({ at }: QueueView, mono: number): number {
   return at.wallMs - (at.monoMs - mono)
 }
 

@@ -8,6 +8,7 @@ import { fewestNodes } from '../losses.ts'
 import { isSplit } from '../split.ts'
 import type { Transition } from '../transition.ts'
 import { isRuledOut } from './plan.ts'
+import { ceilingMismatch } from '../payment/allowance.ts'
 
 /** Claims only the providers where the job can start first, and only if they suffice. */
 export function claimUnits(
@@ -24,6 +25,7 @@ export function claimUnits(
   if (sizeOf(job.spec.needs, nodes) === 1 || isSplit(job) || job.spec.dryRun || free.length >= nodes) return
   const later = busy
     .filter(([peer]) => !free.some((each) => each.peer === peer))
+    .filter(([, { price }]) => price === undefined || ceilingMismatch(job, price) === undefined)
     .flatMap(([peer, { startsInMs }]) => (startsInMs === undefined ? [] : { peer, startsInMs }))
     .sort((a, b) => a.startsInMs - b.startsInMs)
   const chosen = [...free, ...later].slice(0, nodes)

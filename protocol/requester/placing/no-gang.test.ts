@@ -15,7 +15,8 @@ const NOBODY: SearchFacts = {
   splitsBeforeQueueing: false,
   maySplit: false,
   mayWait: false,
-  mayRelax: false
+  mayRelax: false,
+  hasOpenFallback: false
 }
 const BUSY = { busy: 1, mayWait: true }
 const FALLBACKS = { mayRelax: true, maySplit: true }
@@ -47,6 +48,11 @@ const CASES: Array<[title: string, facts: Partial<SearchFacts>, first: NoGangSte
   ['requirements are relaxed before a split', { ...FALLBACKS, splitsBeforeQueueing: true }, 'relax'],
   ['a split is the last fallback', { maySplit: true }, 'split'],
   ['a busy provider that fits rules out the fallbacks', { ...FALLBACKS, busy: 1 }, 'retryOrEnd'],
+  [
+    'a fallback that starts now comes before a closed provider',
+    { ...FALLBACKS, ...BUSY, hasOpenFallback: true },
+    'relaxWhileClosed'
+  ],
   ['there is no queue without a busy provider', { bids: 1, mayWait: true }, 'retryOrEnd']
 ]
 

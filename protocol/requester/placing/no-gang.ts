@@ -20,6 +20,8 @@ export interface SearchFacts {
   mayWait: boolean
   /** False if a more expensive or silent provider may meet the requirements. */
   mayRelax: boolean
+  /** All providers that fit are closed, and an open one lacks only a version or a feature. */
+  hasOpenFallback: boolean
 }
 
 /** When each step applies, in order of preference. */
@@ -27,6 +29,7 @@ const POLICY = {
   waitForPools: (search) => !search.isSplit,
   askEveryone: (search) => search.wasCalled,
   retryPools: (search) => search.arePoolsUnresponsive,
+  relaxWhileClosed: (search) => search.hasOpenFallback && search.mayRelax,
   splitWhileBusy: (search) => search.busy > 0 && !search.isSoonFree && search.splitsBeforeQueueing,
   queueUnsplit: (search) => search.isSplit && search.isWholeBusy,
   queue: (search) => search.busy > 0 && search.mayWait && (!search.isSplit || search.bids + search.busy >= 2),

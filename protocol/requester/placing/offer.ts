@@ -290,6 +290,10 @@ function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel:
     splitsBeforeQueueing: splitsBeforeQueueing(transition, job),
     maySplit: maySplit(transition, job),
     mayWait: hasTime || mayWait(transition, job),
+    hasOpenFallback:
+      busy.length > 0 &&
+      busy.every(([, { closure }]) => closure !== undefined) &&
+      (funnel.refused[RefusalCode.versions] ?? funnel.refused[RefusalCode.feature]) !== undefined,
     mayRelax: !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
   })
   const isPatient = hasTime || isInRestartSearch(transition, job)
@@ -300,6 +304,7 @@ function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], funnel:
     waitForPools: () => waitForPools(transition, job, { bids, funnel, isPatient }),
     askEveryone: () => retry(1 + transition.at.rng.below(250), job.funnel),
     retryPools: () => retry(SILENT_RETRY_MS),
+    relaxWhileClosed: () => actions.relax(),
     splitWhileBusy: () => offerSplit(transition, job, funnel, true),
     queueUnsplit: () => queueUnsplit(transition, job),
     queue: () => {

@@ -247,6 +247,7 @@ export class ReplicaSet {
         needs: {
           ...job.needs,
           maxPriceMicroPerGpuHour,
+          ...(job.needs.divisible !== true && { isService: true }),
           ...(isPacked && job.needs.gpus === undefined ? { packed: true } : {})
         },
         ...(job.split && { earlierStages: this.#vacantStages() }),
