@@ -31,6 +31,7 @@ const COPIED_FILES = [
   'node/workloads/fine-tuning/program/requirements.txt',
   'node/app/cli/serve/engine/**/*.txt',
   'testnet/{experiment,sim,scenarios}/**/*.{json,yaml}',
+  'testnet/scenarios/*.{csv,jsonl,txt}',
   'testnet/scenarios/modules/*.ts',
   'testnet/examples/**/*.{py,txt,yaml,md,jsonl}',
   'package-lock.json'

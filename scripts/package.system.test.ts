@@ -133,7 +133,7 @@ withPackage(
       'scripts'
     ])
     for (const pattern of [
-      'testnet/scenarios/**/*.{yaml,ts}',
+      'testnet/scenarios/**/*.{yaml,ts,csv,jsonl,txt}',
       'testnet/examples/*/*.{py,yaml,txt,md}',
       'node/**/*.py',
       'node/python/_swarm_bin/*',
