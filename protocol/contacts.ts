@@ -12,6 +12,8 @@ export interface Contacts {
   attested?: Readonly<Record<PeerId, string>>
   /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
   confinedTo?: PeerId
+  /** Set in a private network, where every other peer is a member. */
+  isPrivate?: true
 }
 
 /**

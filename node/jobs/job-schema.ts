@@ -39,6 +39,7 @@ export const MemberSchema = z.object({
     .enum(['mine', 'friend', 'stranger'])
     .optional()
     .describe('whose machine it was when chosen; absent in jobs of older versions'),
+  isNetworkMember: z.boolean().optional().describe('true in a private network, where `stranger` means another member'),
   roles: z.array(z.enum(['head', 'driver'])),
   units: z.array(Unit),
   layers: Count.optional().describe('its number of layers, if a model is split'),

@@ -22,12 +22,12 @@ import { isOriginal, isReturned } from '../../protocol/messages/roster.ts'
 export function plannedMembers(job: Job): JobMember[] {
   return job.plan
     .filter(({ role }) => role === 'member')
-    .map(({ peer, name, region, relation, layers, units, model, priceMicroPerGpuHour, payment }) => ({
+    .map(({ peer, name, region, relation, isNetworkMember, layers, units, model, priceMicroPerGpuHour, payment }) => ({
       peer,
       name,
       index: 0,
       region,
-      ...omitUndefined({ relation, layers, payment }),
+      ...omitUndefined({ relation, isNetworkMember, layers, payment }),
       roles: [],
       units: units.map((unit) => partialUnit(unit, model)),
       priceMicroPerGpuHour,
@@ -54,6 +54,7 @@ export function gangMembers(job: Job, gang: Gang, live: JobLive): JobMember[] {
       epoch,
       ...omitUndefined({
         relation: row?.relation,
+        isNetworkMember: row?.isNetworkMember,
         layers: row?.layers,
         lost: withReasonCode(gang.lost?.[peer]),
         payment,

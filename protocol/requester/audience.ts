@@ -24,9 +24,16 @@ export function needsAttested(contacts: Contacts, rules: readonly AudienceRule[]
 }
 
 /** The facts that a plan records about a provider: its relation to this node, and its attested image. */
-export function classify(contacts: Contacts, peer: PeerId): { relation: Relation; attestedImage?: string } {
+export function classify(
+  contacts: Contacts,
+  peer: PeerId
+): { relation: Relation; isNetworkMember?: true; attestedImage?: string } {
   const attestedImage = ownValue(contacts.attested ?? {}, peer)
-  return { relation: relationOf(contacts, peer), ...(attestedImage !== undefined && { attestedImage }) }
+  return {
+    relation: relationOf(contacts, peer),
+    ...(contacts.isPrivate && { isNetworkMember: true }),
+    ...(attestedImage !== undefined && { attestedImage })
+  }
 }
 
 /**

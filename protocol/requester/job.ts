@@ -44,6 +44,8 @@ export interface PlanRow {
    * versions.
    */
   relation?: Relation
+  /** Set in a private network. Texts then call a `stranger` a member. */
+  isNetworkMember?: true
   /** The image that the provider had attested at planning time. */
   attestedImage?: string
   units: UnitId[]

@@ -711,6 +711,8 @@ export interface JobState {
       | undefined
     /** whose machine it was when chosen; absent in jobs of older versions */
     relation?: 'mine' | 'friend' | 'stranger' | undefined
+    /** true in a private network, where `stranger` means another member */
+    isNetworkMember?: boolean | undefined
     roles: Array<'head' | 'driver'>
     units: Array<Unit>
     /** its number of layers, if a model is split */
@@ -1178,6 +1180,8 @@ export interface DataHolder {
   region: string
   /** at its first award */
   relation: 'mine' | 'friend' | 'stranger' | 'unknown'
+  /** true in a private network, where `stranger` means another member */
+  isNetworkMember?: boolean | undefined
   /** the image that it had proved with a TPM quote at its first award */
   attestedImage?: string | undefined
   /** a spare got an award but no commit */

@@ -3,7 +3,7 @@
  * Every command that starts jobs calls this before submitting.
  */
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
-import { ANYONE } from '../../core/text/only.ts'
+import { ANYONE, othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../http/client.ts'
@@ -99,7 +99,8 @@ export async function chooseAllowedProviders(
     return {}
   }
   err.line(`${capitalised(exposure)}.`)
-  const only = await askAudience(err, 'Whose machines may run this?', PROMPT_TIMEOUT_MS)
+  const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
+  const only = await askAudience(err, 'Whose machines may run this?', others, PROMPT_TIMEOUT_MS)
   if (only === undefined) {
     const hint = 'run the command again with --only mine, friends or anyone'
     throw new CliError(ExitCode.stopped, 'ERR_NO_ANSWER', 'no answer, so nothing was sent', hint)

@@ -34,14 +34,3 @@ export function deletionText({ deletion, reason, remaining = [] }: HolderView): 
 export function untilText({ confirmedAt, remaining = [] }: HolderView): string {
   return confirmedAt === undefined || remaining.some(({ kind }) => kind === 'data') ? 'now' : dateTime(confirmedAt)
 }
-
-/** `friend, attested with v1` */
-export function relationText({
-  relation,
-  attestedImage
-}: {
-  relation: string
-  attestedImage?: string | undefined
-}): string {
-  return attestedImage === undefined ? relation : `${relation}, attested with ${attestedImage}`
-}

@@ -9,5 +9,8 @@ test('a split names its layers and strangers, and never calls an assumed round t
     'the model is split by layers: 50 on anna, 30 on ben',
     'expect about 5.2 tokens/s per request, assuming round trips of 50 ms'
   ])
-  t.regex(splitLines({ providers, strangers: ['ben'] }).join(), /strangers \(ben\).*no authentication.*--only friends/)
+  t.regex(
+    splitLines({ providers, strangers: ['ben'] }).join(),
+    /not your friends \(ben\).*no authentication.*--only friends/
+  )
 })

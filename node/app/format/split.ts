@@ -23,5 +23,5 @@ function rateLine({ tokensPerSecond, rttMs, isMeasured }: NonNullable<SplitView[
 }
 
 function strangersLine(names: readonly string[]): string {
-  return `warning: this split includes strangers (${listed(names.map(plain))}). ${RPC_RISK_WARNING}`
+  return `warning: this split includes providers that are not your friends (${listed(names.map(plain))}). ${RPC_RISK_WARNING}`
 }

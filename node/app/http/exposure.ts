@@ -1,6 +1,7 @@
 /** Finds what jobs could expose to strangers' providers, if the user has not chosen who may run them. */
 import { OPEN_NETWORK } from '../../../protocol/network/names.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
+import { othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { findSources, type InputFile, inputFiles } from '../../workloads/maps/inputs/sources.ts'
@@ -46,7 +47,8 @@ export async function exposureOf(node: SwarmNode, jobs: readonly JobContents[]):
   const parts = Object.entries(names).flatMap(([kind, all]) =>
     all.length === 0 ? [] : `${kind} (${truncatedList(all)})`
   )
-  return parts.length === 0 ? undefined : `strangers may receive and read your ${parts.join(' and ')}`
+  const others = othersText(node.people.contacts.isPrivate === true)
+  return parts.length === 0 ? undefined : `${others} may receive and read your ${parts.join(' and ')}`
 }
 
 /**

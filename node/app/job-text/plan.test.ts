@@ -1,6 +1,16 @@
 import test from 'ava'
 import pc from 'picocolors'
-import { dataLines, planNotes, type PlanRow, planTable, readinessLine, savedLine, timeLine } from './plan.ts'
+import {
+  dataLines,
+  planNotes,
+  type PlanRow,
+  planTable,
+  readinessLine,
+  savedLine,
+  timeLine,
+  withRelation
+} from './plan.ts'
+import { classify } from '../../../protocol/requester/audience.ts'
 import type { Job } from '../../../protocol/requester/job.ts'
 import { specOf } from '../../../protocol/requester/_script.ts'
 import { rangeField } from '../../../protocol/requester/payment/prices.ts'
@@ -144,4 +154,13 @@ test('the plan of a range shows the cost of its maximum at the highest price', (
   t.regex(note(true), /highest cost: 8.00 USD per hour with 8 providers, 16.00 USD for the --max-time of 2h/)
   t.regex(note(false), /highest cost at current prices: 8.00 USD/)
   t.regex(note(false, { maxPriceMicroPerGpuHour: 2_000_000, limitUnit: 'USD' }), /highest cost: 32.00 USD/)
+})
+
+test('in a private network a plan says member, while its JSON keeps the released value', (t) => {
+  const contacts = { mine: [], friends: { anna: 'anna' }, banned: [] }
+  const inLab = (name: string): PlanRow => ({ ...row(name, 0), ...classify({ ...contacts, isPrivate: true }, name) })
+  t.regex(planTable(sink, [inLab('anna'), inLab('ben')], []), /anna +friend .*\n.*ben +member /)
+  t.is(withRelation('ben', inLab('ben')), 'member ben')
+  t.is(inLab('ben').relation, 'stranger')
+  t.is(withRelation('ben', classify(contacts, 'ben')), 'stranger ben')
 })

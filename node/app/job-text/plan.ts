@@ -12,6 +12,7 @@ import { plain } from '../format/text.ts'
 import { bandwidth, bytes, duration, listed, priceText, roughly, shortPeer } from '../format/units.ts'
 import type { Sink } from '../terminal/output.ts'
 import { roleNames } from './text.ts'
+import { relationWord } from '../format/relation.ts'
 import { sandboxLines } from '../format/sandbox.ts'
 import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
@@ -203,11 +204,11 @@ export function planTable(
   ])
 }
 
-type HasRelation = Pick<JobMember, 'relation'>
+type HasRelation = Pick<JobMember, 'relation' | 'isNetworkMember'>
 
 /**
- * A column that marks providers as mine, friend or stranger. Omitted for older nodes and jobs, which do not record
- * that.
+ * A column that marks providers as mine, friend, member or stranger. Omitted for older nodes and jobs, which do not
+ * record that.
  */
 export function ownerColumn(
   { colors }: Pick<Sink, 'colors'>,
@@ -215,13 +216,14 @@ export function ownerColumn(
 ): Array<{ head: string; cell: (row: HasRelation) => string }> {
   if (rows.every(({ relation }) => relation === undefined)) return []
   return [
-    { head: 'OWNER', cell: ({ relation = '' }) => (relation === 'stranger' ? colors.yellow(relation) : relation) }
+    { head: 'OWNER', cell: (row) => (relationWord(row) === 'stranger' ? colors.yellow('stranger') : relationWord(row)) }
   ]
 }
 
 /** `stranger amber-newt`. The relation comes first, so that a provider cannot imitate it with its name. */
-export function withRelation(name: string, { relation }: HasRelation): string {
-  return relation === undefined ? name : `${relation === 'mine' ? 'your machine' : relation} ${name}`
+export function withRelation(name: string, provider: HasRelation): string {
+  const relation = relationWord(provider)
+  return relation === '' ? name : `${relation === 'mine' ? 'your machine' : relation} ${name}`
 }
 
 /** How long the program will probably run: `1 h (40 min to 90 min)`. */

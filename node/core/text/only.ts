@@ -41,3 +41,8 @@ function wordsOf(rule: string): string[] {
 export function nameKey(name: string): string {
   return name.normalize().toLowerCase()
 }
+
+/** Those whom `anyone` allows besides the user and friends. */
+export function othersText(isPrivateNetwork: boolean): string {
+  return isPrivateNetwork ? 'other members of your network' : 'strangers'
+}

@@ -53,6 +53,7 @@ export function withJob(
       fromAt: at,
       relation: row?.relation ?? 'unknown',
       ...(existing === undefined && row?.attestedImage !== undefined && { attestedImage: row.attestedImage }),
+      ...(row?.isNetworkMember && { isNetworkMember: true }),
       ...existing,
       role: gangs.some((gang) => memberOf(gang, peer) !== undefined) ? 'member' : 'spare',
       attempts: [...new Set([...(existing?.attempts ?? []), attempt])]

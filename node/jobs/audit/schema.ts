@@ -23,6 +23,7 @@ export const HolderSchema = z.object({
   name: z.string().describe('as the provider claims'),
   region: z.string().describe('as the provider claims'),
   relation: z.enum(['mine', 'friend', 'stranger', 'unknown']).describe('at its first award'),
+  isNetworkMember: z.boolean().optional().describe('true in a private network, where `stranger` means another member'),
   attestedImage: z.string().optional().describe('the image that it had proved with a TPM quote at its first award'),
   role: z.enum(['member', 'spare']).describe('a spare got an award but no commit'),
   attempts: z.array(Count),

@@ -119,6 +119,10 @@ test('the queue names only those who agreed, and says which time limit would sta
   const refused = await eva.wait(await submit(eva, 1, 5, { waitMs: 0 }))
   for (const source of [queue.machines.find(({ peer }) => peer === tower.peer), refused.funnel])
     t.is(Math.round((source?.backfillMs ?? 0) / HOUR_MS), 3)
+  saveShownName(join(network.dir, 'daniel'), network.name, '')
+  await queueWith('? running, ? running, ? reserved')
+  done.resolve(0)
+  t.like((await daniel.wait(jobs[0] ?? '')).members, [{ relation: 'stranger', isNetworkMember: true }])
 })
 
 test('the price is the one that the viewer would pay', async (t) => {

@@ -235,7 +235,7 @@ export class PeopleNode {
    * tokens count as friends.
    */
   get contacts(): Contacts {
-    const { p2p, hosts, config, ownTokens } = this.#options
+    const { p2p, hosts, config, ownTokens, secret } = this.#options
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
@@ -245,6 +245,7 @@ export class PeopleNode {
       ),
       banned: [...this.banned, ...ownTokens.revoked],
       ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),
+      ...(secret !== undefined && { isPrivate: true }),
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
   }

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import type { JobNetwork, JobView } from '../../../jobs/job.ts'
 import { CPU_METER, type UsageMeter } from '../../../core/usage/view.ts'
 import { units } from '../../format/gpus.ts'
+import { relationWord } from '../../format/relation.ts'
 import { roleNames } from '../../job-text/text.ts'
 import { bytes } from '../../format/units.ts'
 import { ConfirmButton } from '../parts/controls.tsx'
@@ -21,7 +22,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
         label="Providers"
         heads={['Provider', 'Owner', 'Role', 'Resources', 'Utilization', 'Memory', 'Connection', '']}
         rows={view.members.map((member) => {
-          const { peer, name, units: leased, region, relation, lost } = member
+          const { peer, name, units: leased, region, lost } = member
           const state = memberStateText(member)
           const meters = road?.usage?.find((each) => each.peer === peer)?.meters ?? []
           const primaryMeter = meters.find(({ unit }) => unit !== CPU_METER) ?? meters[0]
@@ -30,7 +31,7 @@ export function Members({ view, road }: { view: JobView; road: TimelineView | un
             <>
               <UntrustedText>{name}</UntrustedText> <span class="muted">{region}</span>
             </>,
-            relation ?? '–',
+            relationWord(member) || '–',
             lost !== undefined && !isReturned(lost) ? (
               <span class="state bad">{state}</span>
             ) : (

@@ -3,8 +3,8 @@
  */
 import type { JSX } from 'preact'
 import { useId } from 'preact/hooks'
-import { ANYONE, ONLY_KEYWORDS } from '../../../core/text/only.ts'
-import type { ProviderQueryResult } from '../../../jobs/node.ts'
+import { ANYONE, ONLY_KEYWORDS, othersText } from '../../../core/text/only.ts'
+import type { NodeStatus, ProviderQueryResult } from '../../../jobs/node.ts'
 import type { PeopleView } from '../../../jobs/people/people.ts'
 import { useLive } from '../api.tsx'
 import { ALL_PROVIDERS_QUERY } from '../network/kinds.ts'
@@ -17,9 +17,11 @@ export function PrivacyFields(): JSX.Element {
   const { data: setting } = useLive<{ only: string }>('privacy', REFRESH_MS)
   const { data: people } = useLive<PeopleView>('people', REFRESH_MS)
   const { data: searchResult } = useLive<ProviderQueryResult>('providers/search', REFRESH_MS, ALL_PROVIDERS_QUERY)
+  const { data: status } = useLive<NodeStatus>('status', REFRESH_MS)
+  const others = othersText(status?.networkMark !== undefined)
   const providers = searchResult?.providers ?? []
   const friends = (people?.friends ?? []).map(({ name }) => name)
-  const defaultText = setting && ((setting.only || ANYONE) === ANYONE ? 'anyone, including strangers' : setting.only)
+  const defaultText = setting && ((setting.only || ANYONE) === ANYONE ? `anyone, including ${others}` : setting.only)
   return (
     <>
       <p class="field">

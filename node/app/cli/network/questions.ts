@@ -16,7 +16,7 @@ import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { enterNetwork } from './enter.ts'
 import { noPeersHint, OPEN_NETWORK_NOTICE } from './open.ts'
 import { askAudience } from '../../terminal/audience-question.ts'
-import { ANYONE } from '../../../core/text/only.ts'
+import { ANYONE, othersText } from '../../../core/text/only.ts'
 import { parseRule } from '../../../jobs/people/audience-rules.ts'
 
 /**
@@ -99,12 +99,14 @@ export async function askDefaultAudience(client: ApiClient, output: Output, mayA
   // Nodes up to 0.3.0 have no such setting.
   if (!setting.ok) return err.line('your jobs may go to strangers; `swarm update` lets you restrict them with --only')
   let { only } = await setting.json()
+  const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
   const title = "Whose machines may run your jobs? Their owners can read a job's code, data and variables."
-  const chosen = only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, PROMPT_TIMEOUT_MS) : undefined
+  const chosen =
+    only === '' && mayAsk && canAsk(output) ? await askAudience(err, title, others, PROMPT_TIMEOUT_MS) : undefined
   if (chosen !== undefined) ({ only } = await responseJson(client.privacy.$put({ json: { only: chosen } })))
   err.line(
     parseRule(only || ANYONE) === undefined
-      ? 'your jobs may go to strangers, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job'
+      ? `your jobs may go to ${others}, who can read their code, data and variables; to restrict them: swarm only friends, or --only for one job`
       : `jobs without --only are restricted to: ${only}; to change that: swarm only mine, friends or anyone`
   )
 }

@@ -66,7 +66,7 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   // A model split across providers requires them to trust each other. Warn now, because a detached command exits before
   // the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)
-    warn(output.err, `this split may include strangers. ${RPC_RISK_WARNING}`)
+    warn(output.err, `this split may include providers that are not your friends. ${RPC_RISK_WARNING}`)
   printHubs(output.err, body.job.data, node.config)
   printPackages(output.err, project)
   return await untilReady(client, output, view, flags.detach === true)

@@ -1,0 +1,18 @@
+/** What users read about the owner of a provider. In a private network, nobody is called a stranger. */
+
+interface Related {
+  relation?: string | undefined
+  isNetworkMember?: boolean | undefined
+  attestedImage?: string | undefined
+}
+
+/** `mine`, `friend`, `member` or `stranger`. Empty for jobs of older versions. */
+export function relationWord({ relation = '', isNetworkMember }: Related): string {
+  return relation === 'stranger' && isNetworkMember === true ? 'member' : relation
+}
+
+/** `friend, attested with v1` */
+export function relationText(provider: Related): string {
+  const { attestedImage } = provider
+  return `${relationWord(provider)}${attestedImage === undefined ? '' : `, attested with ${attestedImage}`}`
+}
