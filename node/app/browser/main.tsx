@@ -9,6 +9,7 @@ import { Jobs } from './jobs/jobs.tsx'
 import { Machines } from './machines/machines.tsx'
 import { Network } from './network/network.tsx'
 import { ErrorNotice, IS_REMOTE_VIEWER, UntrustedText } from './parts/layout.tsx'
+import { Queue } from './queue/queue.tsx'
 import { Run } from './run/run.tsx'
 import { Services } from './services/services.tsx'
 import { Studies } from './studies/studies.tsx'
@@ -27,6 +28,7 @@ interface View {
 const VIEWS: readonly [View, ...View[]] = [
   { path: '', title: 'Home', icon: 'M4 11l8-7 8 7v9h-5v-6H9v6H4z', component: Home },
   { path: 'jobs', title: 'Jobs', icon: 'M4 6h16M4 12h16M4 18h10', component: Jobs },
+  { path: 'queue', title: 'Queue', icon: 'M4 6h8M9 12h11M6 18h9', component: Queue },
   { path: 'run', title: 'Run', icon: 'M7 4l12 8-12 8z', component: Run, isLocalOnly: true },
   { path: 'studies', title: 'Studies', icon: 'M4 20V4M4 20h16M8 15l4-5 3 3 5-7', component: Studies },
   { path: 'services', title: 'Services', icon: 'M4 5h16v11H9l-5 4z', component: Services },

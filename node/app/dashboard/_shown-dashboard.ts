@@ -18,6 +18,7 @@ export const VIEWS = [
   'jobs',
   'jobs/j-0000000000000000',
   'jobs/j-0000000000000003',
+  'queue',
   'run',
   'studies',
   'data',

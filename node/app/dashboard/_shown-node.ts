@@ -8,6 +8,7 @@ import type { Report } from '../../jobs/history/reports.ts'
 import { createNodeDouble, type NodeDouble } from '../http/_node-double.ts'
 import { jobOf, OTHER, SELF, statusOf } from '../http/_samples.ts'
 import { shownMachines } from './_shown-machines.ts'
+import { shownQueue } from './_shown-queue.ts'
 import { DELETION_STATES } from '../../jobs/audit/schema.ts'
 
 const HOUR_MS = 3_600_000
@@ -129,6 +130,7 @@ export function createShownNode({ theirText, jobs = 24, providers = 9 }: Shown =
   ]
   node.state.receipts = receiptsOf(new Date().getDate())
   node.machines.list = async () => shownMachines(theirText)
+  node.machines.queue = async () => shownQueue(theirText)
   node.bills.earnings = async () => EARNINGS
   node.state.people = {
     friends: [

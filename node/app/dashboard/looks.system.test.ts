@@ -80,7 +80,7 @@ for (const colours of ['light', 'dark'] as const)
 
 test(`${NEEDS_BROWSER} a node with nothing to show says what to do`, async (t) => {
   const { page, faults } = await open(t, createNodeDouble(), true)
-  for (const view of ['', 'jobs', 'studies', 'services', 'machines', 'network']) {
+  for (const view of ['', 'jobs', 'queue', 'studies', 'services', 'machines', 'network']) {
     await go(page, view)
     const isTold = async (): Promise<void> => await page.locator('.empty').first().waitFor()
     await t.notThrowsAsync(isTold, `#/${view}`)
@@ -182,6 +182,22 @@ test(`${NEEDS_BROWSER} a job shows compute against communication for each provid
   const table = await page.getByRole('region', { name: 'Step times' }).innerText()
   t.regex(table, /amber-newt\s+10\s+0.50 s\s+3.40 s \(87 %\)\s+13.0 MB\s+calm-otter\s+10\s+0.90 s/)
   t.regex(await page.getByText('mostly waits for the network').innerText(), /waits 3.00 s of 3.90 s/)
+})
+
+test(`${NEEDS_BROWSER} the queue shows who holds, who waits, and which time limit would start now`, async (t) => {
+  const { page, faults } = await open(t, createShownNode({ theirText: HOSTILE }))
+  await go(page, 'queue')
+  await page.getByText('17 jobs running, 40 waiting. Your next job is expected to start in 5 h').waitFor()
+  await page.getByText(/ablation would start now with --max-time/).waitFor()
+  const firstInLine = page.getByRole('region', { name: 'Waiting jobs' }).getByRole('row').nth(1)
+  t.regex(await firstInLine.innerText(), /anonymous\s+8\s+tower, rack\s+reserved\s+12 h.*\s+in 3 h/)
+  const reservations = page.locator('.lanes .reserved')
+  t.is(await reservations.count(), 2)
+  t.is(await page.locator('main img, main script, main iframe').count(), 0)
+  faults.push(...(await accessibilityFaults(page)))
+  await page.getByLabel('Time span').selectOption('2 hours')
+  await reservations.first().waitFor({ state: 'detached' })
+  t.deepEqual(faults, [])
 })
 
 test(`${NEEDS_BROWSER} earnings are shown by month, and a price keeps its currency when it is edited`, async (t) => {

@@ -66,9 +66,13 @@ export function ownerText({ relation, friend, attestedImage }: MachineView): str
   return relation === 'mine' ? 'you' : peerText(friend ?? 'member')
 }
 
+export function notOfferedText(code: string): string {
+  return NOT_OFFERED_TEXTS.get(code) ?? code
+}
+
 export function stateText({ isOnline, notOffered, use, units, isFromAdvert }: MachineView): string {
   if (!isOnline) return 'offline'
-  if (notOffered !== undefined) return NOT_OFFERED_TEXTS.get(notOffered) ?? notOffered
+  if (notOffered !== undefined) return notOfferedText(notOffered)
   if (use !== undefined && use.busy > 0 && use.busy >= units.length) return 'in use'
   return isFromAdvert === true ? 'online' : 'available'
 }

@@ -1,6 +1,6 @@
 /** The audit trail: which providers have held a copy of a dataset. */
 import type { JSX } from 'preact'
-import { coverageText, deletionText, DELETION_DISCLAIMER, untilText, } from '../../format/deletion.ts'
+import { coverageText, deletionText, DELETION_DISCLAIMER, untilText } from '../../format/deletion.ts'
 import { relationText } from '../../format/relation.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'

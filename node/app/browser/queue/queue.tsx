@@ -1,0 +1,75 @@
+/** Who has the GPUs, and whose turn comes when. */
+import type { JSX } from 'preact'
+import type { NetworkQueue, QueueJob } from '../../../jobs/machine-schema.ts'
+import { machineName, peerText } from '../../format/machines.ts'
+import { backfillHints, gapLines, relativeTime, userText } from '../../format/queue.ts'
+import { capitalised } from '../../format/text.ts'
+import { count, duration } from '../../format/units.ts'
+import { useLive } from '../api.tsx'
+import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
+import { QueueTimeline } from './timeline.tsx'
+
+const POLL_INTERVAL_MS = 5000
+
+export function Queue(): JSX.Element {
+  const { data: queue, failure } = useLive<NetworkQueue>('queue', POLL_INTERVAL_MS)
+  return (
+    <>
+      <section class="hero">
+        <div>
+          <h1>Queue</h1>
+          <p>{queue === undefined ? 'Asking the machines…' : summaryOf(queue)}</p>
+        </div>
+      </section>
+      <ErrorNotice failure={failure} />
+      {queue !== undefined && (
+        <>
+          {[...backfillHints(queue), ...gapLines(queue)].map((line) => (
+            <p class="notice note">{capitalised(line)}.</p>
+          ))}
+          {queue.machines.some(({ gpus }) => gpus > 0) && <QueueTimeline queue={queue} />}
+          <JobTable queue={queue} state="waiting" />
+          <JobTable queue={queue} state="running" />
+        </>
+      )}
+    </>
+  )
+}
+
+function summaryOf({ at, jobs, machines }: NetworkQueue): string {
+  if (machines.every(({ unknown }) => unknown !== undefined))
+    return "No machine of yours, your friends' or your private network's reports its queue. Your own jobs are under Jobs."
+  const waiting = jobs.filter(({ state }) => state === 'waiting')
+  const startAt = waiting.find(({ own }) => own !== undefined)?.startAt
+  const turn = startAt === undefined ? '' : ` Your next job is expected to start ${relativeTime(startAt, at)}.`
+  return `${count(jobs.length - waiting.length, 'job')} running, ${waiting.length} waiting.${turn}`
+}
+
+function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['state'] }): JSX.Element {
+  const jobs = queue.jobs.filter((job) => job.state === state)
+  const isWaiting = state === 'waiting'
+  const names = new Map(queue.machines.map((machine) => [machine.peer, machineName(machine)]))
+  const timeText = (at?: number): string => (at === undefined ? 'unknown' : relativeTime(at, queue.at))
+  return (
+    <Card title={capitalised(state)}>
+      <Table
+        label={`${capitalised(state)} jobs`}
+        heads={['User', 'GPUs', 'Machines', 'Time limit', isWaiting ? 'Estimated start' : 'Ends at the latest']}
+        rows={jobs.map((job) => [
+          <>
+            <UntrustedText>{userText(job)}</UntrustedText>{' '}
+            {job.own && <a href={`#/jobs/${job.own.job}`}>{peerText(job.own.name) || job.own.job}</a>}
+          </>,
+          job.gpus || 'CPU',
+          <>
+            <UntrustedText>{job.machines.map(({ peer }) => names.get(peer)).join(', ') || '–'}</UntrustedText>{' '}
+            {job.isReserved && <span class="state warn">reserved</span>}
+          </>,
+          duration(job.maxTimeMs),
+          timeText(isWaiting ? job.startAt : job.untilAt)
+        ])}
+      />
+      {jobs.length === 0 && <Empty>No machine reports a {state} job.</Empty>}
+    </Card>
+  )
+}
