@@ -74,7 +74,8 @@ const ReportedJobSchema = z.object({
   gpus: z.array(Count.max(MAX_ROWS)).max(MAX_ROWS).describe('the GPUs that it holds, or that would fit it'),
   ...all(Span, 'maxTimeMs', 'ageMs'),
   leftMs: Span.optional().describe('absent if it waits'),
-  isReserved: z.boolean().optional(),
+  yielded: z.array(Count).max(MAX_ROWS).optional().describe('the GPUs that maps are expected to return for it'),
+  ...all(z.boolean().optional(), 'isReserved', 'isService'),
   backfillMs: Span.optional()
 })
 

@@ -15,6 +15,7 @@ export interface ReceivedQueue extends QueueReport {
 interface Interval {
   startAt: number
   untilAt: number
+  isRunning?: boolean
 }
 
 type Slot = Interval & Pick<QueueJob, 'machines'>
@@ -58,9 +59,11 @@ export function forecast(queues: readonly ReceivedQueue[], nowAt: number): Map<s
 function scheduleOf(queue: ReceivedQueue, running: ReadonlySet<string>, nowAt: number): Schedule | undefined {
   const { peer, at, jobs, opensInMs, closesInMs = Infinity } = queue
   if (opensInMs === undefined) return undefined
-  const taken = jobs.flatMap(({ gpus, leftMs }) =>
-    leftMs === undefined ? [] : gpus.map((gpu): [number, Interval[]] => [gpu, [{ startAt: 0, untilAt: at + leftMs }]])
-  )
+  const taken = jobs.flatMap(({ gpus, leftMs, isService = false }) => {
+    if (leftMs === undefined) return []
+    const lease = { startAt: 0, untilAt: isService ? Infinity : at + leftMs, isRunning: true }
+    return gpus.map((gpu): [number, Interval[]] => [gpu, [lease]])
+  })
   const waiting = jobs.filter(({ id, gpus }) => !running.has(id) && gpus.length > 0)
   return {
     peer,
@@ -82,12 +85,14 @@ function earliestSlot(id: string, schedules: readonly Schedule[]): Slot | undefi
   const { nodes, maxTimeMs } = candidates[0].job
   const times = new Set(candidates.map(({ opensAt }) => opensAt))
   for (const { taken } of candidates) for (const { untilAt } of [...taken.values()].flat()) times.add(untilAt)
-  for (const startAt of [...times].sort((a, b) => a - b)) {
+  for (const startAt of [...times].filter(Number.isFinite).sort((a, b) => a - b)) {
     const untilAt = startAt + maxTimeMs
     const overlaps = (other: Interval): boolean => other.startAt < untilAt && startAt < other.untilAt
     const machines = candidates.flatMap(({ peer, opensAt, closesAt, taken, job }) => {
       if (startAt < opensAt || !fitsIn({ termMs: maxTimeMs }, closesAt - startAt)) return []
-      const free = job.gpus.filter((gpu) => !taken.get(gpu)?.some(overlaps))
+      const isFree = (gpu: number): boolean =>
+        !taken.get(gpu)?.some((other) => overlaps(other) && !(other.isRunning && job.yielded?.includes(gpu)))
+      const free = job.gpus.filter(isFree)
       return free.length < job.count ? [] : { peer, gpus: free.slice(0, job.count) }
     })
     if (machines.length >= nodes) return { startAt, untilAt, machines: machines.slice(0, nodes) }

@@ -51,6 +51,14 @@ const CASES: Record<string, [ReceivedQueue[], string]> = {
     [queue('a', [runs('r', [1], 2), waits('x', 1, 1, { gpus: [1] })])],
     'r 0 a, x 2 a'
   ],
+  "a map's GPUs are free only for the job that it yields to": [
+    [queue('a', [runs('m', [0, 1], 24), { ...X, yielded: [0, 1] }, Y])],
+    'm 0 a, x 0 a, y 24 a'
+  ],
+  'a job behind a service has no estimate': [
+    [queue('a', [{ ...runs('s', [0], 24), isService: true }, X])],
+    's 0 a, x ? '
+  ],
   'a closed provider starts jobs when it opens': [[queue('a', [X], { opensInMs: 5 * HOUR_MS })], 'x 5 a'],
   'an open-ended pause has no estimate': [[queue('a', [X], { opensInMs: undefined })], 'x ? '],
   'nothing starts after closing time': [[queue('a', [X, Y], { closesInMs: HOUR_MS })], 'x 0 a, y ? ']

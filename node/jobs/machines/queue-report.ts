@@ -8,12 +8,14 @@ import { type JobId, NO_REQUIREMENTS, type PeerId, type Requirements } from '../
 import { claimsOf, limitMono, outlookOf } from '../../../protocol/provider/bidding/backfill.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { queuePositionsOf } from '../../../protocol/provider/bidding/places.ts'
-import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
+import { takesUnits, isLive } from '../../../protocol/provider/lease-phases.ts'
 import type { Waiting } from '../../../protocol/provider/queue-state.ts'
 import { isSameJob, type QueueView } from '../../../protocol/provider/waiting.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { MAX_ROWS, MAX_SPAN_MS, type QueueReport, type ReportedJob } from '../machine-schema.ts'
 import type { MemberNames } from '../people/member-names.ts'
+import type { LeaseRow } from '../../../protocol/provider/state.ts'
+import { yieldsTo } from '../../../protocol/provider/bidding/precedence.ts'
 
 /** The same at every provider, so that their reports can be merged. */
 export function rowIdOf(job: JobId): string {
@@ -35,6 +37,8 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
   const gpuIds = [...gpus, ...withheld].map(({ unit }) => unit)
   const fitting = (needs: Requirements): number[] =>
     gpus.flatMap((unit, index) => (needs.gpus !== undefined && fitsGpu(needs, needs.gpus, unit) ? index : []))
+  const held = ({ grant }: LeaseRow): number[] =>
+    grant.units.map(({ unit }) => gpuIds.indexOf(unit)).filter((index) => index >= 0)
   const describe = ({ requester, job, needs }: Pick<Waiting, 'requester' | 'job' | 'needs'>) => ({
     id: rowIdOf(job),
     ...omitUndefined({ user: members.agreedName({ requester, job }) }),
@@ -47,7 +51,8 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
       ...describe(row),
       nodes: Math.min(row.needs.nodes, row.commit?.members.length ?? Infinity),
       count: row.grant.units.filter(isGpu).length,
-      gpus: row.grant.units.map(({ unit }) => gpuIds.indexOf(unit)).filter((index) => index >= 0),
+      gpus: held(row),
+      ...(row.needs.isService === true && isLive(row.phase) && { isService: true }),
       ageMs: span(monoMs - (row.startedMono ?? row.heldMono)),
       leftMs: span(Math.min(limitMono(view, row) - monoMs, (leasesEndAt ?? Infinity) - wallMs))
     })
@@ -61,6 +66,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
       count: entry.needs.gpus?.count ?? 0,
       // A lottery allows no estimate.
       gpus: place === undefined ? [] : fitting(entry.needs),
+      yielded: leases.filter((row) => yieldsTo(view, entry, row)).flatMap(held),
       ageMs: span(monoMs - entry.sinceMono),
       ...(claims.some((claim) => isSameJob(claim, entry)) && { isReserved: true }),
       ...(offering && entry.requester === to && backfillOf(view, entry))

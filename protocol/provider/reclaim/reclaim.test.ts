@@ -13,7 +13,9 @@ function busy(holders: Record<string, number>): Bench {
   const bench = new Bench(alice, { ...SETTINGS, units, owners: ['laptop'], friends: ['friend'] })
   for (const [peer, count] of Object.entries(holders)) {
     bench.job = jobOf(peer)
-    const grant = bench.wait(1).granted({ ...named('job', peer), needs: needsOf(count) }, peer)
+    const grant = bench
+      .wait(1)
+      .granted({ ...named('job', peer), needs: { ...needsOf(count), divisible: peer.startsWith('map') } }, peer)
     bench.prepared().hear(peer, commitOf([grant], { job: bench.job }))
     bench.report({ type: 'workReady', ...bench.about() })
   }
@@ -47,6 +49,7 @@ function stopped(bench: Bench, peer: string): string[] {
 const CHOICES: Array<[title: string, holders: Record<string, number>, needs: Requirements, stopped: string]> = [
   ['the youngest guest', { a: 1, b: 1, c: 1, d: 1 }, needsOf(1), 'd'],
   ['the smaller guest', { a: 1, b: 3 }, needsOf(1), 'a'],
+  ['map workers before any job', { map1: 1, map2: 1, a: 2 }, needsOf(2), 'map1map2'],
   ['one guest rather than two', { a: 2, b: 1, c: 1 }, needsOf(2), 'a'],
   ['only what the free GPUs lack', { a: 1, b: 1, c: 1 }, needsOf(3), 'bc'],
   ['nobody if her own job is in the way', { [alice]: 2, a: 2 }, needsOf(3), ''],

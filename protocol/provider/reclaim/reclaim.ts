@@ -50,8 +50,9 @@ export function planReclaim(
       ...active.flatMap((row) => (stopped.includes(row) ? [] : row.grant.units))
     ])
   const candidates = active.filter(({ requester }) => !isOwner(state, self, requester)).sort(byLeastLoss)
-  const single = candidates.find((row) => unitsWithout([row]) !== undefined)
-  let guests = single === undefined ? candidates : [single]
+  const workers = candidates.filter(({ needs }) => needs.divisible === true)
+  const choices = [workers, ...candidates.map((row) => [row])]
+  let guests = choices.find((rows) => unitsWithout(rows) !== undefined) ?? candidates
   for (const spared of guests.toReversed()) {
     const others = guests.filter((row) => row !== spared)
     if (unitsWithout(others) !== undefined) guests = others
@@ -60,9 +61,9 @@ export function planReclaim(
   return units === undefined ? 'noRoom' : { guests, units }
 }
 
-/** Small jobs first, then those that can restart, then the youngest. */
+/** Map workers first, then small jobs, then those that can restart, then the youngest. */
 function byLeastLoss(a: LeaseRow, b: LeaseRow): number {
-  const size = ({ grant, needs }: LeaseRow): number => grant.units.length * needs.nodes
+  const size = ({ grant, needs }: LeaseRow): number => (needs.divisible === true ? 0 : grant.units.length * needs.nodes)
   return size(a) - size(b) || Math.sign(b.needs.minNodes) - Math.sign(a.needs.minNodes) || b.heldMono - a.heldMono
 }
 
