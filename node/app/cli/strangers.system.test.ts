@@ -42,7 +42,9 @@ test('without a terminal one line warns, also with --quiet, and the plan marks e
   place.write('set.csv', '1')
   const { code, stderr } = await run(`run -q ${both} --data set=set.csv ${PROGRAM}`)
   t.is(code, 0)
-  t.regex(stderr, /^warning: strangers may .* variables \(TOKEN\) and datasets \(set\); .*--only.*\n$/)
+  // Each stand-in provider writes its own name into a file.
+  const rest = stderr.replace(/^warning: providers wrote different files.*\n/m, '')
+  t.regex(rest, /^warning: strangers may .* variables \(TOKEN\) and datasets \(set\); .*--only.*\n$/)
   t.is(place.sent.at(-1)?.only, undefined)
   const { stdout } = await typed(place, `run -dy ${PROGRAM}`)
   t.regex(stdout, /warning: strangers/)
