@@ -4,6 +4,7 @@ import type { PeerId, Requirements } from '../../messages/messages.ts'
 import { Revision } from '../../revision.ts'
 import { createRng, type Rng } from '../../rng.ts'
 import { hash } from '../_seeds.ts'
+import { NO_FAULTS } from '../network.ts'
 import type { NodeExtension } from '../node.ts'
 import { type RunReport, simulate } from '../run.ts'
 import {
@@ -49,10 +50,9 @@ const SHAPES: Array<Partial<Requirements>> = [
   ALL_CPUS
 ]
 
-/** Runs a seed, and checks the invariants. */
-export function runLab(seed: number, trust: Trust): RunReport & { scenario: Scenario } {
+export function drawLab(seed: number, trust: Trust): Scenario {
   const rng = createRng(seed).fork(trust)
-  const scenario: Scenario = {
+  return {
     seed,
     nodes: PEERS.map((self) => drawNode(rng, self, trust)),
     jobs: drawJobs(rng),
@@ -65,6 +65,15 @@ export function runLab(seed: number, trust: Trust): RunReport & { scenario: Scen
     faults: drawFaults(rng),
     healAtMs: WAKES_AT_MS
   }
+}
+
+/** Without faults: a job fills the owners' machines, and then each owner queues a gang for both. */
+export function ownersGangs(seed: number, trust: Trust): Scenario {
+  const jobs = ['r0', ...OWNERS].map((peer, index) => jobOf(peer, 'gang', 100 + 25_000 * index, 70_000, LARGEST))
+  return { ...drawLab(seed, trust), jobs, network: NO_FAULTS, faults: [], healAtMs: 0 }
+}
+
+export function runLab(scenario: Scenario, trust: Trust): RunReport {
   const policy = { type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: trust === 'members' } as const
   const extension: NodeExtension = {
     start: (node) => node.input({ type: 'report', report: policy }),
@@ -72,14 +81,13 @@ export function runLab(seed: number, trust: Trust): RunReport & { scenario: Scen
     observe: () => []
   }
   // With `faulty`, sandboxes would fail at random, so that a job could end without a start.
-  const report = simulate(seed, {
+  return simulate(scenario.seed, {
     hash,
     faulty: false,
     scenario,
     keepLog: true,
     extend: () => ({ forNode: () => extension, finish: () => {} })
   })
-  return { ...report, scenario }
 }
 
 function gpuNeeds(nodes: number, count: number): Partial<Requirements> {
@@ -103,16 +111,17 @@ function drawNode(rng: Rng, self: PeerId, trust: Trust): NodePlan {
   }
 }
 
+function jobOf(requester: PeerId, trace: string, atMs: number, runMs: number, needs: Partial<Requirements>): JobPlan {
+  const plain = gangSpec(1, [String(runMs), '0'])
+  const spec = { ...plain, needs: { ...plain.needs, ...needs }, waitMs: 2 * WAKES_AT_MS }
+  return { atMs, requester, job: jobIdOf(hash, requester, trace), trace, spec, stopAtMs: undefined, mayEndEarly: true }
+}
+
 function drawJobs(rng: Rng): JobPlan[] {
   let count = 0
   const drawJob = (requester: PeerId, atMs: number, shape: Partial<Requirements>): JobPlan => {
-    const trace = `job ${count++}`
     const runMs = 20_000 + rng.below(40_000)
-    const plain = gangSpec(1, [String(runMs), '0'])
-    const needs = { ...plain.needs, ...shape, termMs: pick(rng, [runMs + 30_000, TERM_MS]) }
-    const spec = { ...plain, needs, waitMs: 2 * WAKES_AT_MS }
-    const job = jobIdOf(hash, requester, trace)
-    return { atMs, requester, job, trace, spec, stopAtMs: undefined, mayEndEarly: true }
+    return jobOf(requester, `job ${count++}`, atMs, runMs, { ...shape, termMs: pick(rng, [runMs + 30_000, TERM_MS]) })
   }
   return [
     ...Array.from({ length: 6 }, () => drawJob('r0', 100 + rng.below(1_000), SINGLE)),

@@ -1,13 +1,14 @@
 import test from 'ava'
 import { ONE_SEED, SEEDS } from '../_seeds.ts'
-import { runLab, SLEEPER, WAKES_AT_MS } from './_lab.ts'
+import { drawLab, ownersGangs, runLab, SLEEPER, WAKES_AT_MS } from './_lab.ts'
 
 const seeds = ONE_SEED === undefined ? Array.from({ length: Math.ceil(SEEDS / 100) }, (_, seed) => seed) : [ONE_SEED]
 
-for (const trust of ['members', 'friends'] as const)
+for (const trust of ['members', 'friends'] as const) {
   test(`among ${trust}, every job starts despite competing gangs, faults and a sleeping requester`, (t) => {
     for (const seed of seeds) {
-      const { problems, convicted, log, scenario } = runLab(seed, trust)
+      const scenario = drawLab(seed, trust)
+      const { problems, convicted, log } = runLab(scenario, trust)
       t.deepEqual([...problems, ...convicted], [], `seed ${seed}`)
       const starts = log.filter(({ event }) => event === 'program:started')
       const blocked = scenario.jobs.filter(({ job, requester }) => {
@@ -21,3 +22,20 @@ for (const trust of ['members', 'friends'] as const)
       )
     }
   })
+
+  test(`among ${trust}, the gangs of two owners start in order, without a pause`, (t) => {
+    for (const seed of seeds) {
+      const { problems, log } = runLab(ownersGangs(seed, trust), trust)
+      const starts = log.filter(({ event }) => event === 'job:started')
+      t.deepEqual(problems, [], `seed ${seed}`)
+      t.deepEqual(
+        starts.map(({ node }) => node),
+        ['r0', 'p0', 'p1'],
+        `seed ${seed}`
+      )
+      // Two jobs of 70 s come first.
+      const lastMs = Number(starts.at(-1)?.['at'])
+      t.true(lastMs < 170_000, `seed ${seed}: started at ${lastMs}`)
+    }
+  })
+}
