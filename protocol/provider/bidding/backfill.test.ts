@@ -12,6 +12,7 @@ interface Shape extends Partial<Turn> {
   nodes?: number
   hours?: number
   isOld?: boolean
+  divisible?: boolean
   isService?: boolean
 }
 
@@ -26,9 +27,16 @@ class Machine extends Bench {
 
   offerOf(
     job: string,
-    { gpus = 1, nodes = 1, hours = 24, isOld = false, isService = false, ...turn }: Shape = {}
+    { gpus = 1, nodes = 1, hours = 24, isOld = false, isService = false, divisible = false, ...turn }: Shape = {}
   ): JobOffer {
-    const needs = { ...NEEDS, nodes, isService, gpus: { ...NEEDS.gpus!, count: gpus }, termMs: hours * HOUR_MS }
+    const needs = {
+      ...NEEDS,
+      nodes,
+      isService,
+      divisible,
+      gpus: { ...NEEDS.gpus!, count: gpus },
+      termMs: hours * HOUR_MS
+    }
     const stated = isOld ? {} : { turn: { queuedAt: this.wall, sinceAt: this.wall, inUse: 0, ...turn } }
     const ids = named(job, userOf(job))
     return { type: 'jobOffer', attempt: 1, name: '', needs, addrs: [], oneIn: 0, waits: true, ...ids, ...stated }
@@ -153,4 +161,10 @@ test('a job that could not finish before the provider closes keeps nothing free'
 test('a job behind a gang can start only after that gang has waited and run', (t) => {
   const machine = new Machine().claim('eva/gang', { gpus: 4, nodes: 2, claimInMs: 20 * HOUR_MS })
   t.is(machine.ask('fay/large', { gpus: 4 }).sent('refusal')[0]?.body.startsInMs, 44 * HOUR_MS - 1)
+})
+
+test('a map does not grow onto the idle GPU of a claim that it is about to yield to', (t) => {
+  const worker = { divisible: true, inUse: 3 }
+  const machine = new Machine().run('dan/0', worker).run('dan/1', worker).run('dan/2', worker)
+  t.false(machine.claim('eva/large', { gpus: 2 }).bidsFor('dan/3', worker))
 })

@@ -114,11 +114,13 @@ function claimsAhead(view: QueueView, entry: Waiting, claims: readonly Waiting[]
 }
 
 /** For how long the job may use these units, given the claims ahead of it. */
-function backfillMs(view: QueueView, ahead: readonly Waiting[], units: readonly UnitInUse[]): number {
+function backfillMs(view: QueueView, entry: Waiting, ahead: readonly Waiting[], units: readonly UnitInUse[]): number {
   const firstOfEachKind = ahead.filter((claim) => claim === ahead.find(({ needs }) => isSameKind(needs, claim.needs)))
   const limitsMs = firstOfEachKind.map((claim) => {
     const mono = claimMono(view, claim)
-    const taken = takenAt(view, claim, mono)
+    // Units are not spare if a map would have to return others for them.
+    const workers = isSameKind(claim.needs, entry.needs) ? rows(view).filter((row) => yieldsTo(view, claim, row)) : []
+    const taken = [...takenAt(view, claim, mono), ...workers.flatMap(({ grant }) => grant.units)]
     const isSpare = allocate(settingsOf(view), claim.needs, [...taken, ...units]) !== undefined
     return isSpare ? Infinity : mono - view.at.monoMs
   })
@@ -136,7 +138,7 @@ export function backfillRule(transition: Transition): (entry: Waiting, units: re
     const ahead = claimsAhead(transition, entry, claims)
     if (!isTrusted(transition, entry) && units.some(({ unit }) => isSlot(unit)))
       ahead.push(...largerJobsAhead(transition, entry, claims))
-    return termMs(transition, entry.needs) > Math.round(backfillMs(transition, ahead, units))
+    return termMs(transition, entry.needs) > Math.round(backfillMs(transition, entry, ahead, units))
   }
 }
 
@@ -158,7 +160,7 @@ export function outlookOf(view: QueueView, entry: Waiting): Pick<Refusal, 'start
     .reduce((mono, claim) => Math.max(mono, claimMono(view, claim)) + termMs(view, claim.needs), 0)
   const startMono = Math.max(afterClaimsMono, fitsByMono(view, entry))
   const units = allocate(settingsOf(view), needs, takenUnits(view, queueOf(view).reservations))
-  const freeMs = units === undefined ? 0 : Math.floor(backfillMs(view, ahead, units))
+  const freeMs = units === undefined ? 0 : Math.floor(backfillMs(view, entry, ahead, units))
   return {
     ...(mayClaimAt(view, entry, startMono) && { startsInMs: Math.ceil(startMono - view.at.monoMs) }),
     ...(freeMs > 0 && freeMs < termMs(view, needs) && { backfillMs: freeMs })
