@@ -41,7 +41,7 @@ export class Housekeeping {
   #timer: NodeJS.Timeout | undefined
   #unsubscribe: () => void = () => {}
   #work = new Queue()
-  #stopped = false
+  readonly #stopped = new AbortController()
   /** Jobs that had files but no entry in the state at the last sweep. They may just have been submitted. */
   #orphans = new Set<string>()
 
@@ -77,7 +77,7 @@ export class Housekeeping {
    * neither requests nor the end of other jobs. If the node stops, its next start finds the rest.
    */
   #releaseLater(jobs: readonly JobId[]): void {
-    if (jobs.length === 0 || this.#stopped) return
+    if (jobs.length === 0 || this.#stopped.signal.aborted) return
     this.#enqueue(async () => {
       for (const job of jobs.slice(0, RELEASE_BATCH_SIZE)) await this.#parts.endedJobs.release(job)
       this.#releaseLater(jobs.slice(RELEASE_BATCH_SIZE))
@@ -85,7 +85,7 @@ export class Housekeeping {
   }
 
   async stop(): Promise<void> {
-    this.#stopped = true
+    this.#stopped.abort()
     clearInterval(this.#timer)
     this.#unsubscribe()
     await this.#work.idle()
@@ -106,13 +106,13 @@ export class Housekeeping {
 
   /**
    * Expires the cached results of `--setup` scripts. Checks every possible directory, since the node may have stopped
-   * offering or lost its Python.
+   * offering or lost its Python. A large or locked cache must not delay a shutdown, so the next start does the rest.
    */
   #expireSetups(): void {
     const { dataDir, environmentsDir } = this.#parts.config
     const defaults = [defaultDataDir(), dataDir].map((dir) => join(dir, 'environments', 'layers'))
     for (const dir of new Set(environmentsDir === undefined ? defaults : [environmentsDir]))
-      this.#enqueue(async () => await expireSetupResults(dir))
+      this.#enqueue(async () => await expireSetupResults(dir, this.#stopped.signal))
   }
 
   #onEvent({ event, job }: LogEvent): void {
@@ -123,8 +123,10 @@ export class Housekeeping {
 
   /** Runs tasks sequentially. A failure, such as a full disk, is emitted as an event and does not stop the node. */
   #enqueue(work: () => Promise<void>): void {
-    const onError = (error: Error): void =>
+    const onError = (error: Error): void => {
+      if (error === this.#stopped.signal.reason) return
       this.#parts.events.emit({ event: 'housekeeping:failed', reason: error.message })
+    }
     void this.#work.run(async () => await work().catch(onError))
   }
 

@@ -62,3 +62,9 @@ test('a result is deleted a day after it was made, even if it was just used, and
   t.deepEqual((await readdir(dir)).filter((name) => name.includes('setup')).sort(), [B, `${B}.json`, 'my-setup-files'])
   await t.notThrowsAsync(expireSetupResults(join(dir, 'missing')))
 })
+
+test('the search for expired results can be aborted', async (t) => {
+  const { dir, add } = await open(t)
+  await add(A, 'a')
+  await t.throwsAsync(expireSetupResults(dir, AbortSignal.abort(new Error('stopping'))), { message: 'stopping' })
+})

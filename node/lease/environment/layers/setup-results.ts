@@ -57,18 +57,24 @@ export async function eraseSetupResults(dir: string, parties: Parties): Promise<
 }
 
 /** Deletes the results that are too old to be used, since they can hold a job's secrets. */
-export async function expireSetupResults(dir: string): Promise<void> {
+export async function expireSetupResults(dir: string, signal?: AbortSignal): Promise<void> {
   const index = new LayerIndex(dir, '')
-  if ((await unusableKeys(index)).length === 0) return
-  await exclusively(dir, async () => {
-    for (const key of await unusableKeys(index)) await index.remove(key)
-  })
+  if ((await unusableKeys(index, signal)).length === 0) return
+  const removeAll = async (): Promise<void> => {
+    for (const key of await unusableKeys(index, signal)) {
+      signal?.throwIfAborted()
+      await index.remove(key)
+    }
+  }
+  await exclusively(dir, removeAll, signal)
 }
 
-async function unusableKeys(index: LayerIndex): Promise<string[]> {
+async function unusableKeys(index: LayerIndex, signal?: AbortSignal): Promise<string[]> {
   const keys: string[] = []
-  for (const name of (await readdir(index.dir).catch(unlessMissing)) ?? [])
+  for (const name of (await readdir(index.dir).catch(unlessMissing)) ?? []) {
+    signal?.throwIfAborted()
     if (isSetupKey(name) && !(await isUsable(index, name))) keys.push(name)
+  }
   return keys
 }
 
@@ -78,8 +84,9 @@ async function isUsable(index: LayerIndex, key: string): Promise<boolean> {
   return file !== undefined && file.size === stamp?.sizeBytes && Math.abs(Date.now() - file.mtimeMs) < CACHE_TTL_MS
 }
 
-async function exclusively<T>(dir: string, work: () => Promise<T>): Promise<T> {
-  return await withFileLock(join(dir, '.lock'), work, () => {}, AbortSignal.timeout(LOCK_WAIT_MS))
+async function exclusively<T>(dir: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  const timeout = AbortSignal.timeout(LOCK_WAIT_MS)
+  return await withFileLock(join(dir, '.lock'), work, () => {}, signal ? AbortSignal.any([signal, timeout]) : timeout)
 }
 
 export class SetupResults {
