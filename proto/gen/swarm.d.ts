@@ -5029,6 +5029,9 @@ export namespace swarm {
         /** Heartbeat contention. */
         contention?: (swarm.Contention.$Properties|null);
 
+        /** Heartbeat unitsInUse. */
+        unitsInUse?: (number|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link swarm.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -5114,6 +5117,9 @@ export namespace swarm {
 
             /** Heartbeat contention */
             contention?: (swarm.Contention.$Properties|null);
+
+            /** Heartbeat unitsInUse */
+            unitsInUse?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5231,6 +5237,9 @@ export namespace swarm {
         /** Rival ageMs. */
         ageMs: number;
 
+        /** Rival leaseCount. */
+        leaseCount?: (number|null);
+
         /**
          * Encodes the specified Rival message. Does not implicitly {@link swarm.Rival.verify|verify} messages.
          * @param message Rival message or plain object to encode
@@ -5280,6 +5289,9 @@ export namespace swarm {
 
             /** Rival ageMs */
             ageMs?: (number|null);
+
+            /** Rival leaseCount */
+            leaseCount?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

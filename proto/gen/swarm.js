@@ -9953,6 +9953,7 @@ Heartbeat.prototype.givesUp = null;
 Heartbeat.prototype.nodesWanted = null;
 Heartbeat.prototype.endsInMs = null;
 Heartbeat.prototype.contention = null;
+Heartbeat.prototype.unitsInUse = null;
 
 let $oneOfFields;
 
@@ -10016,6 +10017,12 @@ get: $util.oneOfGetter($oneOfFields = ["contention"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Heartbeat.prototype, "_unitsInUse", {
+get: $util.oneOfGetter($oneOfFields = ["unitsInUse"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Heartbeat.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -10051,6 +10058,8 @@ if (message.endsInMs != null && $Object.hasOwnProperty.call(message, "endsInMs")
 writer.uint32(176).uint64(message.endsInMs);
 if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
 $root.swarm.Contention.encode(message.contention, writer.uint32(322).fork(), _depth + 1).ldelim();
+if (message.unitsInUse != null && $Object.hasOwnProperty.call(message, "unitsInUse"))
+writer.uint32(336).uint32(message.unitsInUse);
 if (message.stopCode != null && $Object.hasOwnProperty.call(message, "stopCode"))
 writer.uint32(362).string(message.stopCode);
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
@@ -10209,6 +10218,13 @@ message.contention = $root.swarm.Contention.decode(reader, reader.size(), $undef
 message._contention = "contention";
 continue;
 }
+case 42: {
+if (wireType !== 0)
+break;
+message.unitsInUse = reader.uint32();
+message._unitsInUse = "unitsInUse";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -10307,6 +10323,8 @@ else
 object.endsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.endsInMs) : options.longs === $Number ? new $util.LongBits(message.endsInMs.low >>> 0, message.endsInMs.high >>> 0).toNumber(true) : message.endsInMs;
 if (message.contention != null && $Object.hasOwnProperty.call(message, "contention"))
 object.contention = $root.swarm.Contention.toObject(message.contention, options, _depth + 1);
+if (message.unitsInUse != null && $Object.hasOwnProperty.call(message, "unitsInUse"))
+object.unitsInUse = message.unitsInUse;
 if (message.stopCode != null && $Object.hasOwnProperty.call(message, "stopCode"))
 object.stopCode = message.stopCode;
 if (message.checkpointAttempt != null && $Object.hasOwnProperty.call(message, "checkpointAttempt"))
@@ -10455,12 +10473,19 @@ Rival.prototype.job = "";
 Rival.prototype.nodes = 0;
 Rival.prototype.aboveUnits = null;
 Rival.prototype.ageMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+Rival.prototype.leaseCount = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Rival.prototype, "_aboveUnits", {
 get: $util.oneOfGetter($oneOfFields = ["aboveUnits"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Rival.prototype, "_leaseCount", {
+get: $util.oneOfGetter($oneOfFields = ["leaseCount"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -10479,6 +10504,8 @@ if (message.aboveUnits != null && $Object.hasOwnProperty.call(message, "aboveUni
 writer.uint32(24).uint64(message.aboveUnits);
 if (message.ageMs != null && $Object.hasOwnProperty.call(message, "ageMs") && (typeof message.ageMs === "object" ? message.ageMs.low || message.ageMs.high : message.ageMs !== 0))
 writer.uint32(32).uint64(message.ageMs);
+if (message.leaseCount != null && $Object.hasOwnProperty.call(message, "leaseCount"))
+writer.uint32(40).uint32(message.leaseCount);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -10546,6 +10573,13 @@ else
 delete message.ageMs;
 continue;
 }
+case 5: {
+if (wireType !== 0)
+break;
+message.leaseCount = reader.uint32();
+message._leaseCount = "leaseCount";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -10598,6 +10632,8 @@ else if (typeof message.ageMs === "number")
 object.ageMs = options.longs === $String ? $String(message.ageMs) : message.ageMs;
 else
 object.ageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.ageMs) : options.longs === $Number ? new $util.LongBits(message.ageMs.low >>> 0, message.ageMs.high >>> 0).toNumber(true) : message.ageMs;
+if (message.leaseCount != null && $Object.hasOwnProperty.call(message, "leaseCount"))
+object.leaseCount = message.leaseCount;
 return object;
 };
 

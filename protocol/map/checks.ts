@@ -111,8 +111,10 @@ export class Checks {
       this.#pieces.set(piece + round * this.#pieces.count, PiecePhase.none)
   }
 
-  /** Cancels all checks, for when no eligible provider is left. */
-  forgetAll(): void {
-    for (const piece of this.#providersByPiece.keys()) this.forget(piece)
+  /** Cancels all checks, for when no eligible provider is left. Returns their pieces. */
+  forgetAll(): number[] {
+    const pieces = [...this.#providersByPiece.keys()]
+    for (const piece of pieces) this.forget(piece)
+    return pieces
   }
 }

@@ -19,9 +19,6 @@ export const MAX_FAILURES = 2
 /** The weight of the latest piece in the moving average of piece durations. */
 const SMOOTHING_WEIGHT = 0.2
 
-/** A worker that is to be returned finishes its queue, unless a piece takes longer than this. */
-const LONG_PIECE_MS = 20_000
-
 /** A job that processes pieces sequentially. Times are monotonic. */
 interface Worker {
   provider: string
@@ -131,13 +128,12 @@ export class Dispatcher {
     if (draining !== undefined) draining.isLeaving = true
   }
 
-  /** Requeues and returns the pieces that wait behind a worker's long piece. That does not count as a try. */
-  recall(id: string, now: number): number[] {
+  /** Requeues the pieces that a worker gave back unstarted. That does not count as a try. */
+  takeBack(id: string, pieces: readonly number[]): void {
     const worker = this.#workers.get(id)
-    if (worker === undefined || now - worker.since < LONG_PIECE_MS) return []
-    const pieces = worker.has.splice(1)
-    for (const piece of pieces) this.#requeue(piece)
-    return pieces
+    if (worker === undefined) return
+    for (const piece of worker.has) if (pieces.includes(piece)) this.#requeue(piece)
+    worker.has = worker.has.filter((piece) => !pieces.includes(piece))
   }
 
   /** How many runs of a piece have failed or were lost. */

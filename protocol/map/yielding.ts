@@ -13,6 +13,8 @@ const GANG_PAUSE_MS = 30_000
 /** The backoff for a job that did not start on the returned units. */
 const BACKOFF_FACTOR = 3
 const MAX_BACKOFF_MS = 30 * 60_000
+/** For this long after a return, the map asks for no unit that it would have to return again. */
+const RESTRAINT_MS = 15 * 60_000
 
 export interface WorkerLease {
   provider: PeerId
@@ -38,6 +40,8 @@ export class Yielding {
   readonly #rivals = new Map<JobId, { seenAt: number; dueAt: number; tries: number }>()
   /** The recently returned workers. `at` advances until a worker's job has ended, within a limit. */
   readonly #returned = new Map<JobId, { stoppedAt: number; at: number; pauseMs: number }>()
+  #returnedAt = -Infinity
+  #hasItsShare = false
 
   constructor(unitsPerWorker: number) {
     this.#unitsPerWorker = unitsPerWorker
@@ -45,6 +49,7 @@ export class Yielding {
 
   /** False while a new worker could take the returned units back. */
   mayGrow(now: number): boolean {
+    if (this.#hasItsShare && now < this.#returnedAt + RESTRAINT_MS) return false
     return [...this.#returned.values()].every(({ at, pauseMs }) => now >= at + pauseMs)
   }
 
@@ -58,36 +63,51 @@ export class Yielding {
     )
     const drain: JobId[] = []
     const stop: JobId[] = []
+    const standby: JobId[] = []
     const returned = [...this.#returned.values()].map(({ at }) => at)
-    const isEntitled = ({ aboveUnits, isOwn, inUse, ageMs }: Request): boolean => {
+    /** @param won the workers that the map is assumed to take over from the rival's user */
+    const isEntitled = ({ aboveUnits, isOwn, inUse, ageMs }: Request, won = 0): boolean => {
       if (aboveUnits === undefined) return true
       const units = this.#unitsPerWorker
       // The rival's user may have got whatever was returned since she counted.
       const gained = units * (drain.length + returned.filter((at) => at + SETTLE_MS > now - (isOwn ? 0 : ageMs)).length)
       const held = isOwn ? units * active.length : inUse - units * returned.filter((at) => at === now).length
-      return aboveUnits + (isOwn ? inUse - held : 0) + gained < held - units * drain.length
+      return aboveUnits + (isOwn ? inUse - held : 0) + gained < held + units * (2 * won - drain.length)
     }
+    this.#hasItsShare = requests.some(
+      (request) =>
+        request.aboveUnits !== undefined && this.#rivals.get(request.job)?.tries === 0 && isEntitled(request, 1)
+    )
     for (const [job, all] of Map.groupBy(requests, (request) => request.job)) {
       if (ids.has(job)) continue
       const rival = this.#rivals.get(job) ?? { seenAt: now, dueAt: now + SETTLE_MS, tries: 0 }
       this.#rivals.set(job, Object.assign(rival, { seenAt: now }))
-      if (now < rival.dueAt) continue
       const nodes = Math.min(...all.map((request) => request.nodes))
-      const providers = [...Map.groupBy(all, ({ provider }) => provider).values()]
-        .filter((group) => group.every((request) => isEntitled(request) && !drain.includes(request.worker.id)))
-        .sort((a, b) => a.length - b.length)
+      const groups = [...Map.groupBy(all, ({ provider }) => provider).values()].filter((group) =>
+        group.every((request) => isEntitled(request))
+      )
+      // Between two of her jobs, a user holds fewer units for a moment.
+      if (groups.length === 0) rival.dueAt = Math.max(rival.dueAt, now + SETTLE_MS)
+      if (now < rival.dueAt) continue
+      const providers = groups
+        .map((group) => firstFree(group, drain))
+        .filter((group) => group.length > 0)
+        .sort((a, b) => busyIds(a).length - busyIds(b).length || a.length - b.length)
         .slice(0, nodes)
       const chosen = providers.flat().map(({ worker }) => worker)
+      // Another worker may finish its piece first, so none gets a piece in advance.
+      if (!chosen.every(({ isIdle }) => isIdle)) standby.push(...groups.flatMap(busyIds))
       drain.push(...chosen.map(({ id }) => id))
       if (chosen.length === 0 || !chosen.every(({ isIdle }) => isIdle)) continue
       const pauseMs = providers.length < nodes ? GANG_PAUSE_MS : PAUSE_MS
       rival.dueAt = now + Math.min(MAX_BACKOFF_MS, pauseMs * BACKOFF_FACTOR ** ++rival.tries)
+      this.#returnedAt = now
       for (const { id } of chosen) {
         stop.push(id)
         this.#returned.set(id, { stoppedAt: now, at: now, pauseMs })
       }
     }
-    return { drain, stop }
+    return { drain: [...new Set([...drain, ...standby])], stop }
   }
 
   #expire(workers: ReadonlySet<JobId>, now: number): void {
@@ -98,4 +118,17 @@ export class Yielding {
       else if (now > returned.at + WAITING_MS) this.#returned.delete(id)
     }
   }
+}
+
+/** The workers that a rival needs at one provider, idle ones first. Empty if too few are left. */
+function firstFree(group: Request[], taken: JobId[]): Request[] {
+  const count = Math.min(group.length, Math.max(...group.map(({ leaseCount = Infinity }) => leaseCount)))
+  const left = group.filter(({ worker }) => !taken.includes(worker.id))
+  return left.length < count
+    ? []
+    : left.sort((a, b) => Number(b.worker.isIdle) - Number(a.worker.isIdle)).slice(0, count)
+}
+
+function busyIds(group: Request[]): JobId[] {
+  return group.flatMap(({ worker }) => (worker.isIdle ? [] : worker.id))
 }

@@ -126,7 +126,8 @@ function full(body: Message): Message {
         givesUp: true,
         nodesWanted: 3,
         endsInMs: 3_600_000,
-        contention: { jobs: 2, rivals: [{ job: body.job, nodes: 2, aboveUnits: 1, ageMs: 500 }] }
+        contention: { jobs: 2, rivals: [{ job: body.job, nodes: 2, aboveUnits: 1, ageMs: 500, leaseCount: 1 }] },
+        unitsInUse: 3
       }
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }

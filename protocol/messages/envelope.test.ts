@@ -75,6 +75,7 @@ const LATER_FIELDS: string[] = [
   'divisible',
   'isService',
   'contention',
+  'unitsInUse',
   'nodesWanted',
   'endsInMs',
   'lostEpoch'

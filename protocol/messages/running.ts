@@ -47,6 +47,8 @@ export interface Heartbeat extends LeaseRef {
   endsInMs?: number
   /** To the requester, while queued jobs could use this lease's units. */
   contention?: Contention
+  /** From a map in a private network: the units that its user holds in all. */
+  unitsInUse?: number
 }
 
 export interface Contention {
@@ -63,6 +65,8 @@ export interface Rival {
   aboveUnits?: number
   /** The age of the offer from which `aboveUnits` follows. */
   ageMs: number
+  /** How many of the requester's leases that name it here must end. Any of them will do. */
+  leaseCount?: number
 }
 
 /**

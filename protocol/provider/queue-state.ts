@@ -37,6 +37,8 @@ export interface Waiting extends Attempt {
   readonly heldElsewhere?: number
   /** When the end of its user's lease last restarted its age. */
   readonly restartedMono?: number
+  /** How long the lease that ended then had lasted, unless it was a map's. */
+  readonly ranMs?: number | undefined
 }
 
 /** Units reserved for the requester at the front of the queue. */

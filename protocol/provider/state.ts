@@ -248,6 +248,8 @@ export interface MemberState extends InitialMember {
   goneMono?: Record<PeerId, number>
   /** At the lead: how many members Ray's pending demand needs in all. */
   nodesWanted?: number
+  /** For a map's worker: the units that its user last said she holds in all. */
+  unitsInUse?: number
   /** The status that each member's training process has reported. Only the lead has entries for other members. */
   syncs?: Record<PeerId, SyncState>
   /** At the lead: when training processes began to exclude a member that has not been declared lost. */

@@ -50,7 +50,7 @@ export function entryOf(
     sinceMono: existing?.sinceMono ?? monoMs,
     askedMono: monoMs,
     ...(turn && { turn, heldElsewhere: Math.max(0, turn.inUse - leasedTo(transition, request.requester, needs)) }),
-    ...(existing?.restartedMono === undefined ? {} : { restartedMono: existing.restartedMono }),
+    ...(existing?.restartedMono === undefined ? {} : { restartedMono: existing.restartedMono, ranMs: existing.ranMs }),
     ...(existing?.introduced === undefined ? {} : { introduced: existing.introduced }),
     ...(existing?.told !== undefined && existing.attempt === request.attempt && { told: existing.told }),
     ...(waits ? {} : { againMono: Infinity })

@@ -213,7 +213,8 @@ export class MapRun implements Run<MapView> {
     // Wait for the jobs to end, or a script's next job would find these providers busy.
     if (isComplete) await this.#workers.ended(JOB_STOP_MS)
     for (const warning of await this.#workers.warnings()) this.#resultWarnings.add(warning)
-    for (const warning of this.#checker.disputeWarnings) this.#resultWarnings.add(warning)
+    for (const warning of [...this.#checker.disputeWarnings, ...this.#checker.skipWarnings])
+      this.#resultWarnings.add(warning)
     if (isComplete && this.setup.check !== undefined && this.#checker.compared === 0)
       this.#warnings.add(NOTHING_CHECKED_WARNING)
     const resultWarnings = [...this.#resultWarnings]

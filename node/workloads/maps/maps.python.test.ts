@@ -376,3 +376,17 @@ test('a worker that others wait for is returned between pieces, which costs no t
   const rows = readFileSync(join(output, 'pieces.csv'), 'utf8').trim().split('\n').slice(1)
   t.deepEqual([...new Set(rows.map((row) => row.split(',')[5]))], ['1'])
 })
+
+test('a worker that is returned finishes the piece that it runs, and gives back the next', async (t) => {
+  const { begin, until, ended, node, dir, write } = setUp(t)
+  const rivals = [{ job: 'rival', nodes: 1, ageMs: 0, isOwn: false }]
+  node.contestedLease = (job) => (job === 'j-1' ? { provider: job, inUse: 2, rivals } : undefined)
+  const script = 'echo $1 >> "$0/$(basename "$PWD")"; for i in $(seq 600); do [ -e "$0/go" ] && break; sleep 0.1; done'
+  node.room = 1
+  await begin(['1..4'], ['sh', '-c', script, dir, '{}'])
+  const inbox = join(dir, '../j-1/.swarm-map')
+  await until(() => existsSync(join(dir, 'j-1')) && !readdirSync(inbox).some((name) => name.startsWith('1-')))
+  write({ go: '' })
+  t.like(await ended(), { state: 'completed', done: 4, failed: 0 })
+  t.is(readFileSync(join(dir, 'j-1'), 'utf8'), '1\n')
+})

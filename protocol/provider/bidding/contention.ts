@@ -67,7 +67,7 @@ function asRival(transition: Transition, entry: Waiting, row: LeaseRow, promised
   return [{ job: entry.job, nodes: entry.needs.nodes, ageMs, ...condition }]
 }
 
-/** Picks for each queued job the divisible leases that would let it start, and returns those that picked `own`. */
+/** Picks for each queued job the divisible leases that would let it start, and returns those that `own` can serve. */
 function displacingRivals(
   transition: Transition,
   settings: ProviderSettings,
@@ -103,6 +103,12 @@ function displacingRivals(
     if (units === undefined || isHeldBack(entry, units)) return []
     for (const row of needed) picked.add(row)
     promised.set(entry.requester, earlier + units.length)
-    return needed.some(({ lease }) => lease === own.lease) ? asRival(transition, entry, own, earlier) : []
+    // Only the map knows which of its equivalent workers is free first.
+    const mine = needed.filter(({ requester }) => requester === own.requester)
+    const self = candidates.find(({ lease }) => lease === own.lease)
+    if (self === undefined || mine.length === 0) return []
+    const canReplace = (row: LeaseRow): boolean => unitsWithout(needed.with(needed.indexOf(row), self)) !== undefined
+    if (!mine.includes(self) && !mine.every(canReplace)) return []
+    return asRival(transition, entry, own, earlier).map((rival) => ({ ...rival, leaseCount: mine.length }))
   })
 }

@@ -121,9 +121,10 @@ export function passTurn(transition: Transition, ended: LeaseRow): void {
   if (live.queue === undefined || ended.startedAt === undefined) return
   if (trustTierOf(live, transition.options.self, ended.requester) === undefined) return
   const { monoMs, wallMs } = transition.at
+  const ranMs = ended.needs.divisible === true ? undefined : monoMs - ended.heldMono
   const restart = (entry: Waiting): Waiting =>
     userOf(live, entry.requester) === userOf(live, ended.requester) && restartsAge(ended.needs, entry.needs)
-      ? { ...entry, restartedMono: monoMs, ...(entry.turn && { turn: { ...entry.turn, sinceAt: wallMs } }) }
+      ? { ...entry, restartedMono: monoMs, ranMs, ...(entry.turn && { turn: { ...entry.turn, sinceAt: wallMs } }) }
       : entry
   updateQueue(transition, { waiting: live.queue.waiting.map(restart), claims: live.queue.claims.map(restart) })
 }

@@ -34,12 +34,26 @@ export function precedence(
   if (tiersAbove !== 0) return tiersAbove > 0 ? {} : undefined
   const ageMs = view.at.monoMs - row.heldMono
   // Another map must still hold fewer afterwards, or the two would pass a unit back and forth.
-  const withMargin = (held: number): number =>
-    entry.needs.divisible !== true || (held === 0 && ageMs >= TURN_MS) ? held : held + sizeOf(entry.needs)
+  const withMargin = (held: number): number => {
+    if (entry.needs.divisible !== true) return hadTurn(view, entry) ? held + sizeOf(row.needs, 1) : held
+    return held === 0 && ageMs >= TURN_MS ? held : held + sizeOf(entry.needs)
+  }
   if (entry.requester === row.requester) return { aboveUnits: withMargin(0) }
   if (live.isPrivate === true && entry.turn !== undefined) return { aboveUnits: withMargin(entry.turn.inUse) }
   const holdsFewer = withMargin(heldHere(view, entry) + promised) < heldHere(view, row) - promised
   return holdsFewer && (ageMs >= MIN_RUN_MS || !isDivisible(row)) ? {} : undefined
+}
+
+/** Whether a job of this user has just ended here while she had more queued. A map then gets a turn of equal length. */
+function hadTurn(view: QueueView, entry: Waiting): boolean {
+  return queueOf(view).waiting.some(
+    ({ requester, needs, restartedMono = 0, ranMs }) =>
+      ranMs !== undefined &&
+      requester === entry.requester &&
+      needs.divisible !== true &&
+      isSameKind(needs, entry.needs) &&
+      view.at.monoMs - restartedMono < Math.min(TURN_MS, Math.max(MIN_RUN_MS, ranMs))
+  )
 }
 
 /** Whether this provider expects the lease to be returned for the job. */
@@ -48,12 +62,12 @@ export function yieldsTo(view: QueueView, entry: Waiting, row: LeaseRow): boolea
   return condition !== undefined && (condition.aboveUnits ?? 0) < heldByHolder(view, row)
 }
 
-/** What a lease's user holds. A growing map has a queued worker, which states that for a private network. */
+/** What a lease's user holds. In a private network, a map states that in its offers and heartbeats. */
 export function heldByHolder(view: QueueView, row: LeaseRow): number {
   const queued = queueOf(view).waiting.findLast(
     ({ requester, needs }) => requester === row.requester && isSameKind(needs, row.needs)
   )
-  return Math.max(heldHere(view, row), queued?.turn?.inUse ?? 0)
+  return Math.max(heldHere(view, row), queued?.turn?.inUse ?? 0, view.state.live.members[row.lease]?.unitsInUse ?? 0)
 }
 
 function heldHere(view: QueueView, { requester, needs }: Waiting | LeaseRow): number {

@@ -241,6 +241,8 @@ export function onHeartbeat(transition: Transition, row: LeaseRow, { from, body 
     return transition.drop(from, body, 'another epoch')
   if (epoch === undefined && from !== row.requester) return transition.drop(from, body, 'not of this attempt')
   if (from !== transition.options.self && epoch !== undefined) notePreparing(transition, row, body)
+  if (from === row.requester && body.unitsInUse !== undefined && transition.state.live.isPrivate === true)
+    transition.updateMember(row.lease, { unitsInUse: body.unitsInUse })
   // After an outage, the lead may still be waiting for a lease that ended long ago.
   const hasMissedEnd =
     from === row.commit?.driver && row.commit.terms.outageMs !== undefined && !row.acked.includes(from)

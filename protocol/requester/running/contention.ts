@@ -1,6 +1,6 @@
 /** What a running job's providers report about the jobs that wait for its units (README, section 5.7). */
 import type { WorkerLease } from '../../map/yielding.ts'
-import type { Contention, Heartbeat, JobId, Signed } from '../../messages/messages.ts'
+import type { Contention, Heartbeat, JobId, PeerId, Signed } from '../../messages/messages.ts'
 import { isReturned } from '../../messages/roster.ts'
 import { type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -9,7 +9,11 @@ import type { Transition } from '../transition.ts'
 import { unitsInUse } from '../turn.ts'
 import { presentMembers } from './amendment.ts'
 
+/** The first heartbeat that a requester gets after the start has the count 2. */
+const REPORT_EVERY_BEATS = 10
+
 export function noteContention(transition: Transition, job: Job, gang: Gang, { from, body }: Signed<Heartbeat>): void {
+  if (job.spec.needs.divisible === true && from !== transition.context.self) reportUnits(transition, job, from, body)
   const { contention: { [from]: previous, ...others } = {}, maxMembers } = transition.live(job.job)
   if (previous === undefined && body.contention === undefined && maxMembers === undefined) return
   transition.updateLive(job.job, { contention: { ...others, ...(body.contention && { [from]: body.contention }) } })
@@ -21,6 +25,18 @@ export function noteContention(transition: Transition, job: Job, gang: Gang, { f
   transition.updateLive(job.job, {
     maxMembers: rivals.some(({ aboveUnits = 0 }) => aboveUnits < inUse) ? size : undefined
   })
+}
+
+/** A provider must know whether a map would yield before a large job asks when it could start. */
+function reportUnits(
+  transition: Transition,
+  { job, spec }: Job,
+  to: PeerId,
+  { attempt, epoch, count }: Heartbeat
+): void {
+  const { state } = transition
+  if (state.policy?.isPrivate !== true || count % REPORT_EVERY_BEATS !== 2) return
+  transition.send(to, { type: 'heartbeat', job, attempt, epoch, count: 0, unitsInUse: unitsInUse(state, spec.needs) })
 }
 
 function reportsOf(state: RequesterState, job: Job): Contention[] {

@@ -19,6 +19,10 @@ export interface Work {
   runs?: number
   gpus?: number
   nodes?: number
+  /** A study keeps this many jobs submitted, and a map has at most this many workers. */
+  parallel?: number
+  /** Only this one of a map's workers ever finishes a piece. */
+  quickWorker?: number
 }
 
 export interface Lab {
@@ -63,18 +67,22 @@ class User {
     const queued = jobs.filter((job) => !active.includes(job) && !job.stopAsked)
     this.result.held = active.length
     this.result.othersWaiting = Math.max(0, ...active.map((job) => othersWaiting(state, job)))
-    if (this.#work.runs !== undefined) return second === this.#work.at ? this.#submit(node, trace) : undefined
+    const { runs, at, parallel, quickWorker } = this.#work
+    if (runs !== undefined)
+      return second === at || jobs.length < (parallel ?? 0) ? this.#submit(node, trace) : undefined
     const workers = jobs.map((job) => ({
       id: job.job,
       isActive: active.includes(job),
-      isIdle: (this.#idleAt.get(job.job) ?? 0) <= second,
+      isIdle:
+        (this.#idleAt.get(job.job) ?? 0) <= second &&
+        (quickWorker === undefined || job.job === this.#jobs[quickWorker]),
       lease: contestedLease(state, job.job)
     }))
     const { drain, stop } = this.#yielding.decide(workers, second * 1000)
     for (const { id, isIdle } of workers) if (isIdle && !drain.includes(id)) this.#idleAt.set(id, second + PIECE_S)
     this.result.returned += stop.length
     if (!this.#yielding.mayGrow(second * 1000)) this.stop(node, [...queued.map(({ job }) => job), ...stop])
-    else if (queued.length === 0) this.#submit(node, trace)
+    else if (queued.length === 0 && jobs.length < (parallel ?? Infinity)) this.#submit(node, trace)
   }
 
   stop(node: SimNode, jobs = this.#jobs): void {

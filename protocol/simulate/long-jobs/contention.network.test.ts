@@ -25,6 +25,22 @@ const CASES: Array<[title: string, lab: Lab, held: number[], returned: number]> 
     [0, 0, 1],
     4
   ],
+  [
+    'that no longer grows makes room for a user who holds fewer in all',
+    { gpus: [2, 2, 2], work: [job('b', { at: 1, gpus: 2 }), { ...map('a', 9), parallel: 4 }, job('b', { gpus: 2 })] },
+    [1, 2, 1],
+    2
+  ],
+  [
+    'that no longer grows makes room for her gang too',
+    {
+      gpus: [1, 1, 1],
+      work: [job('b', { at: 1 }), { ...map('a', 9), parallel: 2 }, job('b', { nodes: 2 })],
+      seconds: 60
+    },
+    [1, 0, 1],
+    2
+  ],
   ['shares four GPUs with another', { gpus: [2, 1, 1], work: [A, map('b', 30)] }, [2, 2], 2],
   ['shares three GPUs with another', { gpus: [1, 1, 1], work: [A, map('b', 30)] }, [2, 1], 1],
   ['shares with another of its user', { gpus: [4], work: [A, map('a', 30)] }, [2, 2], 2],
@@ -66,4 +82,24 @@ test('a job knows how many jobs of others wait for its GPU, and when they no lon
   const first = job('a', { at: 1 })
   t.is(runLab(t, { gpus: [1], work: [first, job('a'), job('b'), job('c')] })[0]?.othersWaiting, 2)
   t.is(runLab(t, { gpus: [2], work: [first, job('b', { at: 1, runs: 60 }), job('c')] })[0]?.othersWaiting, 0)
+})
+
+test('a map returns the worker that is free first', (t) => {
+  for (const gpus of [[2], [1, 1]])
+    for (const quickWorker of [0, 1])
+      t.like(runLab(t, { gpus, work: [{ ...A, quickWorker }, job('b')], seconds: 60 }), [{ returned: 1 }, { held: 1 }])
+})
+
+for (const user of ['a', 'b']) {
+  const work = [A, job(user, { runs: 100, parallel: 4 })]
+  for (const gpus of [[3], [1, 1, 1], [2, 2]])
+    test(`a map of a settles beside a study of ${user} on ${gpus.join('+')} GPUs`, (t) => {
+      t.is(runLab(t, { gpus, work, seconds: 600 })[0]?.returned, 2)
+    })
+}
+
+test('a map and a study take turns of equal length on one GPU', (t) => {
+  const work = [A, job('b', { runs: 100, parallel: 3 })]
+  t.like(runLab(t, { gpus: [1], work, seconds: 220 }), [{ held: 1, returned: 1 }, { held: 0 }])
+  t.like(runLab(t, { gpus: [1], work, seconds: 290 }), [{ held: 0, returned: 2 }, { held: 1 }])
 })

@@ -375,11 +375,14 @@ export class ReplicaSet {
 }
 
 /**
- * Sorts ready replicas first, and those by most in-flight requests, so that the last ones are the cheapest to remove.
+ * Sorts busy replicas before idle, loading and queued ones, so that the last ones are the cheapest to remove.
  */
-function busyFirst(replicas: readonly Replica[]): Replica[] {
+export function busyFirst(replicas: readonly Replica[]): Replica[] {
   return replicas.toSorted(
-    (a, b) => Number(isReady(b)) - Number(isReady(a)) || b.load.inFlightCount - a.load.inFlightCount
+    (a, b) =>
+      Number(isReady(b)) - Number(isReady(a)) ||
+      b.load.inFlightCount - a.load.inFlightCount ||
+      Number(b.isPlaced) - Number(a.isPlaced)
   )
 }
 

@@ -44,3 +44,13 @@ test('a map with one provider says that nothing was checked', async (t) => {
   await begin(['1..2'], ['echo', '{}'], { check })
   t.regex(String((await ended()).warnings), /--check compared no results/)
 })
+
+test('checks that lose their second provider are counted in a warning', async (t) => {
+  const { node, begin, until, ended, dir, write } = setUp(t)
+  await begin(['1..100'], ['sh', '-c', '[ -e "$0/hurry" ] || sleep 0.5; echo $1', dir, '{}'], { check })
+  await until(({ checked }) => checked > 0)
+  node.room = 1
+  node.end('j-1', 'stopped')
+  write({ hurry: '' })
+  t.regex(String((await ended()).warnings), /--check skipped \d+ of \d+ checks/)
+})

@@ -37,6 +37,8 @@ export class Checker {
   readonly #workerFiles = new Map<number, string[]>()
   /** Pieces whose stored result another provider has contradicted, and none has confirmed. */
   readonly #disputed = new Set<number>()
+  /** Pieces whose check was given up. */
+  readonly #abandoned = new Set<number>()
   #comparing = 0
   /** The number of results that were compared with another provider's, and of pieces that were redone. */
   compared = 0
@@ -63,6 +65,15 @@ export class Checker {
     const { size } = this.#disputed
     return [
       `providers returned different results for ${size} piece${size === 1 ? '' : 's'}, such as piece ${first + 1}, and no other provider broke the tie, so results may be wrong: if the program is not deterministic, use --tolerance or --compare`
+    ]
+  }
+
+  /** A final warning about abandoned checks. A map that compared nothing has its own. */
+  get skipWarnings(): string[] {
+    const skipped = [...this.#abandoned].filter((piece) => !this.#disputed.has(piece)).length
+    if (skipped === 0 || this.compared === 0) return []
+    return [
+      `--check skipped ${skipped} of ${skipped + this.compared} checks, so those results are unverified: the map had no worker on a second suitable provider, or the check failed to run`
     ]
   }
 
@@ -145,13 +156,14 @@ export class Checker {
   cancel(check: number): void {
     const piece = this.#checks.pieceOf(check)
     this.#checks.forget(piece)
+    this.#abandoned.add(piece)
     void this.#discardCheckResults(piece)
   }
 
   /** Abandons the checks that no other provider can run. */
   giveUpStuck(): void {
     if (!this.#options.dispatcher.isStuck) return
-    this.#checks.forgetAll()
+    for (const piece of this.#checks.forgetAll()) this.#abandoned.add(piece)
     for (const piece of this.#checkResults.keys()) void this.#discardCheckResults(piece)
   }
 
@@ -161,6 +173,7 @@ export class Checker {
     onWrong(provider)
     for (const piece of await collector.redo(provider)) {
       this.#checks.reopen(piece)
+      this.#abandoned.delete(piece)
       this.#disputed.delete(piece)
       await this.#discardCheckResults(piece)
       this.redone += 1

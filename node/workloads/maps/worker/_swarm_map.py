@@ -9,7 +9,7 @@ node asks over HTTP, through the port of the job:
 - `GET /results?after=N&wait=S` waits for at most S seconds for results after the Nth: a line of JSON, followed by what the
   programs have printed. Those up to the Nth are forgotten, since the node has them.
 - `GET /content?piece=N&file=I` sends a file that a piece has written. `file=out` is a long output.
-- `POST /drop` names pieces that another provider has done.
+- `POST /drop` names pieces that another provider has done. With `?recall=ID`, it gives back the pieces that wait.
 - `POST /end` ends the loop of a program that asks for pieces itself, and reports what it did after it.
 
 A program that asks for pieces itself (`swarm.pieces`) is started once, and gets them from `/next` and `/done`.
@@ -60,6 +60,7 @@ class Worker:
         self.id = uuid.uuid4().hex
         self.news = threading.Condition()
         self.waiting = {}
+        self.recalled = {}
         self.current = None
         self.since = 0.0
         self.results = []
@@ -86,6 +87,15 @@ class Worker:
             if self.current is not None and number_of(self.current["piece"]) in pieces:
                 self.current["dropped"] = True
                 self.runner.interrupt()
+
+    def recall(self, request: str) -> "list[int]":
+        """Gives back what waits behind the current piece. A repeated request gets the same answer."""
+        with self.news:
+            if request not in self.recalled:
+                names = list(self.waiting)[0 if self.current else 1 :]
+                self.recalled = {request: [number_of(name) for name in names]}
+                self.drop(self.recalled[request])
+            return self.recalled[request]
 
     def after(self, number, seconds):
         """The results after this one, once there are any, or the time is over."""
@@ -269,6 +279,8 @@ class Door(BaseHTTPRequestHandler):
             with open(name, "r+b" if at else "wb") as file:
                 file.seek(at)
                 file.write(body)
+        elif path == "/drop" and "recall" in self.asked:
+            return self.answer(json.dumps({"pieces": worker.recall(self.asked["recall"])}).encode())
         elif path == "/drop":
             worker.drop(json.loads(body))
         elif path == "/done":

@@ -87,6 +87,12 @@ export function parseAfterLoopReport(body: Buffer): { problem: string | undefine
   return { problem: problemAfterLoop(fields), warnings: textsIn(fields['warnings']) }
 }
 
+/** The pieces that a worker gave back. The worker of a map from 0.6.0 names none. */
+export function parseRecalled(body: Buffer): number[] {
+  const pieces = tryParseJsonObject(body)?.['pieces']
+  return Array.isArray(pieces) ? pieces.filter((piece) => typeof piece === 'number') : []
+}
+
 function problemAfterLoop({ late, files, exit, log }: Record<string, unknown>): string | undefined {
   if (late === true)
     return 'the program called done() after its loop had taken the next piece, so results are missing: finish each piece inside the loop'

@@ -2,6 +2,7 @@
  * The HTTP client for one map worker: sends it pieces and downloads its results. See `worker/_swarm_map.py` for the
  * protocol.
  */
+import { randomUUID } from 'node:crypto'
 import { createWriteStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { IncomingMessage } from 'node:http'
@@ -15,7 +16,14 @@ import { WorkloadError } from '../../base/errors.ts'
 import { checkUnchanged, type PieceInput, type PieceList } from '../inputs/piece-list.ts'
 import { fillCommand, placeholdersIn } from '../inputs/placeholders.ts'
 import type { InputFile } from '../inputs/sources.ts'
-import { type PieceResult, parseAfterLoopReport, bodyOf, parseWorkerState, type WrittenFile } from './answers.ts'
+import {
+  type PieceResult,
+  parseAfterLoopReport,
+  bodyOf,
+  parseRecalled,
+  parseWorkerState,
+  type WrittenFile
+} from './answers.ts'
 import { Failures } from './failures.ts'
 
 /** The upload chunk size, for input files and for batches of pieces. */
@@ -77,6 +85,8 @@ export class WorkerLink {
   readonly #downloadFailures: Failures
   readonly #uploadFailures: Failures
   #workerId = ''
+  /** Whether the worker got no pieces since the last recall. */
+  #isRecalled = false
   #usesLoop = false
   #loopEnd: Promise<void> | undefined
   /** Numbers the piece assignments. It starts at the current time, so that it stays unique across node restarts. */
@@ -160,6 +170,7 @@ export class WorkerLink {
 
   /** Queues pieces for sending, in order. */
   assign(pieces: readonly number[]): void {
+    this.#isRecalled = false
     void this.#sending.run(async () => await this.#sendPieces(pieces))
   }
 
@@ -167,6 +178,16 @@ export class WorkerLink {
   drop(pieces: readonly number[]): void {
     const body = Buffer.from(JSON.stringify(pieces))
     void this.#sending.run(async () => await this.#retry(async () => await this.#request('POST', '/drop', body)))
+  }
+
+  /** Asks for the unstarted pieces back. Only the worker knows which these are, since its results arrive late. */
+  recall(onRecalled: (pieces: number[]) => void): void {
+    if (this.#isRecalled) return
+    this.#isRecalled = true
+    const path = `/drop?recall=${randomUUID()}`
+    const ask = async (): Promise<void> =>
+      onRecalled(parseRecalled(await this.#request('POST', path, Buffer.from('[]'))))
+    void this.#sending.run(async () => await this.#retry(ask))
   }
 
   async #sendPieces(pieces: readonly number[]): Promise<void> {

@@ -246,10 +246,8 @@ export class Workers {
       lease: node.contestedLease(replica.id)
     }))
     const { drain, stop } = this.#yielding.decide(workers, now())
-    for (const id of drain) {
-      const pieces = dispatcher.recall(id, now())
-      if (pieces.length > 0) this.#linked.get(id)?.link.drop(pieces)
-    }
+    for (const id of drain)
+      if (dispatcher.has(id).length > 1) this.#linked.get(id)?.link.recall((pieces) => dispatcher.takeBack(id, pieces))
     // Leaving calls `reconcile` again, which must not give pieces to the others.
     for (const id of stop) dispatcher.drain(id)
     for (const replica of all) if (stop.includes(replica.id)) void replica.leave()
