@@ -14,6 +14,8 @@ import { isReplacement } from '../messages/roster.ts'
 import { advanceAbsenceMs, takesAdvance } from '../fit/advance.ts'
 import { hasRevision, Revision } from '../revision.ts'
 
+type Timed = { at: { monoMs: number } }
+
 /** Units that a job can get now. */
 export function freeUnits(transition: Transition, settings: ProviderSettings): UnitOffer[] {
   const idle = idleUnits(transition, settings)
@@ -54,7 +56,7 @@ export function rows({ state }: Pick<Transition, 'state'>): LeaseRow[] {
 }
 
 /** The usage since Started in unit-milliseconds. */
-export function elapsedUnitMs(transition: Transition, row: LeaseRow): number {
+export function elapsedUnitMs(transition: Timed, row: LeaseRow): number {
   return row.grant.units.length * (transition.at.monoMs - (row.startedMono ?? transition.at.monoMs))
 }
 
@@ -93,7 +95,7 @@ export function leaseTtlMs({ grant, commit }: LeaseRow): number {
  * How long the work has run beyond its signed usage. A renewal extends the lease from the point in time that it covers,
  * not from its arrival.
  */
-export function unsignedMs(transition: Transition, row: LeaseRow): number {
+export function unsignedMs(transition: Timed, row: LeaseRow): number {
   return (elapsedUnitMs(transition, row) - row.renewals.unitMs) / row.grant.units.length
 }
 
@@ -108,8 +110,13 @@ export function absenceFor(transition: Transition, requester: PeerId): Pick<Bid,
 /** Whether a lease has been without its requester for too long. An Award that needs its units ends it. */
 export function isOrphan(transition: Transition, row: LeaseRow): boolean {
   if (row.phase === LeasePhase.running) return exceedsMaxAbsence(transition, row)
-  if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return false
-  return unsignedMs(transition, row) >= survivesAbsenceMs(row.commit.terms, row.grant.absence)
+  return orphanInMs(transition, row) <= 0
+}
+
+/** The time until a lapsed lease becomes an orphan, if its requester stays away. */
+export function orphanInMs(transition: Timed, row: LeaseRow): number {
+  if (row.phase !== LeasePhase.lapsed || row.commit === undefined) return Infinity
+  return survivesAbsenceMs(row.commit.terms, row.grant.absence) - unsignedMs(transition, row)
 }
 
 /**

@@ -3,7 +3,7 @@ import type { NetworkQueue, QueueJob } from '../../jobs/machine-schema.ts'
 import type { Invocation } from '../command/command.ts'
 import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
-import { machineName, peerText } from '../format/machines.ts'
+import { machineName, peerText, notOfferedText } from '../format/machines.ts'
 import { backfillHints, gapLines, relativeTime, userText } from '../format/queue.ts'
 import { printTable } from '../format/table.ts'
 import { count, duration } from '../format/units.ts'
@@ -41,6 +41,9 @@ function printQueue({ out, err }: Output, queue: NetworkQueue): void {
       { head: 'MACHINES', least: 8, leaveOut: 2, cell: where }
     ])
   for (const line of [...backfillHints(queue), ...gapLines(queue)]) err.line(line)
+  for (const machine of machines)
+    if (machine.unknown === undefined && machine.notOffered !== undefined)
+      err.line(`${machineName(machine)}: ${peerText(notOfferedText(machine.notOffered))}`)
   err.line(err.colors.dim(summaryLine(queue)))
 }
 

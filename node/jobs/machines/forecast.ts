@@ -18,7 +18,7 @@ interface Interval {
   isRunning?: boolean
 }
 
-type Slot = Interval & Pick<QueueJob, 'machines'>
+export type Slot = Interval & Pick<QueueJob, 'machines'>
 
 interface Schedule {
   peer: PeerId

@@ -93,3 +93,12 @@ test('an invalid queue leaves the rest of a report usable', (t) => {
   const report = { ...machine('a'), queue: { jobs: [{ ...X, nodes: 0 }] } }
   t.like(SentReportSchema.parse(report), { name: 'a', queue: undefined })
 })
+
+test('only the worker that yields ends early', (t) => {
+  const jobs = [runs('m', [0], 24), runs('n', [1], 24), waits('x', 1, 1, { yielded: [0, 1] })]
+  const merged = mergeQueues([machine('a')], [queue('a', jobs)], [], NOW)
+  t.deepEqual(
+    merged.jobs.map(({ untilAt = 0 }) => (untilAt - NOW) / HOUR_MS),
+    [0, 24, 1]
+  )
+})

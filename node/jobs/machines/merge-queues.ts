@@ -2,7 +2,7 @@
 import type { JobId, Requirements } from '../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { MachineView, NetworkQueue, QueueJob, QueueMachine, ReportedJob } from '../machine-schema.ts'
-import { forecast, type ReceivedQueue } from './forecast.ts'
+import { forecast, type ReceivedQueue, type Slot } from './forecast.ts'
 import { rowIdOf } from './queue-report.ts'
 
 export interface OwnJob {
@@ -26,7 +26,8 @@ export function mergeQueues(
   const slots = forecast(queues, nowAt)
   const parts = queues.flatMap(({ peer, at, jobs }) => jobs.map((job) => ({ ...job, peer, at })))
   const rows = new Map<string, QueueJob>()
-  for (const [id, same] of Map.groupBy(parts, ({ id }) => id)) rows.set(id, { ...rowOf(same), ...slots.get(id) })
+  for (const [id, same] of Map.groupBy(parts, ({ id }) => id))
+    rows.set(id, { ...rowOf(same, [...slots.values()]), ...slots.get(id) })
   for (const { job, name, needs, isWaiting } of ownJobs) {
     const id = rowIdOf(job)
     const row = rows.get(id) ?? (isWaiting ? unreportedRow(id, needs) : undefined)
@@ -40,7 +41,7 @@ export function mergeQueues(
   }
 }
 
-function rowOf(parts: readonly Part[]): QueueJob {
+function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   // A job that has just started may still be queued elsewhere.
   const leases = parts.filter(({ leftMs }) => leftMs !== undefined)
   const { id, user, count, maxTimeMs, nodes: asked } = leases[0] ?? (parts[0] as Part)
@@ -48,7 +49,7 @@ function rowOf(parts: readonly Part[]): QueueJob {
   const row = { id, ...omitUndefined({ user }), gpus: count * nodes, nodes, maxTimeMs }
   const since = (some: readonly Part[]): number => Math.min(...some.map(({ at, ageMs }) => at - ageMs))
   if (leases.length > 0) {
-    const untilAt = Math.max(...leases.map(({ at, leftMs = 0 }) => at + leftMs))
+    const untilAt = Math.max(...leases.map((lease) => endOf(lease, slots)))
     const machines = leases.map(({ peer, gpus }) => ({ peer, gpus }))
     return { ...row, state: 'running', startAt: since(leases), untilAt, isReserved: false, machines }
   }
@@ -62,6 +63,14 @@ function rowOf(parts: readonly Part[]): QueueJob {
     ...omitUndefined({ backfillMs }),
     machines: []
   }
+}
+
+/** A map's worker ends before its time limit if a waiting job is expected on its GPUs. */
+function endOf({ peer, gpus, at, leftMs = 0 }: Part, slots: readonly Slot[]): number {
+  const successors = slots.filter(({ machines }) =>
+    machines.some((each) => each.peer === peer && each.gpus.some((gpu) => gpus.includes(gpu)))
+  )
+  return Math.min(at + leftMs, ...successors.map(({ startAt }) => startAt))
 }
 
 /** An own job that waits only for providers without a report. */

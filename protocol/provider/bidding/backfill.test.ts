@@ -168,3 +168,10 @@ test('a map does not grow onto the idle GPU of a claim that it is about to yield
   const machine = new Machine().run('dan/0', worker).run('dan/1', worker).run('dan/2', worker)
   t.false(machine.claim('eva/large', { gpus: 2 }).bidsFor('dan/3', worker))
 })
+
+test("an absent requester's map keeps its GPUs only until the orphan timeout", (t) => {
+  const machine = new Machine().run('dan/0', { gpus: 4, divisible: true }).wait(120_000)
+  const leftMs = TERMS.orphanMs - 120_001
+  t.is(machine.ask('eva/0').sent('refusal')[0]?.body.startsInMs, leftMs)
+  t.true(machine.wait(leftMs).bidsFor('eva/0'))
+})

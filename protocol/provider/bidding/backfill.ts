@@ -14,7 +14,7 @@ import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Waiting } from '../queue-state.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { rows } from '../units.ts'
+import { rows, orphanInMs } from '../units.ts'
 import { isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
 import { dayMsOf, inServingOrder, trustTierOf, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
@@ -68,9 +68,12 @@ function termMs(view: QueueView, needs: Requirements): number {
   return Math.min(needs.termMs, settingsOf(view).maxTermMs)
 }
 
-/** When a lease ends at the latest. */
-export function limitMono(view: QueueView, { phase, startedMono, heldMono, needs }: LeaseRow): number {
-  return Math.max(view.at.monoMs, phase === LeasePhase.stopping ? 0 : (startedMono ?? heldMono) + termMs(view, needs))
+/** When a lease reaches its time limit, or can be evicted because its requester is away. */
+export function limitMono(view: QueueView, row: LeaseRow): number {
+  const { monoMs } = view.at
+  if (row.phase === LeasePhase.stopping) return monoMs
+  const termEndMono = (row.startedMono ?? row.heldMono) + termMs(view, row.needs)
+  return Math.max(monoMs, Math.min(termEndMono, monoMs + orphanInMs(view, row)))
 }
 
 /** The end of a lease as a queued job plans with it. */
