@@ -231,3 +231,12 @@ test('a queued trial says what it waits for, and its study gives up after a day'
   node.log.emit({ event: 'job:ended', job })
   t.regex((await until(studies, isOver)).reason, /no provider accepted a trial for 24 hours/)
 })
+
+test("a trial's time begins when it gets a provider", async (t) => {
+  const { node, make, submission } = setUp(t, { providers: 1 })
+  const studies = make()
+  await studies.begin(submission({ trials: 2, parallel: 2 }))
+  const { trials } = await until(studies, isOver)
+  const placedAt = Math.max(...node.jobs().map(({ startedAt = 0 }) => startedAt))
+  t.true(Math.max(...trials.map(({ startedAt = 0 }) => startedAt)) >= placedAt)
+})
