@@ -121,8 +121,14 @@ function backfillMs(view: QueueView, entry: Waiting, ahead: readonly Waiting[], 
   const firstOfEachKind = ahead.filter((claim) => claim === ahead.find(({ needs }) => isSameKind(needs, claim.needs)))
   const limitsMs = firstOfEachKind.map((claim) => {
     const mono = claimMono(view, claim)
-    // Units are not spare if a map would have to return others for them.
-    const workers = isSameKind(claim.needs, entry.needs) ? rows(view).filter((row) => yieldsTo(view, claim, row)) : []
+    // A map gains nothing from units for which it would have to return others.
+    const workers = rows(view).filter(
+      (row) =>
+        row.requester === entry.requester &&
+        isSameKind(row.needs, entry.needs) &&
+        entry.needs.divisible === true &&
+        yieldsTo(view, claim, row)
+    )
     const taken = [...takenAt(view, claim, mono), ...workers.flatMap(({ grant }) => grant.units)]
     const isSpare = allocate(settingsOf(view), claim.needs, [...taken, ...units]) !== undefined
     return isSpare ? Infinity : mono - view.at.monoMs

@@ -18,6 +18,15 @@ const CASES: Array<[title: string, lab: Lab, held: number[], returned: number]> 
   ['makes room on a CPU', { gpus: [0], work: [{ ...A, gpus: 0 }, job('b', { gpus: 0 })] }, [0, 1], 1],
   ['makes room for several GPUs', { gpus: [3, 3], work: [A, job('b', { gpus: 2 })] }, [4, 1], 2],
   ['makes room for a gang', { gpus: [2, 2, 2], work: [A, job('b', { gpus: 2, nodes: 2 })] }, [2, 1], 4],
+  [
+    'makes room for a small job behind a gang that cannot start yet',
+    {
+      gpus: [4, 4],
+      work: [job('b', { at: 1, gpus: 4 }), map('a', 10), job('c', { at: 40, nodes: 2 }), job('d', { at: 60 })]
+    },
+    [1, 3, 0, 1],
+    1
+  ],
   ['makes room for an older gang', { gpus: [1, 1, 1], work: [A, job('old', { nodes: 2 })] }, [1, 1], 2],
   [
     'makes room together with another',

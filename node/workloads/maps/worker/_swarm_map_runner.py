@@ -23,10 +23,6 @@ BACKGROUND_S = 5
 CLOSING_S = 300
 # The same when this worker is no longer needed, and all its results are stored.
 ENDING_S = 15
-STOPPED_IN_LOOP = (
-    "a worker was stopped in a piece that another had finished: "
-    "if the program saves results after its loop over swarm.pieces(), those are missing"
-)
 ONLY_PRINTED = (
     "the program printed text, but a piece has no result: with swarm.pieces(), print() goes to "
     "`swarm job logs`, and the result is the value passed to piece.done()"
@@ -100,10 +96,8 @@ class Runner:
             if self._program is not None and self._program.loops:
                 self._changed.wait_for(lambda: self._turn is None, ENDING_S)
             program, logs = self._program, self._logs
-            if program is None or not program.loops:
+            if program is None or not program.loops or self._turn is not None:
                 return {"late": self._has_late_result}
-            if self._turn is not None:
-                return {"late": self._has_late_result, "warnings": [STOPPED_IN_LOOP]}
         warnings = []
         if not self._end_loop(program, ENDING_S):
             warnings.append(

@@ -293,19 +293,3 @@ open(sys.argv[1], "w").close()
   t.true(existsSync(saved))
   t.like(await maps.view('test'), { done: 0, failed: 0 })
 })
-
-test('a worker that is stopped in a piece that another has finished gets a warning', async (t) => {
-  const { write, begin, ended, dir } = setUp(t)
-  write({
-    'main.py': `
-import contextlib, os, swarm, sys, time
-for piece in swarm.pieces():
-    with contextlib.suppress(FileExistsError):
-        os.mkdir(sys.argv[1] + '/first')
-        time.sleep(60)
-    piece.done(piece.word)
-`
-  })
-  await begin(['1..6'], ['python3', 'main.py', dir])
-  t.regex(String((await ended()).warnings), /stopped in a piece that another had finished/)
-})
