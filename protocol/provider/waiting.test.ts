@@ -71,7 +71,7 @@ test('the owner comes first, then friends and those that she has named, also whi
   const named = { ...SETTINGS, allow: ['*', 'laptop'], friends: ['friend'] }
   for (let seed = 0; seed < 8; seed++) {
     const bench = busy(named, seed)
-    for (const peer of ['r1', 'friend', 'laptop', alice, 'r2']) bench.hear(peer, offerOf(peer))
+    for (const peer of ['r1', 'friend', 'laptop', alice, 'r2']) bench.hear(peer, offerOf(peer)).wait(1)
     t.deepEqual(called(end(bench)), [alice])
     t.deepEqual(called(bench.wait(2_000)), ['friend'])
     t.deepEqual(called(bench.wait(2_000)), ['laptop'])

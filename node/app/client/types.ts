@@ -1456,6 +1456,8 @@ export interface StudyState extends WorkloadState {
       verdict: 'continue' | 'stop'
     }>
     startedAt?: number | undefined
+    /** when it first ran on a provider; `startedAt` includes its time in the queue */
+    placedAt?: number | undefined
     endedAt?: number | undefined
     reason: string
   }>
@@ -3052,6 +3054,8 @@ export interface Operations {
           verdict: 'continue' | 'stop'
         }>
         startedAt?: number | undefined
+        /** when it first ran on a provider; `startedAt` includes its time in the queue */
+        placedAt?: number | undefined
         endedAt?: number | undefined
         reason: string
       }>

@@ -24,6 +24,7 @@ export const TrialSchema = z.object({
   reports: z.array(z.object({ step: z.number(), value: z.number().nullable() })),
   rungs: z.array(z.object({ rung: z.number(), value: z.number().nullable(), verdict: z.enum(['continue', 'stop']) })),
   startedAt: Count.optional(),
+  placedAt: Count.optional().describe('when it first ran on a provider; `startedAt` includes its time in the queue'),
   endedAt: Count.optional(),
   reason: z.string()
 })

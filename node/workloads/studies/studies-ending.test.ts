@@ -238,5 +238,5 @@ test("a trial's time begins when it gets a provider", async (t) => {
   await studies.begin(submission({ trials: 2, parallel: 2 }))
   const { trials } = await until(studies, isOver)
   const placedAt = Math.max(...node.jobs().map(({ startedAt = 0 }) => startedAt))
-  t.true(Math.max(...trials.map(({ startedAt = 0 }) => startedAt)) >= placedAt)
+  t.true(Math.max(...trials.map((trial) => trial.placedAt ?? 0)) >= placedAt)
 })

@@ -8,6 +8,7 @@ import { TrialPace } from './pace.ts'
 /** When a trial began and ended. The protocol's state has no times. */
 export interface TrialTimes {
   startedAt?: number
+  placedAt?: number
   endedAt?: number
 }
 
@@ -17,8 +18,6 @@ export class StudyLog {
   readonly trialTimes = new Map<number, TrialTimes>()
   readonly pace = new TrialPace()
   readonly #journal: Journal
-  /** Trials that have not had a provider yet. Their time in the queue does not count once they get one. */
-  readonly #queued = new Set<number>()
   #study: Study = EMPTY_STUDY
   #endedAt: number | undefined
 
@@ -63,11 +62,8 @@ export class StudyLog {
     if (type === 'trial/retried') this.trialTimes.delete(trial)
     const times = this.trialTimes.get(trial) ?? {}
     this.trialTimes.set(trial, times)
-    if (type === 'trial/started' && times.startedAt === undefined) {
-      times.startedAt = at
-      this.#queued.add(trial)
-    }
-    if (type === 'trial/placed' && this.#queued.delete(trial)) times.startedAt = at
+    if (type === 'trial/started') times.startedAt ??= at
+    if (type === 'trial/placed') times.placedAt ??= at
     if (type === 'trial/ended') times.endedAt = at
   }
 }

@@ -32,8 +32,8 @@ export function studyCsv(view: StudyView): string {
   return `${[header, ...rows].map(csvLine).join('\r\n')}\r\n`
 }
 
-function seconds({ startedAt, endedAt }: TrialView): string {
-  return startedAt === undefined || endedAt === undefined ? '' : ((endedAt - startedAt) / 1000).toFixed(1)
+function seconds({ startedAt, placedAt = startedAt, endedAt }: TrialView): string {
+  return placedAt === undefined || endedAt === undefined ? '' : ((endedAt - placedAt) / 1000).toFixed(1)
 }
 
 /** The trials with the best first, and those without a value last. */

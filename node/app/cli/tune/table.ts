@@ -33,7 +33,8 @@ export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialVi
       head: 'TOOK',
       leaveOut: 1,
       right: true,
-      cell: ({ startedAt, endedAt = nowAt }) => (startedAt === undefined ? '' : duration(endedAt - startedAt))
+      cell: ({ startedAt, placedAt = startedAt, endedAt = nowAt }) =>
+        placedAt === undefined ? '' : duration(endedAt - placedAt)
     }
   ])
 }
