@@ -47,8 +47,11 @@ export type Effect =
   | { type: 'clearTimer'; key: string }
   | { type: 'advertise'; advert: ResourceAdvert }
   | { type: 'pool'; action: PoolAction }
-  /** Finds matching providers, in the DHT and among remembered peers. The result is a `candidates` report. */
-  | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number }
+  /**
+   * Finds matching providers, in the DHT and among remembered peers: a random sample, or with `byPrice` the cheapest.
+   * The result is a `candidates` report.
+   */
+  | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number; byPrice?: true }
   /**
    * When a hold (a short reservation of units before the lease) is granted: creates the network namespace, keys, tunnel
    * device and sandbox, and downloads the archive, all in parallel.
