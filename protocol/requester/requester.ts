@@ -29,17 +29,6 @@ import { onIntroduction } from './introductions.ts'
 import { gangOf, type Job } from './job.ts'
 import { JobState } from './job-states.ts'
 import { onLeadAnswer, onLeaseEnd } from './running/lease-ends.ts'
-import {
-  closeBids,
-  onBid,
-  onCandidates,
-  onOfferRefused,
-  onOfferUnreachable,
-  onPoolStatus,
-  onWindow,
-  repeatOffer,
-  submitJob
-} from './placing/offer.ts'
 import { createContext, type RequesterOptions } from './options.ts'
 import { outcomeOf } from '../messages/make.ts'
 import { parseTimerKey, type TimerName } from './phases.ts'
@@ -70,6 +59,16 @@ import { repeatAmendment } from './running/amendment.ts'
 import { DEPOSITS_TIMER, retryDeposits } from './running/deposit-delay.ts'
 import { onChannel, onPolicy } from './running/paying.ts'
 import { noteGoneLead } from './running/outage.ts'
+import {
+  closeBids,
+  onBid,
+  onCandidates,
+  onOfferRefused,
+  onOfferUnreachable,
+  onPoolStatus,
+  onWindow
+} from './placing/bidding.ts'
+import { repeatOffer, submitJob } from './placing/offer.ts'
 
 /** The returned object holds no state. Its timer keys begin with `requester/`. */
 export function createRequester(options: RequesterOptions) {

@@ -4,11 +4,12 @@ import { hasFailed } from '../apart.ts'
 import { participants } from '../attempt.ts'
 import type { Job } from '../job.ts'
 import { restartsOf } from '../losses.ts'
-import { feasibleBids, openOffer } from './offer.ts'
 import { chooseGang, choosePlan, excludedBids } from './plan.ts'
 import { funnelOf } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
+import { feasibleBids } from './answers.ts'
+import { openOffer } from './offer.ts'
 
 /** Uses the valid bids that are left from the last offer if they suffice, else sends a new offer (README section 5). */
 export function nextAttempt(transition: Transition, id: JobId): void {

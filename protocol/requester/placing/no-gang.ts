@@ -1,4 +1,4 @@
-/** The policy for a search whose bids form no gang. `offer.ts` gathers the facts and takes the steps. */
+/** The policy for a search whose bids form no gang. `failed-search.ts` gathers the facts and takes the steps. */
 
 export interface SearchFacts {
   /** The numbers of providers that have bid, that fit but are busy, and that have not answered. */
