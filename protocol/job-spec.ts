@@ -60,6 +60,8 @@ export interface JobSpec {
   times?: JobTimes
   /** @default fast */
   prefer?: Preference
+  /** How many bids to wait for, within the bidding window. Simulations set it to study rankings. */
+  bidsWanted?: number
   /** The job's deadline (wall clock), if any. */
   doneBy?: number
   /** Only providers that meet all of these rules learn of the job. Default: anyone who is not banned. */

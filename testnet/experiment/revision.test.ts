@@ -28,7 +28,12 @@ test('jobs without a revision get a warning, and cannot use its settings', (t) =
   const path = scenarioFile(t, JOBS)
   t.regex(readSingleScenario(path).warnings.join(), /outdated.*release 0\.2.*--set revision=current/)
   t.deepEqual(readSingleScenario(path, ['revision=current']).warnings, [])
-  for (const setting of ['network.private=true', 'workload.jobs.scheduler=easy'])
+  for (const setting of [
+    'network.private=true',
+    'workload.jobs.scheduler=easy',
+    'workload.jobs.prefer=cheap',
+    'workload.jobs.bids=5'
+  ])
     t.throws(() => readSingleScenario(path, [setting]), { message: /needs the current revision/ })
 })
 
@@ -37,6 +42,8 @@ for (const [name, ...settings] of [
   ['protocol.kad', 'protocol.kad.k=8', 'workload.jobs.discovery=ideal'],
   ['protocol.kad.dialLimit', 'protocol.kad.dialLimit=5s'],
   ['workload.jobs.calls', 'workload.jobs.calls=false'],
+  ['workload.jobs.prefer', 'workload.jobs.prefer=cheap', 'workload.jobs.scheduler=fifo'],
+  ['workload.jobs.bids', 'workload.jobs.bids=5', 'workload.jobs.scheduler=fifo'],
   ['diurnal', 'diurnal.depth=0.5'],
   ['price', 'population.user.price=2'],
   ['relays', 'population.gpu.relays=1Mbit'],

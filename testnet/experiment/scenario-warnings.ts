@@ -78,6 +78,8 @@ function jobRules({ workload: { jobs }, ...file }: ScenarioFile, scenario: Scena
     prices: file.prices,
     adversary: file.adversary,
     'modules.ranking': file.modules?.ranking,
+    'workload.jobs.prefer': jobs.prefer,
+    'workload.jobs.bids': jobs.bids,
     'network.loss': file.network?.loss,
     nat: scenario.population.find(({ nat }) => nat !== 'public'),
     partition: scenario.faults.find(({ kind }) => kind === 'partition'),

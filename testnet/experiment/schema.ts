@@ -251,6 +251,10 @@ const workload = map({
       .boolean({ error: 'true or false' })
       .optional()
       .describe('Jobs start Ray, which takes about 4 s. Default: true.'),
+    prefer: oneOf(['fast', 'cheap']).optional().describe('As `swarm run --prefer`. Default: fast.'),
+    bids: integer(1, 1_000)
+      .optional()
+      .describe('Bids that a job waits for, up to 3 s, before they are ranked. Default: the first few, at most 10.'),
     scheduler: oneOf(['swarm', 'fifo', 'easy'])
       .optional()
       .describe(

@@ -58,6 +58,8 @@ workload:
   #   gpus: 1                                         # on each node
   #   wait: 1h                                        # for busy providers; default: the whole run
   #   ray: true                                       # starting Ray takes about 4 s
+  #   prefer: fast                                    # or cheap
+  #   bids: 50                                        # to wait for before ranking; default: the first few
   #   scheduler: swarm                                # or a central baseline: fifo, easy
   #   discovery: kademlia                             # or ideal, which is cheaper in large runs
   #   exchange: {size: 100MB, every: 10s}             # gradients, over the bandwidth of the providers

@@ -35,8 +35,9 @@ export function submitJob({ host, directory, source, table, pastRuns }: Submitte
   host.programs.add(job, plan)
   const learns = scenario.workload.jobs?.speeds?.learns === true
   const family = learns ? source.speeds?.families[plan.program?.family ?? -1] : undefined
+  const { usesRay, prefer, bids } = scenario.workload.jobs ?? {}
   const spec = isCurrent(scenario)
-    ? currentSpecOf(plan, family, scenario.workload.jobs?.usesRay)
+    ? { ...currentSpecOf(plan, family, usesRay), ...(prefer && { prefer }), ...(bids && { bidsWanted: bids }) }
     : specOf(plan, [], 1, family)
   const machine = host.machine(node)
   if (isCurrent(scenario)) reportPastFailures(machine, EPOCH_AT + host.kernel.now)

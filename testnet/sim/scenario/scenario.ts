@@ -2,6 +2,7 @@
  * The simulator's resolved scenario: all units are converted (ms, bytes, bytes per ms) and all defaults are filled in.
  * Users write YAML with unit strings, which `testnet/experiment/` parses.
  */
+import type { Preference } from '../../../protocol/market/ranker.ts'
 import type { ChurnModel } from '../churn/model.ts'
 import type { Schedule } from '../churn/schedule.ts'
 import type { GossipOptions } from './gossip-options.ts'
@@ -173,6 +174,9 @@ export interface WorkloadSpec {
     usesRay?: boolean
     /** Whether nodes find the holders of adverts with the Kademlia model, or simply know them. Default: ideal. */
     discovery?: 'kademlia' | 'ideal'
+    prefer?: Preference
+    /** How many bids a job waits for. */
+    bids?: number
     /** A central scheduler that replaces Swarm. */
     central?: 'fifo' | 'easy'
     nodes: { least: number; most: number }
