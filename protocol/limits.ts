@@ -37,6 +37,8 @@ export const MAX_BUSY_MS = 60_000
 export const WAITING_MS = MAX_BUSY_MS + 10_000
 /** The maximum length of a provider's queue, in jobs. */
 export const MAX_WAITING = 256
+/** Caps the queues that a requester keeps track of for one job. */
+export const MAX_QUEUES = 64
 /** How long units stay reserved for a queued requester after the provider has notified it with a Free message. */
 export const RESERVATION_MS = 2_000
 /**

@@ -226,11 +226,13 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
  */
 function resetOnStateEntry(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
-    const { waits, queuedAt, introducing, demanded, turnSinceAt } = live
+    const { waits, queuedAt, introducing, demanded, turnSinceAt, foundBusy, parked } = live
     return {
       ...emptyLive(),
       ...(waits && { waits }),
       ...(queuedAt && { queuedAt }),
+      ...(foundBusy && { foundBusy }),
+      ...(parked && { parked }),
       ...(turnSinceAt && { turnSinceAt }),
       ...(introducing && { introducing }),
       ...(demanded && { demanded })
@@ -243,6 +245,7 @@ function resetOnStateEntry(live: JobLive, job: Job): JobLive {
       unreachable: [],
       grants: {},
       ...(live.waits && { waits: undefined }),
+      ...(live.parked && { parked: undefined }),
       ...(live.demanded && { demanded: undefined }),
       ...(live.unreachableSinceAt !== undefined && { unreachableSinceAt: undefined })
     }

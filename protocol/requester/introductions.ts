@@ -35,10 +35,7 @@ export function seekIntroductions(transition: Transition, job: Job, busy: readon
     (peer) => allowance(peer) < neededMs && !given.some(({ body }) => body.at === peer)
   )
   if (uncoveredProviders.length === 0) return
-  const debtors = Object.keys(reputation.accounts)
-    .filter((peer) => allowance(peer) >= neededMs && transition.allows(job, peer))
-    .toSorted((a, b) => allowance(b) - allowance(a))
-    .slice(0, MAX_CANDIDATES)
+  const debtors = debtorsFor(transition, job).slice(0, MAX_CANDIDATES)
   if (debtors.length === 0) return
   const listedProviders = uncoveredProviders.slice(0, MAX_LISTED_PROVIDERS)
   transition.updateLive(job.job, {
@@ -52,6 +49,16 @@ export function seekIntroductions(transition: Transition, job: Job, busy: readon
     const introduceAt = [...listedProviders.slice(offset), ...listedProviders.slice(0, offset)]
     transition.send(peer, trimOffer({ ...offerOf(transition, job), addrs: [], introduceAt }))
   }
+}
+
+/** The peers that owe this requester enough for the job, largest debt first. */
+export function debtorsFor(transition: Transition, job: Job): PeerId[] {
+  const { reputation, at } = transition
+  const neededMs = expectedWorthMs(job.spec.needs)
+  const allowance = (peer: PeerId): number => allowanceAt(reputation, peer, at.wallMs)
+  return Object.keys(reputation.accounts)
+    .filter((peer) => allowance(peer) >= neededMs && transition.allows(job, peer))
+    .toSorted((a, b) => allowance(b) - allowance(a))
 }
 
 /** Stores a requested introduction, and presents it to the provider. */

@@ -1,5 +1,5 @@
 /** Tracks a job's position (`place`) in the queues of busy providers (README, section 5.1). */
-import { MAX_WAITING } from '../limits.ts'
+import { MAX_WAITING, MAX_QUEUES } from '../limits.ts'
 import { refusal } from '../messages/make.ts'
 import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
 import { type Job, memberOf } from './job.ts'
@@ -9,8 +9,6 @@ import type { Transition } from './transition.ts'
 
 /** Caps the `job:queue-moved` events that providers can cause between two offers. */
 const MAX_MOVES = 64
-/** Caps the providers that are notified when the job stops waiting. */
-const MAX_QUEUES = 64
 /** The states in which a job has no leases yet, and keeps its queue positions. */
 const PLACING_STATES: readonly JobState[] = [
   JobState.waiting,
@@ -48,10 +46,12 @@ export function onQueued(transition: Transition, job: Job, { from, body }: Signe
       leaveQueue(transition, job, from)
     return
   }
-  const { queuedAt = [], waits, refused, awaited = [], moves = 0 } = transition.live(job.job)
-  if (!queuedAt.includes(from) && queuedAt.length < MAX_QUEUES)
-    transition.updateLive(job.job, { queuedAt: [...queuedAt, from] })
+  const { queuedAt = [], waits, refused, awaited = [], moves = 0, parked } = transition.live(job.job)
+  if (!queuedAt.includes(from)) transition.updateLive(job.job, { queuedAt: [...queuedAt, from].slice(-MAX_QUEUES) })
   if (body.attempt !== job.attempt) return
+  // A provider that allows this requester by name answers its gossip, but only after the bidding.
+  if (parked !== undefined && !parked.peers.includes(from) && parked.peers.length < MAX_QUEUES)
+    transition.updateLive(job.job, { parked: { ...parked, peers: [...parked.peers, from] } })
   const previousRefusal = refused[from]
   if (job.state !== JobState.waiting || waits === undefined || previousRefusal === undefined || !awaited.includes(from))
     return

@@ -38,6 +38,18 @@ export interface Introducing {
   given: ReadonlyArray<Signed<Introduction>>
 }
 
+/** Where a waiting job stays queued between two searches. */
+export interface Parking {
+  peers: readonly PeerId[]
+  /** The attempt of the last search. */
+  attempt: number
+  /** The job searches at once if fewer providers still have it queued or bid. */
+  minAnswers: number
+  /** When the next search is due, and when it is for a gang that a provider has called. */
+  searchMonoMs: number
+  calledSearchMonoMs: number
+}
+
 /**
  * The volatile state of a job: what this process knows about its providers. A restart loses it, and nothing important
  * depends on it.
@@ -66,6 +78,12 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   turnSinceAt?: number
   /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
+  /** For which requirements, and when (wall clock), the job last had to queue. Kept across offers. */
+  foundBusy?: { fitKey: string; at: number }
+  /** Kept across offers, until a search begins. */
+  parked?: Parking | undefined
+  /** Whether this offer went only to the providers where the job is parked. */
+  isRefresh?: true
   /** The attempt whose lead no longer exists, according to its pool. */
   leadGoneAttempt?: number
   /** The pools' responses to the offer. */

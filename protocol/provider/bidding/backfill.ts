@@ -16,7 +16,7 @@ import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows, orphanInMs } from '../units.ts'
 import { isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
-import { dayMsOf, inServingOrder, trustTierOf, wallMsOf } from './fair-share.ts'
+import { dayMsOf, inServingOrder, isTrusted, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
 import { largerJobsAhead } from './waiting-order.ts'
 import { hoursProblem } from '../hours.ts'
@@ -29,10 +29,6 @@ export function noteClaim(transition: Transition, claim: Waiting): void {
   if (!isTrusted(transition, claim)) return
   const others = queueOf(transition).claims.filter((each) => !isSameJob(each, claim))
   updateQueue(transition, { claims: [...others, claim].slice(-MAX_WAITING) })
-}
-
-function isTrusted({ state, options }: QueueView, { requester }: Waiting): boolean {
-  return trustTierOf(state.live, options.self, requester) !== undefined
 }
 
 /** The claims in force. */

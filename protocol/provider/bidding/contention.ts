@@ -13,7 +13,7 @@ import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
 import { isFresh, isSameJob, queueOf } from '../waiting.ts'
 import { backfillRule, claimsOf } from './backfill.ts'
-import { inServingOrder, trustTierOf, userOf } from './fair-share.ts'
+import { inServingOrder, isTrusted, userOf } from './fair-share.ts'
 import { heldByHolder, isDivisible, precedence } from './precedence.ts'
 import { hasPriority } from './waiting-order.ts'
 
@@ -55,9 +55,9 @@ function inOrder(transition: Transition, entries: Waiting[]): Waiting[] {
 }
 
 /** Whether the job's requester chooses by a claim where room is made. */
-function needsClaim({ state, options }: Transition, { needs, turn, requester }: Waiting): boolean {
-  const isTrusted = trustTierOf(state.live, options.self, requester) !== undefined
-  return isTrusted && turn !== undefined && sizeOf(needs) > 1 && needs.divisible !== true
+function needsClaim(transition: Transition, entry: Waiting): boolean {
+  const { needs, turn } = entry
+  return isTrusted(transition, entry) && turn !== undefined && sizeOf(needs) > 1 && needs.divisible !== true
 }
 
 function asRival(transition: Transition, entry: Waiting, row: LeaseRow, promised = 0): Rival[] {

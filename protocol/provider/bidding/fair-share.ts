@@ -31,6 +31,10 @@ export function trustTierOf(
   return isPrivate === true ? 'member' : undefined
 }
 
+export function isTrusted({ state, options }: QueueView, { requester }: Pick<Waiting, 'requester'>): boolean {
+  return trustTierOf(state.live, options.self, requester) !== undefined
+}
+
 /** The user that a requester belongs to. All machines of a friend have one share. */
 export function userOf({ settings }: ProviderLive, requester: PeerId): string {
   const name = ownValue(settings?.friendNames, requester)
@@ -119,7 +123,7 @@ export function heldBy(view: QueueView, entry: Waiting, rivals: readonly Waiting
 export function passTurn(transition: Transition, ended: LeaseRow): void {
   const { live } = transition.state
   if (live.queue === undefined || ended.startedAt === undefined) return
-  if (trustTierOf(live, transition.options.self, ended.requester) === undefined) return
+  if (!isTrusted(transition, ended)) return
   const { monoMs, wallMs } = transition.at
   const ranMs = ended.needs.divisible === true ? undefined : monoMs - ended.heldMono
   const restart = (entry: Waiting): Waiting =>

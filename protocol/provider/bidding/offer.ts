@@ -35,7 +35,7 @@ import type { Transition } from '../transition.ts'
 import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
 import { dequeue, entryOf } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
-import { reservedMs, unitsFor, queueRefused } from './reservations.ts'
+import { reservedMs, unitsFor, queueRefused, queuesGossip } from './reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
 import {
   environmentProblem,
@@ -117,6 +117,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   // and an Award needs a bid first.
   const units = slot ?? select(isPreemptible) ?? select((row) => isPreemptible(row) || isOrphan(transition, row))
   if (units === undefined) {
+    if (via === 'gossip' && !queuesGossip(transition, from, body)) return
     const busy = busyReason(transition, request)
     const queued = queueRefused(transition, entry, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return

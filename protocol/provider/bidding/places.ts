@@ -6,9 +6,10 @@ import type { Waiting } from '../queue-state.ts'
 import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { countWaiting, queueOf, updateQueue, isFresh, isSameJob, type QueueView } from '../waiting.ts'
-import { inServingOrder } from './fair-share.ts'
+import { inServingOrder, isTrusted } from './fair-share.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { outlookOf } from './backfill.ts'
+import { isSameKind } from '../../market/turn.ts'
 
 export const QUEUE_POSITIONS_TIMER = 'provider/places'
 
@@ -22,9 +23,7 @@ const MAX_UPDATED = 32
  * do not compete for units, and are counted separately.
  */
 export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
-  const queue = queueOf(view)
-  const claimsWithBid = queue.claims.filter((claim) => !queue.waiting.some((entry) => isSameJob(entry, claim)))
-  const waiting = [...queue.waiting, ...claimsWithBid].filter((entry) => isFresh(view, entry))
+  const waiting = queuedJobs(view)
   const ordered = new Set(inServingOrder(view, waiting))
   const others = waiting.filter((entry) => !ordered.has(entry)).sort((a, b) => a.sinceMono - b.sinceMono)
   const all = [...ordered, ...others]
@@ -36,6 +35,12 @@ export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
       return [entry, ordered.has(entry) ? { jobs, place: places.get(entry) ?? 0 } : { jobs }]
     })
   )
+}
+
+function queuedJobs(view: QueueView): Waiting[] {
+  const { waiting, claims } = queueOf(view)
+  const claimsWithBid = claims.filter((claim) => !waiting.some((entry) => isSameJob(entry, claim)))
+  return [...waiting, ...claimsWithBid].filter((entry) => isFresh(view, entry))
 }
 
 function wantsGpus({ needs }: Waiting): boolean {
@@ -55,17 +60,20 @@ export function reportQueuePosition(
   via: 'gossip' | 'direct'
 ): Pick<Refusal, 'queue'> {
   if (!hasRevision(transition.options, Revision.current)) return {}
-  const queue = queuePositionsOf(transition).get(entry)
-  if (queue === undefined) return {}
+  // A stranger has no place. It learns the queue's length with each direct offer, and gets no updates.
+  if (!isTrusted(transition, entry))
+    return via === 'gossip'
+      ? {}
+      : { queue: { jobs: queuedJobs(transition).filter(({ needs }) => isSameKind(needs, entry.needs)).length } }
+  const queue = via === 'direct' ? queuePositionsOf(transition).get(entry) : undefined
+  const field = queue === undefined ? {} : { queue }
   // A polling requester (`againMono` is its next poll) gets no updates, because one would postpone that poll.
-  if (entry.againMono !== undefined) return { queue }
-  // Send no update for a stranger's gossiped offer. In a large network, every busy provider would respond.
-  if (via === 'gossip' && queue.place === undefined) return { queue }
-  const told = via === 'direct' ? queue : (entry.told ?? NOT_REPORTED)
+  if (entry.againMono !== undefined) return field
+  const told = queue ?? entry.told ?? NOT_REPORTED
   updateQueue(transition, {
     waiting: queueOf(transition).waiting.map((each) => (each === entry ? { ...each, told } : each))
   })
-  return { queue }
+  return field
 }
 
 /** Schedules an update if this transition may have changed a position. */

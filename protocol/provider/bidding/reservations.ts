@@ -11,7 +11,9 @@ import {
   type MessageOf,
   type Refusal,
   type Requirements,
-  type UnitOffer
+  type UnitOffer,
+  type JobOffer,
+  type PeerId
 } from '../../messages/messages.ts'
 import { allocate, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
@@ -28,13 +30,15 @@ import {
   isSameJob,
   queueOf,
   updateQueue,
-  dropClaims
+  dropClaims,
+  isFresh
 } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
 import { reportQueuePosition } from './places.ts'
 import { trustTierOf } from './fair-share.ts'
-import { nextInQueue, isOwnerOrFriend, type NextInQueue } from './waiting-order.ts'
+import { nextInQueue, isOwnerOrFriend, type NextInQueue, hasPriority } from './waiting-order.ts'
 import { hasRevision, Revision } from '../../revision.ts'
+import { isSameKind } from '../../market/turn.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
@@ -43,6 +47,11 @@ import { hasRevision, Revision } from '../../revision.ts'
 const POLL_PER_PEER_MS = 1_500
 /** How late a polling requester may be. */
 const POLL_TOLERANCE_MS = 500
+/**
+ * With this many jobs, a provider has its next work, and ignores strangers' gossip. Otherwise each new job would be in
+ * all lotteries, and parked jobs would hardly ever win one.
+ */
+const ENOUGH_QUEUED = 4
 
 /** Reserves free units for queued jobs, in order. Runs after every transition, so that no unit stays idle. */
 export function reserveForWaiting(transition: Transition): void {
@@ -121,6 +130,18 @@ export function onFreeRefused(transition: Transition, { from, body }: MessageOf<
   if (remaining.length < reservations.length) updateQueue(transition, { reservations: remaining })
 }
 
+/** Whether a busy provider queues a job that it hears of by gossip. */
+export function queuesGossip(transition: Transition, requester: PeerId, { job, needs, waits }: JobOffer): boolean {
+  if (!hasRevision(transition.options, Revision.current)) return true
+  // Its requester would never learn of the entry, and so would never leave. If it polls, it also asks directly.
+  if (waits !== true) return false
+  const queued = queueOf(transition).waiting.filter(
+    (entry) => isSameKind(entry.needs, needs) && isFresh(transition, entry)
+  )
+  if (queued.length < ENOUGH_QUEUED || queued.some((entry) => isSameJob(entry, { requester, job }))) return true
+  return hasPriority(transition, { requester, needs })
+}
+
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. `line` is the queue length. */
 export function queueRefused(
   transition: Transition,
@@ -129,9 +150,6 @@ export function queueRefused(
   via: 'gossip' | 'direct'
 ): Partial<Refusal> {
   const { requester } = entry
-  // Do not queue it: its requester would never learn of the entry, and so would never leave. A polling requester also
-  // sends its offer directly.
-  if (via === 'gossip' && entry.againMono !== undefined && hasRevision(transition.options, Revision.current)) return {}
   const isNew = !queueOf(transition).waiting.some((each) => each.requester === requester)
   if (!enqueue(transition, entry)) return {}
   if (isNew && trustTierOf(transition.state.live, transition.options.self, requester) === 'member')

@@ -12,7 +12,7 @@ import { isShortRun, shareBalanceMs } from '../strangers-share.ts'
 import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
 import { queueOf } from '../waiting.ts'
-import { trustTierOf, inServingOrder } from './fair-share.ts'
+import { trustTierOf, inServingOrder, isTrusted } from './fair-share.ts'
 
 export interface NextInQueue {
   readonly entry: Waiting
@@ -59,8 +59,7 @@ export function hasPriority(
   transition: Transition,
   { requester, needs }: Pick<Waiting, 'requester' | 'needs'>
 ): boolean {
-  const tier = trustTierOf(transition.state.live, transition.options.self, requester)
-  return tier !== undefined || allowanceFor(transition, requester, needs) > 0
+  return isTrusted(transition, { requester }) || allowanceFor(transition, requester, needs) > 0
 }
 
 /** The requester's own allowance, or else its introducer's, capped by the amount of the introduction. */

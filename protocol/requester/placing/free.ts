@@ -12,6 +12,7 @@ import { sendOfferTo, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
+import { searchSooner } from './parking.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
@@ -19,10 +20,8 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
   // A job that waits for other jobs has not been offered yet, so no provider may start it.
   if (job?.waitsFor !== undefined) return
   if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && transition.allows(job, from)) {
-    // Ignore Free for an earlier attempt. It is a duplicate, or it raced with another Free, in which case all providers
-    // are asked again shortly.
     if (job.state === JobState.waiting)
-      return job.attempt === body.attempt ? offerAgain(transition, job, from) : undefined
+      return isQueuedAttempt(transition, job, body.attempt) ? offerAgain(transition, job, from) : undefined
     if (job.state === JobState.offered) return askAgain(transition, job, from)
     // The provider's response to the Award is still pending.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
@@ -35,6 +34,14 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
   if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(transition, job.job)
 }
 
+/**
+ * Free for an earlier attempt is a duplicate, or it raced with another Free, in which case all providers are asked again
+ * shortly. But most providers know a parked job only from its last search.
+ */
+function isQueuedAttempt(transition: Transition, job: Job, attempt: number): boolean {
+  return attempt <= job.attempt && attempt >= (transition.live(job.job).parked?.attempt ?? job.attempt)
+}
+
 /** Resends the offer to a provider, which may have refused it a moment ago. */
 function askAgain(transition: Transition, job: Job, from: PeerId): void {
   const { asked, refused } = transition.live(job.job)
@@ -45,11 +52,12 @@ function askAgain(transition: Transition, job: Job, from: PeerId): void {
 
 /**
  * A single-node job asks only the sender of Free, because gossiping an offer each time would be too costly in a large
- * network. A multi-node job needs several providers at once, so it asks all.
+ * network. A multi-node job needs several providers at once, so it also asks the others.
  */
 function offerAgain(transition: Transition, job: Job, from: PeerId): void {
   const asksOnlySender = job.spec.needs.nodes === 1 && restartsOf(job) === 0
   if (!asksOnlySender) {
+    searchSooner(transition, job)
     openOffer(transition, job.job, isSplit(job))
     return sendOfferTo(transition, transition.job(job.job), [from])
   }

@@ -13,6 +13,7 @@ import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
 import { payingNeeds } from '../payment/allowance.ts'
 import { feasibleBids, isAwaited } from './answers.ts'
+import { isKnownBusy, peersToRefresh } from './parking.ts'
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
 export function submitJob(transition: Transition, command: Extract<Command, { type: 'submitJob' }>): void {
@@ -32,14 +33,9 @@ export function openOffer(transition: Transition, id: JobId, isSplitOffer = fals
   const earlyBids = Object.values(transition.live(id).bids).filter(({ bid }) => bid.attempt === attempt)
   transition.record({ type: 'requester/offered', job: id, attempt, ...(isSplitOffer && { isSplit: true }) })
   const job = transition.job(id)
+  // Gossip and a DHT lookup would show a restricted job's requirements to others.
   const audience = transition.audience(job)
-  if (audience !== undefined) return offerPrivately(transition, job, audience)
-  const needs = payingNeeds(transition, job)
-  const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
-  const oneIn = oneInFor(needs.nodes, transition.state.networkNodes)
-  publish(transition, job, oneIn)
-  transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit })
-  transition.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })
+  if (audience !== undefined) return offerDirectly(transition, job, audience)
   // Peers that may hold the run's storage are asked directly, because gossip reaches only some providers in a large
   // network.
   const holders = restartsOf(job) > 0 ? storageHolders(job) : []
@@ -51,8 +47,26 @@ export function openOffer(transition: Transition, id: JobId, isSplitOffer = fals
     ...volumeHolders(transition, job)
   ].filter((peer) => !isRuledOut(job, peer))
   const directPeers = new Set(transition.state.offering ? [transition.context.self, ...candidates] : candidates)
+  const queues = peersToRefresh(transition, job)
+  if (queues !== undefined) {
+    const { seen, matched } = job.funnel
+    return offerDirectly(transition, job, [...new Set([...directPeers, ...queues])], { isRefresh: true, seen, matched })
+  }
+  search(transition, job)
   if (directPeers.size > 0) sendOfferTo(transition, job, [...directPeers])
   transition.scheduleRepeat(id)
+}
+
+/** Gossips the offer, and looks up providers in the DHT. */
+function search(transition: Transition, job: Job): void {
+  const { job: id } = job
+  if (transition.live(id).parked !== undefined) transition.updateLive(id, { parked: undefined })
+  const needs = payingNeeds(transition, job)
+  const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
+  const oneIn = isKnownBusy(transition, job) ? 0 : oneInFor(needs.nodes, transition.state.networkNodes)
+  publish(transition, job, oneIn)
+  transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit })
+  transition.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })
 }
 
 function volumeHolders({ state, context }: Transition, { spec }: Job): PeerId[] {
@@ -61,13 +75,13 @@ function volumeHolders({ state, context }: Transition, { spec }: Job): PeerId[] 
     .slice(0, MAX_DIRECT_OFFERS)
 }
 
-/** Asks the allowed providers directly. Gossip and a DHT lookup would show the job's requirements to others. */
-function offerPrivately(transition: Transition, job: Job, audience: PeerId[]): void {
+/** Asks only these providers. */
+function offerDirectly(transition: Transition, job: Job, audience: PeerId[], liveChange: Partial<JobLive> = {}): void {
   const peers = audience.filter(
     (peer) => !isRuledOut(job, peer) && (peer !== transition.context.self || transition.state.offering)
   )
   transition.emit(job, 'job:offered', { topics: [], oneIn: 0, ...(isSplit(job) && { isSplit: true }) })
-  sendOfferTo(transition, job, peers, { lookupDone: true, publishedMonoMs: transition.at.monoMs })
+  sendOfferTo(transition, job, peers, { ...liveChange, lookupDone: true, publishedMonoMs: transition.at.monoMs })
   transition.timer(GOSSIP_GRACE_MS, job.job, 'window')
   transition.scheduleRepeat(job.job)
 }
