@@ -55,6 +55,7 @@ export class JobSource {
     const given = request ?? this.#spec.trace?.jobs[this.#tracePosition++]
     const basePlan = drawPlan(this.#spec, this.#count++, this.#stream, given)
     const plan = { ...basePlan, ...this.#pickProgram(), ...this.#planExchange(basePlan.nodes) }
+    if (request?.models !== undefined) plan.models = request.models
     return { plan, node: request?.node ?? (plan.user === undefined ? this.#pickRequester() : this.#nodeOf(plan.user)) }
   }
 

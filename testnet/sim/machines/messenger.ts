@@ -49,6 +49,7 @@ export class Messenger {
   pubsub: PubSub | undefined
   /** Returns a node's IP network as its peers observe it. Set right after construction. */
   originOf: ((node: number) => string) | undefined
+  onSend: ((type: string, bytes: number) => void) | undefined
   #world: World
   #peers: Peers
   #offers: Offers
@@ -98,6 +99,7 @@ export class Messenger {
     if (node < 0 || !this.#isAlive(node)) return this.#bounce(from, node, packet)
     if (!this.#isDialable(from.index, node)) return this.#bounce(from, -1, packet)
     const bytes = this.#sizes.of(message)
+    this.onSend?.(body.type, bytes)
     if (MARKET_MESSAGE_TYPES.has(body.type)) this.#world.metrics.count('market_bytes', bytes)
     const arrivesAt = this.#world.deliver(from.index, node, bytes, 'control')
     if (arrivesAt >= 0) kernel.at(arrivesAt, this.#kinds.message, node, this.#packets.put(packet))

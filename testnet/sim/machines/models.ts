@@ -21,6 +21,8 @@ export interface MachineModels {
    * results. @default true
    */
   notesHeartbeats?: boolean
+  /** Receives the type and size of every direct message between two nodes. */
+  onSend?: (type: string, bytes: number) => void
   /** Receives every line of all event logs. */
   onLine?: (line: LogLine, node: number) => void
 }

@@ -290,6 +290,7 @@ export class MachinesPart implements Part, Host {
     this.#messenger = new Messenger(world, this.#peers, this.#offers, this.log, kinds)
     this.#messenger.pubsub = pubsub
     this.#messenger.originOf = this.#models.originOf
+    this.#messenger.onSend = this.#models.onSend
     const { adverts } = this
     const options = {
       host: this,

@@ -17,7 +17,8 @@ export type Request =
   | { kind: 'lookup'; node: number; target?: number }
   | { kind: 'record'; node: number; key?: number }
   | { kind: 'gossip'; node: number; sizeBytes: number }
-  | { kind: 'job'; node: number; nodes: number; durationMs: number }
+  /** `models` are the accepted GPUs, with `revision: current`. Default: any. */
+  | { kind: 'job'; node: number; nodes: number; durationMs: number; models?: string[] }
 
 /** An interval during which a node is online, in simulated ms. `toMs` is exclusive. */
 export interface Session {

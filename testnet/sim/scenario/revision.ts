@@ -11,6 +11,14 @@ export function isCurrent({ revision }: Pick<Scenario, 'revision'>): boolean {
   return revision === 'current'
 }
 
+/**
+ * Whether a node runs `Revision.queues` among current ones. Like 0.6.0, it searches every minute while a job waits, and
+ * queues every gossiped offer. Unlike 0.6.0, it states no queue positions.
+ */
+export function isOldNode(world: { scenario: Scenario; classOf: ArrayLike<number> }, node: number): boolean {
+  return world.scenario.population[world.classOf[node] as number]?.isOld === true
+}
+
 /** The options of a scenario's state machines. The current ones are those of a node with default settings. */
 export function protocolOptionsOf(scenario: Scenario): Omit<PeerStateMachineOptions, 'self' | 'hash' | 'commitDigest'> {
   if (!isCurrent(scenario))

@@ -46,6 +46,8 @@ export interface NodeClass {
   relayBytesPerMs?: number
   /** Index into `Scenario.churn`. -1: always online. */
   churn: number
+  /** Whether these nodes have not been upgraded: see `isOldNode`. */
+  isOld?: boolean
 }
 
 /** A node's default relay bandwidth (the `relayMbps` setting): 20 Mbit/s. */

@@ -35,6 +35,8 @@ export interface JobPlan extends Partial<Pick<TracedJob, 'id' | 'user' | 'limitM
   nodes: number
   /** The GPUs of each member. */
   gpus: number
+  /** The accepted GPU models. Absent: any. */
+  models?: string[]
   /** How long the job waits for busy providers. */
   waitMs: number
   /** The minimum number of members needed to continue. 0 means that losing any member ends the job. */
@@ -141,7 +143,7 @@ export function specOf(plan: JobPlan, models: string[], gpus = 1, family = ''): 
 
 /** The specification as today's nodes submit it. With a time limit, that is all that a scheduler knows of its duration. */
 export function currentSpecOf(plan: JobPlan, family = '', usesRay = true): JobSpec {
-  const { needs, ...spec } = specOf(plan, [], plan.gpus, family)
+  const { needs, ...spec } = specOf(plan, plan.models ?? [], plan.gpus, family)
   const times =
     plan.limitMs === undefined
       ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
