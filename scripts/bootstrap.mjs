@@ -61,6 +61,7 @@ const COMMANDS = {
   'bench:serve': { needs: 'what there is', run: ['scripts/bench/main.ts', '--group=serve'] },
   'bench:dashboard': { needs: 'what there is', run: ['scripts/bench/main.ts', '--group=dashboard'] },
   'bench:net': { needs: 'what there is', run: ['scripts/bench/main.ts', '--group=net'] },
+  'bench:busy': { needs: 'packages', run: ['scripts/bench/busy/main.ts'] },
   'bench:lab': { needs: 'packages', run: ['scripts/bench/main.ts', '--group=lab'] },
   'bench:placement': { needs: 'packages', run: ['scripts/bench/main.ts', '--group=placement'] },
   'bench:reputation': { needs: 'packages', run: ['scripts/bench/main.ts', '--group=reputation'] },
