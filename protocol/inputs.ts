@@ -1,4 +1,5 @@
 /** What a state machine reacts to: messages, timers, commands, and reports about its effects. */
+import type { Price } from './fit/price.ts'
 import type { Contacts } from './contacts.ts'
 import type { LeaseKey } from './effects.ts'
 import type { MismatchCount } from './fit/advert.ts'
@@ -113,7 +114,8 @@ export type Report =
       type: 'candidates'
       job: JobId
       attempt: number
-      peers: Array<{ peer: PeerId; name: string }>
+      /** After a lookup `byPrice`, `price` is that of the provider's advert. */
+      peers: Array<{ peer: PeerId; name: string; price?: Price }>
       seen: number
       matched: number
       unfit?: MismatchCount[]

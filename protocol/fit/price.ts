@@ -6,6 +6,12 @@ import { type Mismatch, mismatch } from './mismatch.ts'
 
 export type Price = Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 
+/** Orders prices, the lowest first. Credits cost no money, so they come before any currency. */
+export function comparePrices(a: Price, b: Price): number {
+  const byCurrency = Number(a.payment !== undefined) - Number(b.payment !== undefined)
+  return byCurrency || a.priceMicroPerGpuHour - b.priceMicroPerGpuHour
+}
+
 /**
  * There is no exchange rate between currencies or credits, so a limit admits only prices in its own currency, and free
  * ones.

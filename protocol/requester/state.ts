@@ -4,6 +4,7 @@ import type { PastLinks } from '../market/links.ts'
 import type { PastFailures } from '../market/past-failures.ts'
 import type { SeenRun } from '../market/speeds.ts'
 import type { MismatchCount } from '../fit/advert.ts'
+import type { Price } from '../fit/price.ts'
 import { mismatchText } from '../fit/nvidia.ts'
 import { bidMismatch, type ReceivedBid } from '../market/bid.ts'
 import type {
@@ -65,6 +66,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
    * model.
    */
   hasTriedSplit?: true
+  /** Present if the lookup goes by price: the advertised prices of the providers that it has found. */
+  advertPrices?: Readonly<Record<PeerId, Price | undefined>>
   /** Since when this offer has waited for GPU benchmarks. */
   benchmarkMonoMs?: number
   /** Whether this offer is split only because the providers that fit the whole model are busy. */

@@ -3,6 +3,7 @@
  * the provider responds with a grant. Grants are collected until there are enough for the whole gang (the members of
  * one attempt). Spares are extra providers that get an Award in case a member fails.
  */
+import { comparePrices } from '../../fit/price.ts'
 import { neighboursOf } from '../../fit/slots.ts'
 import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
@@ -12,6 +13,7 @@ import { sharedPython, versionGroups } from '../../fit/versions.ts'
 import type { Award, JobId, LeaseGrant, PeerId, Refusal, Requirements, Signed } from '../../messages/messages.ts'
 import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release, retryAttempt } from '../attempt.ts'
+import { seeksCheapest } from './cheapest.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
 import { type Job, memberOf, type PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -115,7 +117,11 @@ function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): 
   const worst = group.at(-1)?.from ?? ''
   const isAwaited = (peer: PeerId): boolean => grants[peer] === undefined && refusals[peer] === undefined
   // Do not choose a more expensive spare just because a member is slow to respond. The Award timeout ends this wait.
-  if (job.awards.filter(isAwaited).some((peer) => group.some(({ from }) => isMoreExpensiveSpare(job, from, peer))))
+  if (
+    job.awards
+      .filter(isAwaited)
+      .some((peer) => group.some(({ from }) => isMoreExpensiveSpare(transition, job, from, peer)))
+  )
     return
   const awaitsBetterGrant = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
@@ -131,11 +137,11 @@ function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): 
   retryAttempt(transition, job.job, { failure: undefined, counted: false, waitMs, funnel: job.funnel })
 }
 
-/** Whether `spare` costs more money than the planned `member`. */
-function isMoreExpensiveSpare({ plan }: Job, spare: PeerId, member: PeerId): boolean {
-  const [a, b] = [spare, member].map((peer) => plan.find((row) => row.peer === peer))
-  if (a?.role !== 'spare' || b?.role !== 'member' || a.payment === undefined) return false
-  return b.payment === undefined || a.priceMicroPerGpuHour > b.priceMicroPerGpuHour
+/** Whether `spare` costs more than the planned `member`. Credits count only for a job that prefers a low cost. */
+function isMoreExpensiveSpare(transition: Transition, job: Job, spare: PeerId, member: PeerId): boolean {
+  const [a, b] = [spare, member].map((peer) => job.plan.find((row) => row.peer === peer))
+  if (a?.role !== 'spare' || b?.role !== 'member') return false
+  return (a.payment !== undefined || seeksCheapest(transition, job)) && comparePrices(a, b) > 0
 }
 
 /** Whether the plan prefers its members for reasons beyond their bids: stored checkpoints, or better links. */

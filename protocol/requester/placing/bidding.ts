@@ -15,6 +15,7 @@ import { JobState } from '../job-states.ts'
 import { restartsOf } from '../losses.ts'
 import { refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, isRuledOut, type PlanChoice } from './plan.ts'
+import { awaitsCheaperBid } from './cheapest.ts'
 import { poolFunnel } from './pools.ts'
 import { funnelOf } from '../state.ts'
 import type { Transition } from '../transition.ts'
@@ -33,6 +34,10 @@ import { feasibleBids, allAnswered, isAwaited } from './answers.ts'
 export function onCandidates(transition: Transition, report: Extract<Report, { type: 'candidates' }>): void {
   const job = offeredJob(transition, report.job, report.attempt)
   if (job === undefined) return
+  if (transition.live(job.job).advertPrices !== undefined) {
+    const advertPrices = Object.fromEntries(report.peers.map(({ peer, price }) => [peer, price]))
+    transition.updateLive(job.job, { advertPrices })
+  }
   const former = report.matched > report.peers.length ? [] : formerProviders(transition, job)
   const found = report.peers.map((row) => row.peer)
   const peers = [...found, ...former.filter((peer) => !found.includes(peer))].filter((peer) => !isRuledOut(job, peer))
@@ -128,6 +133,8 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   if (
     isEarly &&
     (awaitsConnectableBid(transition, job, choice) ||
+      awaitsCheaperBid(transition, job, choice) ||
+      awaitsWantedBids(transition, job, bids) ||
       awaitsLessLoadedBid(transition, job, choice) ||
       awaitsVolumeHolder(transition, job, choice))
   )
@@ -174,6 +181,12 @@ function awaitsLessLoadedBid(transition: Transition, job: Job, { ranked = [], no
   )
 }
 
+/** Whether a job that could start wants more bids to choose from. A queued job would lose its reservation. */
+function awaitsWantedBids(transition: Transition, { job, spec }: Job, bids: ReceivedBid[]): boolean {
+  const { needs, bidsWanted = 0 } = spec
+  return bids.length >= needs.nodes && bids.length < bidsWanted && transition.live(job).waits === undefined
+}
+
 /** Whether to wait briefly for a provider that had a volume which the best bidders so far lack. */
 function awaitsVolumeHolder(transition: Transition, { job, spec }: Job, { ranked = [], nodes }: PlanChoice): boolean {
   const live = transition.live(job)
@@ -194,7 +207,10 @@ function closeWhenDone(transition: Transition, job: Job): void {
   // Bids from before the offer was sent to all providers do not count, because they did not suffice for a gang.
   const feasible = feasibleBids(transition, job).length - live.bidsBefore
   const awaitsGossip = feasible < nodes && transition.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS
-  if (feasible >= Math.max(ENOUGH_BIDS, nodes) || (!awaitsGossip && allAnswered(transition, job)))
+  if (
+    feasible >= Math.max(job.spec.bidsWanted ?? ENOUGH_BIDS, nodes) ||
+    (!awaitsGossip && allAnswered(transition, job))
+  )
     closeBids(transition, job.job, true)
 }
 

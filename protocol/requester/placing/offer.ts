@@ -7,6 +7,7 @@ import type { JobId, PeerId } from '../../messages/messages.ts'
 import type { Job } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
 import { restartsOf, storageHolders } from '../losses.ts'
+import { seeksCheapest } from './cheapest.ts'
 import { isRuledOut } from './plan.ts'
 import type { JobLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
@@ -63,9 +64,13 @@ function search(transition: Transition, job: Job): void {
   if (transition.live(id).parked !== undefined) transition.updateLive(id, { parked: undefined })
   const needs = payingNeeds(transition, job)
   const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
-  const oneIn = isKnownBusy(transition, job) ? 0 : oneInFor(needs.nodes, transition.state.networkNodes)
+  const oneIn = isKnownBusy(transition, job)
+    ? 0
+    : oneInFor(Math.max(needs.nodes, job.spec.bidsWanted ?? 0), transition.state.networkNodes)
   publish(transition, job, oneIn)
-  transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit })
+  const order = seeksCheapest(transition, job) && !isKnownBusy(transition, job) && { byPrice: true as const }
+  if (order) transition.updateLive(id, { advertPrices: {} })
+  transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit, ...order })
   transition.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })
 }
 

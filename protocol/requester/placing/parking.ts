@@ -78,6 +78,8 @@ export function noteQueued(transition: Transition, job: Job, busy: BusyProviders
 
 function newParking(transition: Transition, job: Job, busy: BusyProviders, peers: PeerId[]): Parking | undefined {
   const { state, at } = transition
+  // All jobs that search by price find the same providers, and would crowd their queues.
+  if (transition.live(job.job).advertPrices !== undefined) return undefined
   // Only strangers state no place. Fair share and claims need a job in all queues.
   const lengths = busy.flatMap(([, { line = 0, queue }]) => (line === 0 || queue?.place ? [] : (queue?.jobs ?? line)))
   const isLargeNetwork = oneInFor(1, state.networkNodes) > 0

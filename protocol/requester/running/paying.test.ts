@@ -176,6 +176,17 @@ function recruited(walletFailure?: string): Payer {
     .grant('p1')
 }
 
+test('a job that prefers a low cost recruits the cheapest bidder, even after many others', (t) => {
+  const spec = specOf({ prefer: 'cheap' }, { nodes: 2, minNodes: 1, sync: 'local' })
+  const payer = new Payer(CHANNEL).running(['a', 'b'], spec)
+  const sync = { ...NO_SYNC, started: true }
+  payer.receive(leadOf(payer), { type: 'syncStatus', job: JOB, attempt: 1, epoch: 7, revision: 0, sync })
+  payer.receive(leadOf(payer), members(payer, ...others(payer))).work(2)
+  for (let price = 30; price > 0; price--)
+    payer.receive(`p${price}`, bidOf({ attempt: 2, priceMicroPerGpuHour: price * 1_000 }))
+  t.is(payer.work(2).job().plan.at(-1)?.peer, 'p1')
+})
+
 test('a replacement is paid for its work, not for its preparation', (t) => {
   t.deepEqual(paid(ask(recruited().work(120), 30_000), 'leaseRenew'), [30_000])
 })

@@ -1,4 +1,5 @@
 /** Leases more members for a running attempt: replacements of ranks (README, section 9.6), or Ray workers (9.7). */
+import { comparePrices } from '../../fit/price.ts'
 import { haveCommonTransport } from '../../fit/udp.ts'
 import { minorVersion } from '../../fit/versions.ts'
 import { AWARD_MS, BID_VALID_MS, longestStartMs, MAX_DIRECT_OFFERS, DEFAULT_TERM_MS } from '../../limits.ts'
@@ -11,6 +12,7 @@ import { type Job, memberOf, hasJoined, type Gang } from '../job.ts'
 import { offerOf } from '../job-offer.ts'
 import { elapsedMs } from '../phases.ts'
 import { awardOf, grantFault } from '../placing/award.ts'
+import { seeksCheapest } from '../placing/cheapest.ts'
 import { isRuledOut, planRows, viewFor } from '../placing/plan.ts'
 import type { Transition } from '../transition.ts'
 import { amend, type Amendable, amendable, canReplaceInPlace, presentMembers } from './amendment.ts'
@@ -136,13 +138,11 @@ function search(transition: Transition, job: Job, gang: Amendable): void {
   sendOffers(transition, job, gang, audience ?? [...new Set(job.plan.map(({ peer, pool }) => pool ?? peer))])
   if (audience !== undefined) return
   const needs = payingNeeds(transition, forNewcomer(transition, job, gang))
-  transition.effects.push({
-    type: 'lookup',
-    job: job.job,
-    attempt: job.attempt,
-    needs,
-    limit: MAX_DIRECT_OFFERS + gang.members.length
-  })
+  const limit = MAX_DIRECT_OFFERS + gang.members.length
+  const lookup = { type: 'lookup', job: job.job, attempt: job.attempt, needs, limit } as const
+  // The cheapest may all be busy, and this offer is not gossiped, so the random sample is needed too.
+  if (seeksCheapest(transition, job)) transition.effects.push({ ...lookup, byPrice: true })
+  transition.effects.push(lookup)
 }
 
 /**
@@ -198,6 +198,7 @@ export function onRecruitBid(transition: Transition, { from: peer, body: bid }: 
   if (!hasArch || bidFault(forNewcomer(transition, job, gang).spec.needs, bid) !== undefined) return
   if (!canKeep(transition, job, gang, peer, bid)) return notePassedOver(transition, job, peer, 'allowance')
   const bids = [...search.bids.filter((each) => each.peer !== peer), { peer, bid, atMonoMs: transition.at.monoMs }]
+  if (seeksCheapest(transition, job)) bids.sort((a, b) => comparePrices(a.bid, b.bid))
   transition.updateLive(job.job, { search: { ...search, bids: bids.slice(0, MAX_DIRECT_OFFERS) } })
 }
 
