@@ -236,3 +236,17 @@ test('a queued job that ends within its reservation leaves the provider free', (
   t.deepEqual(bench.sent('refusal'), [])
   t.is(bench.sent('bid').length, 1)
 })
+
+test("a provider with four queued jobs ignores a stranger's gossip, but not its direct offer or a friend's gossip", (t) => {
+  const bench = busy({ ...SETTINGS, friends: ['ann'] })
+  for (const peer of ['r1', 'r2', 'r3', 'r4', 'r5', 'ann']) bench.hear(peer, offerOf(peer), 'gossip')
+  t.deepEqual(bench.hear('r6', offerOf('r6')).sent('refusal')[0]?.body.queue, { jobs: 6 })
+  bench.hear('r7', offerOf('r7'))
+  t.deepEqual(
+    bench
+      .wait(2_000)
+      .sent('refusal')
+      .map(({ to }) => to),
+    ['ann']
+  )
+})

@@ -42,8 +42,9 @@ export interface Introducing {
 /** Where a waiting job stays queued between two searches. */
 export interface Parking {
   peers: readonly PeerId[]
-  /** The attempt of the last search. */
+  /** The attempt of the last search, and the providers that have sent Free for it. */
   attempt: number
+  callers: readonly PeerId[]
   /** The job searches at once if fewer providers still have it queued or bid. */
   minAnswers: number
   /** When the next search is due, and when it is for a gang that a provider has called. */

@@ -12,7 +12,7 @@ import { sendOfferTo, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
-import { searchSooner } from './parking.ts'
+import { searchSooner, takeCallOfSearch } from './parking.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
@@ -20,8 +20,11 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
   // A job that waits for other jobs has not been offered yet, so no provider may start it.
   if (job?.waitsFor !== undefined) return
   if (job !== undefined && !job.stopAsked && !isRuledOut(job, from) && transition.allows(job, from)) {
-    if (job.state === JobState.waiting)
-      return isQueuedAttempt(transition, job, body.attempt) ? offerAgain(transition, job, from) : undefined
+    if (job.state === JobState.waiting) {
+      // Other Frees are duplicates, or raced with another one, in which case the sender is asked again shortly.
+      const isCurrent = takeCallOfSearch(transition, job, from, body.attempt) || job.attempt === body.attempt
+      return isCurrent ? offerAgain(transition, job, from) : undefined
+    }
     if (job.state === JobState.offered) return askAgain(transition, job, from)
     // The provider's response to the Award is still pending.
     if (job.state === JobState.awarding && job.awards.includes(from)) return undefined
@@ -32,14 +35,6 @@ export function onFree(transition: Transition, { from, body }: MessageOf<'free'>
   transition.send(from, refusal('free', body, { code: RefusalCode.superseded, field: 'job' }))
   // The provider was ruled out while the job waited, and may have been the only one worth waiting for.
   if (job?.state === JobState.waiting && !job.stopAsked && job.attempt === body.attempt) openOffer(transition, job.job)
-}
-
-/**
- * Free for an earlier attempt is a duplicate, or it raced with another Free, in which case all providers are asked again
- * shortly. But most providers know a parked job only from its last search.
- */
-function isQueuedAttempt(transition: Transition, job: Job, attempt: number): boolean {
-  return attempt <= job.attempt && attempt >= (transition.live(job.job).parked?.attempt ?? job.attempt)
 }
 
 /** Resends the offer to a provider, which may have refused it a moment ago. */

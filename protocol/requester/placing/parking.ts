@@ -49,6 +49,14 @@ export function peersToRefresh(transition: Transition, job: Job): PeerId[] | und
   return [...parked.peers, ...mine, ...Object.keys(friends)]
 }
 
+/** Most providers know a parked job only by the attempt of its last search. Each of them may call it once. */
+export function takeCallOfSearch(transition: Transition, job: Job, from: PeerId, attempt: number): boolean {
+  const { parked } = transition.live(job.job)
+  if (parked?.attempt !== attempt || parked.callers.includes(from) || parked.callers.length >= MAX_QUEUES) return false
+  transition.updateLive(job.job, { parked: { ...parked, callers: [...parked.callers, from] } })
+  return true
+}
+
 /** Brings the search of a called gang forward. It needs more free providers at once than its few queues will have. */
 export function searchSooner(transition: Transition, job: Job): void {
   const { parked } = transition.live(job.job)
@@ -93,6 +101,7 @@ function newParking(transition: Transition, job: Job, busy: BusyProviders, peers
     // The job has priority at its debtors. Those that do not queue it are asked only once.
     peers: [...peers, ...debtorsFor(transition, job).slice(0, MAX_DIRECT_OFFERS)],
     attempt: job.attempt,
+    callers: [],
     minAnswers: Math.min(busy.length, peers.length) / 2,
     searchMonoMs: at.monoMs + pauseMs,
     calledSearchMonoMs: at.monoMs + Math.max(WAITING_MS, pauseMs * CALLED_PAUSE_SHARE)
