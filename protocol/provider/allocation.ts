@@ -21,13 +21,17 @@ export function takenUnits(
   reservations: readonly Reservation[],
   isPreemptible?: (row: LeaseRow) => boolean
 ): UnitInUse[] {
-  const taken: UnitInUse[] = rows(transition).flatMap((row) =>
-    takesUnits(row.phase) && !isPreemptible?.(row) ? row.grant.units : []
-  )
+  const taken: UnitInUse[] = []
+  for (const row of rows(transition)) if (takesUnits(row.phase) && !isPreemptible?.(row)) taken.push(...row.grant.units)
   for (const { units, needs } of reservations)
     for (const unit of units)
       if (!taken.some((each) => each.unit === unit)) taken.push({ unit, cpus: needs.cpus, memoryMib: needs.memoryMib })
   return taken
+}
+
+/** Whether every unit is taken as a whole, so that no job fits. */
+export function isFull({ units }: ProviderSettings, taken: readonly UnitInUse[]): boolean {
+  return units.every(({ unit }) => taken.some((each) => each.unit === unit))
 }
 
 /** The unit on which the job would get a slot, or undefined if it gets whole units. */

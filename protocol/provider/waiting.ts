@@ -115,7 +115,8 @@ export function dropClaims(transition: Transition, isOver: (claim: Waiting) => b
  */
 export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): void {
   const { monoMs } = transition.at
-  const { waiting, reservations } = queueOf(transition)
+  const { waiting, claims, reservations } = queueOf(transition)
+  if (claims.length + reservations.length === 0 && waiting.every((entry) => isFresh(transition, entry))) return
   const expired = reservations.filter(
     (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease || hasRun(transition, each)
   )

@@ -1,5 +1,5 @@
 /** Tells a lease's requester which queued jobs wait for its units (README, section 5.7). */
-import { isGpu, selectUnits } from '../../fit/units.ts'
+import { fitsGpu, isGpu } from '../../fit/units.ts'
 import { MAX_BUSY_MS } from '../../limits.ts'
 import { sizeOf } from '../../market/turn.ts'
 import type { Heartbeat, Rival } from '../../messages/messages.ts'
@@ -11,7 +11,7 @@ import type { Waiting } from '../queue-state.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows } from '../units.ts'
-import { isFresh, isSameJob, queueOf } from '../waiting.ts'
+import { isFresh, isSameJob, queueOf, type QueueView } from '../waiting.ts'
 import { backfillRule, claimsOf } from './backfill.ts'
 import { inServingOrder, isTrusted, userOf } from './fair-share.ts'
 import { heldByHolder, isDivisible, precedence } from './precedence.ts'
@@ -22,18 +22,28 @@ const MAX_RIVALS = 8
 /** Bounds the work for each heartbeat. */
 const MAX_CONSIDERED = 32
 
-export function contentionField(transition: Transition, row: LeaseRow): Pick<Heartbeat, 'contention'> {
-  const { live } = transition.state
+/** The jobs that wait here, and those of other users that could use this lease's units. Undefined if no job could. */
+export function contendersOf(view: QueueView, row: LeaseRow): { queued: Waiting[]; others: Waiting[] } | undefined {
+  const { live } = view.state
   const { settings } = live
-  if (settings?.offering !== true || !hasRevision(transition.options, Revision.current)) return {}
-  const { waiting, claims } = queueOf(transition)
+  if (settings?.offering !== true || !hasRevision(view.options, Revision.current)) return undefined
+  const { waiting, claims } = queueOf(view)
   // A job that polls does not wait: it retries a few times, or looks for more workers.
   const queued = [...claims, ...waiting.filter((entry) => !claims.some((claim) => isSameJob(claim, entry)))].filter(
-    (entry) => isFresh(transition, entry) && entry.againMono === undefined
+    (entry) => isFresh(view, entry) && entry.againMono === undefined
   )
   const interested = queued.filter((entry) => couldUse(settings, entry, row))
-  if (interested.length === 0) return {}
-  const others = interested.filter(({ requester }) => userOf(live, requester) !== userOf(live, row.requester))
+  if (interested.length === 0) return undefined
+  const holder = userOf(live, row.requester)
+  return { queued, others: interested.filter(({ requester }) => userOf(live, requester) !== holder) }
+}
+
+export function contentionField(transition: Transition, row: LeaseRow): Pick<Heartbeat, 'contention'> {
+  const { settings } = transition.state.live
+  const contenders = contendersOf(transition, row)
+  if (settings === undefined || contenders === undefined) return {}
+  const { queued, others } = contenders
+  const { claims } = queueOf(transition)
   const rivals = isDivisible(row) ? displacingRivals(transition, settings, row, queued) : []
   if (row.needs.maxNodes !== undefined)
     for (const entry of inOrder(transition, others))
@@ -46,7 +56,8 @@ export function contentionField(transition: Transition, row: LeaseRow): Pick<Hea
 
 function couldUse(settings: ProviderSettings, { needs }: Waiting, { grant }: LeaseRow): boolean {
   if (needs.gpus === undefined) return !grant.units.some(isGpu) || settings.units.every(isGpu)
-  return selectUnits({ ...needs, gpus: { ...needs.gpus, count: 1 }, cpus: 0, memoryMib: 0 }, grant.units) !== undefined
+  const oneGpu = needs.gpus.count === 1 ? needs.gpus : { ...needs.gpus, count: 1 }
+  return grant.units.some((unit) => fitsGpu(needs, oneGpu, unit))
 }
 
 function inOrder(transition: Transition, entries: Waiting[]): Waiting[] {

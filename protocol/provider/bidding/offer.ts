@@ -26,7 +26,7 @@ import { closedText, closureFor, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
 import { selectUnits, unitMismatch } from '../../fit/units.ts'
-import { ncclLimit } from '../allocation.ts'
+import { isFull, ncclLimit, takenUnits } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
@@ -106,18 +106,23 @@ function refuseForNow(
 function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
   const { requester: from } = request
   const settings = transition.state.live.settings as ProviderSettings
+  const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
+  // Also bid on the units of orphaned leases, whose requester has stopped renewing: only an Award ends such a lease,
+  // and an Award needs a bid first.
+  const canEnd = (row: LeaseRow): boolean => isPreemptible(row) || isOrphan(transition, row)
+  const hasRoom = !isFull(settings, takenUnits(transition, [], canEnd))
+  const isIgnoredIfBusy = via === 'gossip' && !queuesGossip(transition, from, body)
+  // In a busy network, most offers end here.
+  if (!hasRoom && isIgnoredIfBusy) return
   const entry = entryOf(transition, request, body)
   const select = (isEvictable?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
-    unitsFor(transition, offered, entry, isEvictable)
-  const isPreemptible = (row: LeaseRow): boolean => isPreemptibleBy(transition, row, request)
+    hasRoom ? unitsFor(transition, offered, entry, isEvictable) : undefined
   // A packed job shares the CPU unit. Prefer a free slot of it, which preempts no hold (another job's short
   // reservation).
   const slot = body.needs.packed === true ? select() : undefined
-  // Also bid on the units of orphaned leases, whose requester has stopped renewing: only an Award ends such a lease,
-  // and an Award needs a bid first.
-  const units = slot ?? select(isPreemptible) ?? select((row) => isPreemptible(row) || isOrphan(transition, row))
+  const units = slot ?? select(isPreemptible) ?? select(canEnd)
   if (units === undefined) {
-    if (via === 'gossip' && !queuesGossip(transition, from, body)) return
+    if (isIgnoredIfBusy) return
     const busy = busyReason(transition, request)
     const queued = queueRefused(transition, entry, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return

@@ -15,7 +15,7 @@ import {
   type JobOffer,
   type PeerId
 } from '../../messages/messages.ts'
-import { allocate, takenUnits } from '../allocation.ts'
+import { allocate, isFull, takenUnits } from '../allocation.ts'
 import type { Attempt } from '../bids.ts'
 import type { Reservation, Introducer, Waiting } from '../queue-state.ts'
 import { type LeaseRow, leaseKey } from '../state.ts'
@@ -70,7 +70,7 @@ function nextToServe(transition: Transition, settings: ProviderSettings): NextIn
   const { waiting, reservations } = queueOf(transition)
   if (waiting.length === 0) return undefined
   const taken = takenUnits(transition, reservations)
-  if (settings.units.every(({ unit }) => taken.some((each) => each.unit === unit))) return undefined
+  if (isFull(settings, taken)) return undefined
   const isHeldBack = backfillRule(transition)
   const startable = waiting.filter((entry) => {
     const units = canBeServed(transition, entry) ? allocate(settings, entry.needs, taken) : undefined

@@ -92,6 +92,8 @@ export function isOwnerOrFriend(transition: Transition, requester: PeerId): bool
  */
 function allowanceFor(transition: Transition, requester: PeerId, needs: Requirements): number {
   const { reputation, at } = transition
+  const earnedMs = allowanceOf(reputation, requester, at.wallMs)
+  if (earnedMs <= 0) return 0
   const running = rows(transition).filter(
     (row) => (row.introduced?.by ?? row.requester) === requester && takesUnits(row.phase)
   )
@@ -99,7 +101,7 @@ function allowanceFor(transition: Transition, requester: PeerId, needs: Requirem
     const ms = Math.max(row.needs.durationMs, at.monoMs - row.heldMono)
     return ms * row.grant.units.length * speedOfUnits(row.grant.units, row.needs)
   })
-  const allowanceMs = takenMs.reduce((left, ms) => left - ms, allowanceOf(reputation, requester, at.wallMs))
+  const allowanceMs = takenMs.reduce((left, ms) => left - ms, earnedMs)
   return allowanceMs > 0 && allowanceMs >= ledgerValueMs(transition, needs) ? allowanceMs : 0
 }
 
