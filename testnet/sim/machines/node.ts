@@ -156,7 +156,7 @@ export class MachineNode {
     this.#driver = this.#createDriver(reputation === undefined ? initial : { ...initial, standing: reputation })
     this.#journal = crashes ? new Journal(this.#stateMachine) : undefined
     // Adversaries get no fast path, since they may mishandle heartbeats too.
-    if (factory === createPeer && notesHeartbeats) this.#fastPath = new HeartbeatFastPath(self)
+    if (factory === createPeer && notesHeartbeats) this.#fastPath = new HeartbeatFastPath({ ...peer, self })
     this.sandbox = new Sandbox(this, host)
   }
 

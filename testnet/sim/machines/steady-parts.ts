@@ -2,11 +2,15 @@
  * Cached state for the heartbeat fast path, which bypasses the state machine while a job exchanges only heartbeats.
  * `SteadyLease` is a member's side of such a job, and `SteadyJob` is the requester's.
  */
-import type { Heartbeat, JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import { WAITING_MS } from '../../../protocol/limits.ts'
+import type { Contention, Heartbeat, JobId, PeerId, Requirements } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
+import { isFull, takenUnits } from '../../../protocol/provider/allocation.ts'
+import { contendersOf } from '../../../protocol/provider/bidding/contention.ts'
 import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
 import { isLost } from '../../../protocol/provider/gang/losses.ts'
 import { LeasePhase } from '../../../protocol/provider/lease-phases.ts'
+import type { QueueView } from '../../../protocol/provider/waiting.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
 
 type Provider = PeerState['provider']
@@ -27,6 +31,11 @@ export interface HeartbeatSender {
 
 const NO_SENDERS: ReadonlyMap<PeerId, HeartbeatSender> = new Map()
 
+/** Whether queued jobs can make this job shrink. For any other job, heartbeats only count them. */
+function canShrink({ divisible, maxNodes }: Requirements): boolean {
+  return divisible === true || maxNodes !== undefined
+}
+
 /** A provider's lease. It is steady if the program is running and all remaining members have confirmed that. */
 export class SteadyLease {
   readonly attempt: number
@@ -41,6 +50,8 @@ export class SteadyLease {
   readonly stored: number | undefined
   /** The same members as `targets`, as senders of incoming heartbeats. */
   readonly #senders: ReadonlyMap<PeerId, HeartbeatSender>
+  /** When the first queue entry expires, which the state machine must see. */
+  readonly untilMono: number
   /** The number of heartbeats sent so far. */
   beats: number
   /** The monotonic time of the last heartbeat sent. */
@@ -49,6 +60,8 @@ export class SteadyLease {
   isNoted = false
   #key: string
   #member: Member
+  #leases: Provider['table']['leases']
+  #othersWaiting: number | undefined
   #settings: Provider['live']['settings']
   #queue: Provider['live']['queue']
   /** The last state for which this cache was known to be valid. */
@@ -65,6 +78,8 @@ export class SteadyLease {
     this.#member = live.members[this.#key] as Member
     this.#settings = live.settings
     this.#queue = live.queue
+    this.#leases = table.leases
+    this.untilMono = Math.min(...(live.queue?.waiting ?? []).map(({ askedMono }) => askedMono + WAITING_MS))
     const { heard = {}, beats = 0, beatMono = 0, stored } = this.#member ?? {}
     this.beats = beats
     this.beatMono = beatMono
@@ -96,13 +111,20 @@ export class SteadyLease {
     if (state === this.#state) return true
     const { table, live } = state.provider
     const isSame =
-      this.row === table.leases[this.#key] &&
+      this.#leases === table.leases &&
       this.gang === table.gangs[this.#key] &&
       this.#member === live.members[this.#key] &&
       this.#settings === live.settings &&
       this.#queue === live.queue
     if (isSame) this.#state = state
     return isSame
+  }
+
+  /** What heartbeats tell the requester about the queue. It stays the same until `untilMono`. */
+  contention(options: QueueView['options'], monoMs: number): Contention | undefined {
+    this.#othersWaiting ??=
+      contendersOf({ state: this.#state.provider, options, at: { monoMs, wallMs: 0 } }, this.row)?.others.length ?? 0
+    return this.#othersWaiting === 0 ? undefined : { jobs: this.#othersWaiting, rivals: [] }
   }
 
   /** The oldest of the last heartbeat times of all `targets`. */
@@ -153,16 +175,15 @@ export class SteadyLease {
     )
   }
 
-  /** Whether the provider is not preparing to leave and has an empty queue. */
+  /** Whether the provider is not preparing to leave, and can do nothing for the jobs in its queue. */
   #isOtherwiseIdle(): boolean {
     const settings = this.#settings
     const queue = this.#queue
     if (settings === undefined || settings.leaving === true || settings.leasesEndAt !== undefined) return false
-    return (
-      queue === undefined ||
-      queue.waiting.length + queue.claims.length + queue.reservations.length + Object.keys(queue.share.runs).length ===
-        0
-    )
+    if (queue === undefined) return true
+    if (queue.claims.length + queue.reservations.length + Object.keys(queue.share.runs).length > 0) return false
+    if (queue.waiting.length === 0) return true
+    return !canShrink(this.row.needs) && isFull(settings, takenUnits({ state: this.#state.provider }, []))
   }
 }
 
@@ -229,7 +250,8 @@ export class SteadyJob {
   /** Whether this is a routine heartbeat that has no effects. */
   expects(from: PeerId, { attempt, stored, givesUp, contention }: Heartbeat): boolean {
     if (givesUp === true) return false
-    if ((contention ?? this.#live.contention?.[from] ?? this.#live.maxMembers) !== undefined) return false
+    if (this.#live.maxMembers !== undefined || contention?.jobs !== this.#live.contention?.[from]?.jobs) return false
+    if (contention !== undefined && canShrink(this.#job.spec.needs)) return false
     if (this.#job.attempt !== attempt || !this.#members.has(from) || this.heard[from] === undefined) return false
     return stored === undefined || stored === this.#live.stored || from !== this.#job.gangs[attempt]?.head
   }

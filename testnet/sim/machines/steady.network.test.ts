@@ -42,7 +42,16 @@ function scenario({ revision, ...jobs }: Pick<Scenario, 'revision'> & Partial<Jo
   })
 }
 
-for (const variant of [{}, { calls: true }, { revision: 'current' }, { revision: 'current', minNodesPart: 0 }] as const)
+const BACKLOG = { everyMs: MINUTE / 2, waitMs: 3 * MINUTE, nodes: { least: 1, most: 4 } }
+const VARIANTS = [
+  {},
+  { calls: true },
+  { revision: 'current' },
+  { revision: 'current', minNodesPart: 0 },
+  { revision: 'current', minNodesPart: 0, ...BACKLOG }
+] as const
+
+for (const variant of VARIANTS)
   test(`a run is the same with and without the shortcut for heartbeats, with ${JSON.stringify(variant)}`, (t) => {
     t.log(`seed ${seed}`)
     const run = (

@@ -9,6 +9,7 @@ import { LEAD_HEARD_MS, LOST_MS, STALLED_MS } from '../../../protocol/limits.ts'
 import type { Input } from '../../../protocol/inputs.ts'
 import type { Heartbeat, JobId, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
+import type { QueueView } from '../../../protocol/provider/waiting.ts'
 import { SteadyJob, SteadyLease } from './steady-parts.ts'
 
 /** A heartbeat that is due to be sent. */
@@ -26,14 +27,14 @@ const SYNC_EVERY_BEATS = 5
 
 /** One node's heartbeat updates that have not been flushed to its state machine yet. */
 export class HeartbeatFastPath {
-  #self: PeerId
+  #options: QueueView['options']
   #leases = new Map<JobId, SteadyLease>()
   #jobs = new Map<JobId, SteadyJob>()
   /** The leases and jobs with unflushed updates. Their `isNoted` field is the dirty flag. */
   #dirty: Array<SteadyLease | SteadyJob> = []
 
-  constructor(self: PeerId) {
-    this.#self = self
+  constructor(options: QueueView['options']) {
+    this.#options = options
   }
 
   /** Discards everything. Called when the node stops. */
@@ -49,7 +50,7 @@ export class HeartbeatFastPath {
     const lease = this.#steadyLease(state, body.job, body.attempt)
     if (lease !== undefined) {
       const sender = lease.routineSenderOf(from, body)
-      if (sender === undefined) return false
+      if (sender === undefined || monoMs >= lease.untilMono) return false
       sender.heardMono = monoMs
       this.#markDirty(lease)
       return true
@@ -68,7 +69,7 @@ export class HeartbeatFastPath {
   /** The heartbeats that are due for a lease, or undefined if the state machine must handle this timer. */
   beat(state: PeerState, id: JobId, attemptNumber: number, monoMs: number): Beat | undefined {
     const lease = this.#steadyLease(state, id, attemptNumber)
-    if (lease === undefined || monoMs - lease.beatMono > STALLED_MS) return undefined
+    if (lease === undefined || monoMs >= lease.untilMono || monoMs - lease.beatMono > STALLED_MS) return undefined
     const { row, gang, stored, targets } = lease
     const silentMs = monoMs - lease.oldestHeardMono()
     if (gang !== undefined && silentMs >= LOST_MS) return undefined
@@ -81,8 +82,11 @@ export class HeartbeatFastPath {
     const body: Heartbeat = { type: 'heartbeat', job, attempt, epoch, count: lease.beats }
     if (stored !== undefined) body.stored = stored
     if (!toRequester) return { to: targets, body, requester: undefined }
-    const hearsLead = gang === undefined && silentMs <= LEAD_HEARD_MS
-    return { to: targets, body, requester: { to: row.requester, body: hearsLead ? { ...body, hearsLead } : body } }
+    const copy = { ...body }
+    if (gang === undefined && silentMs <= LEAD_HEARD_MS) copy.hearsLead = true
+    const contention = lease.contention(this.#options, monoMs)
+    if (contention !== undefined) copy.contention = contention
+    return { to: targets, body, requester: { to: row.requester, body: copy } }
   }
 
   /**
@@ -121,7 +125,7 @@ export class HeartbeatFastPath {
     if (cached?.attempt === attempt && cached.isOf(state)) return cached.isSteady ? cached : undefined
     // Unflushed updates must reach the state machine before the cache entry is replaced.
     if (cached?.isNoted === true || (cached === undefined && state.requester.jobs[job] !== undefined)) return undefined
-    const created = new SteadyLease(this.#self, state, job, attempt, cached)
+    const created = new SteadyLease(this.#options.self, state, job, attempt, cached)
     evictIfFull(this.#leases)
     this.#leases.set(job, created)
     return created.isSteady ? created : undefined
