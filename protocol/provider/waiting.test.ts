@@ -237,7 +237,7 @@ test('a queued job that ends within its reservation leaves the provider free', (
   t.is(bench.sent('bid').length, 1)
 })
 
-test("a provider with four queued jobs ignores a stranger's gossip, but not its direct offer or a friend's gossip", (t) => {
+test("a provider with four queued requesters ignores a stranger's gossip, but not its direct offer or a friend's gossip", (t) => {
   const bench = busy({ ...SETTINGS, friends: ['ann'] })
   for (const peer of ['r1', 'r2', 'r3', 'r4', 'r5', 'ann']) bench.hear(peer, offerOf(peer), 'gossip')
   t.deepEqual(bench.hear('r6', offerOf('r6')).sent('refusal')[0]?.body.queue, { jobs: 6 })
@@ -249,4 +249,14 @@ test("a provider with four queued jobs ignores a stranger's gossip, but not its 
       .map(({ to }) => to),
     ['ann']
   )
+})
+
+test("neither one requester's sweep nor larger jobs keep a stranger's gossip out of the queue", (t) => {
+  const bench = busy()
+  for (const peer of ['r1', 'r2', 'r3', 'r4']) {
+    bench.hear('sweeper', offerOf('sweeper', named(peer, 'sweeper')))
+    bench.hear(peer, offerOf(peer, { needs: { ...NEEDS, nodes: NEEDS.nodes + 1 } }))
+  }
+  bench.hear('r5', offerOf('r5'), 'gossip')
+  t.deepEqual(bench.hear('r6', offerOf('r6')).sent('refusal')[0]?.body.queue, { jobs: 10 })
 })

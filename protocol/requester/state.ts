@@ -45,8 +45,8 @@ export interface Parking {
   /** The attempt of the last search, and the providers that have sent Free for it. */
   attempt: number
   callers: readonly PeerId[]
-  /** The job searches at once if fewer providers still have it queued or bid. */
-  minAnswers: number
+  /** How many open providers had queued the job after that search. */
+  queues: number
   /** When the next search is due, and when it is for a gang that a provider has called. */
   searchMonoMs: number
   calledSearchMonoMs: number
@@ -82,8 +82,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   turnSinceAt?: number
   /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
-  /** For which requirements, and when (wall clock), the job last had to queue. Kept across offers. */
-  foundBusy?: { fitKey: string; at: number }
+  /** For which requirements, when (wall clock) and despite how many bids the job last queued. Kept across offers. */
+  foundBusy?: { fitKey: string; at: number; bids: number }
   /** Kept across offers, until a search begins. */
   parked?: Parking | undefined
   /** Whether this offer went only to the providers where the job is parked. */

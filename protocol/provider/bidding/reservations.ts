@@ -30,15 +30,14 @@ import {
   isSameJob,
   queueOf,
   updateQueue,
-  dropClaims,
-  isFresh
+  dropClaims
 } from '../waiting.ts'
 import { backfillRule } from './backfill.ts'
 import { reportQueuePosition } from './places.ts'
 import { trustTierOf } from './fair-share.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue, hasPriority } from './waiting-order.ts'
 import { hasRevision, Revision } from '../../revision.ts'
-import { isSameKind } from '../../market/turn.ts'
+import { isSameKind, sizeOf } from '../../market/turn.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
@@ -48,7 +47,7 @@ const POLL_PER_PEER_MS = 1_500
 /** How late a polling requester may be. */
 const POLL_TOLERANCE_MS = 500
 /**
- * With this many jobs, a provider has its next work, and ignores strangers' gossip. Otherwise each new job would be in
+ * With this many requesters queued, a provider ignores strangers' gossip. Otherwise each new job would be in
  * all lotteries, and parked jobs would hardly ever win one.
  */
 const ENOUGH_QUEUED = 4
@@ -135,11 +134,14 @@ export function queuesGossip(transition: Transition, requester: PeerId, { job, n
   if (!hasRevision(transition.options, Revision.current)) return true
   // Its requester would never learn of the entry, and so would never leave. If it polls, it also asks directly.
   if (waits !== true) return false
-  const queued = queueOf(transition).waiting.filter(
-    (entry) => isSameKind(entry.needs, needs) && isFresh(transition, entry)
-  )
-  if (queued.length < ENOUGH_QUEUED || queued.some((entry) => isSameJob(entry, { requester, job }))) return true
-  return hasPriority(transition, { requester, needs })
+  const { waiting } = queueOf(transition)
+  const requesters = new Set<PeerId>()
+  for (const entry of waiting) {
+    if (isSameJob(entry, { requester, job })) return true
+    // Larger jobs could leave units idle that this one would use.
+    if (isSameKind(entry.needs, needs) && sizeOf(entry.needs) <= sizeOf(needs)) requesters.add(entry.requester)
+  }
+  return requesters.size < ENOUGH_QUEUED || hasPriority(transition, { requester, needs })
 }
 
 /** Queues a job that is refused as busy, and returns the queue fields for its Refusal. `line` is the queue length. */

@@ -25,7 +25,7 @@ import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
 import { publish, sendOfferTo } from './offer.ts'
-import { onNoGang, defersSplit, searchNow } from './failed-search.ts'
+import { onNoGang, defersSplit } from './failed-search.ts'
 import { feasibleBids, allAnswered, isAwaited } from './answers.ts'
 
 /**
@@ -149,8 +149,6 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
     ...firstPrices(transition, job)
   }
   if (choice.ranked === undefined) return onNoGang(transition, job, bids, funnel)
-  // The job could start with fewer members than it wants, but others may be free too.
-  if (transition.live(id).isRefresh && choice.nodes < job.spec.needs.nodes) return searchNow(transition, job)
   choosePlan(transition, id, job.attempt, { ...choice, ranked: choice.ranked }, funnel)
 }
 

@@ -30,7 +30,7 @@ import { noGangSteps, type NoGangStep } from './no-gang.ts'
 import { claimUnits } from './claims.ts'
 import { openOffer } from './offer.ts'
 import { feasibleBids, allAnswered, silentPeers } from './answers.ts'
-import { hasLostQueues, noteQueued } from './parking.ts'
+import { hasEnoughQueues, noteQueued } from './parking.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -69,13 +69,16 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
       (funnel.refused[RefusalCode.versions] ?? funnel.refused[RefusalCode.feature]) !== undefined,
     mayRelax: !hasBidAboveCeiling(transition, job) && !awaitsOtherRay(transition, job, funnel)
   })
-  // Pools and fallbacks are for a job that has found nobody in the whole network.
-  const mayPark = hasTime && funnel.pools === undefined && steps.includes('queue')
-  if (live.isRefresh && (!mayPark || hasLostQueues(transition, job, bids.length + busy.length)))
-    return searchNow(transition, job)
+  const open = busy.filter(([, { closure }]) => closure === undefined)
+  const mayPark = hasTime && funnel.pools === undefined && hasEnoughQueues(transition, job, open.length, bids.length)
   const isPatient = hasTime || isInRestartSearch(transition, job)
   const retry = (waitMs: number, kept = funnel): void =>
     retryAttempt(transition, id, { failure: undefined, counted: false, waitMs, funnel: kept })
+  // Pools, fallbacks and failure are for a job that has found nobody in the whole network.
+  if (live.isRefresh && !mayPark) {
+    transition.updateLive(id, { parked: undefined })
+    return retry(1, job.funnel)
+  }
   // An action returns false to pass on to the next step.
   const actions: Record<NoGangStep, () => unknown> = {
     waitForPools: () => waitForPools(transition, job, { bids, funnel, isPatient }),
@@ -86,7 +89,7 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
     queueUnsplit: () => queueUnsplit(transition, job),
     queue: () => {
       claimUnits(transition, job, bids, busy)
-      noteQueued(transition, job, busy, mayPark)
+      noteQueued(transition, job, mayPark ? open : [])
       waitForBusy(transition, job, { busy, counted: !isPatient, funnel })
       const queues = busy.filter(([, { line = 0 }]) => line > 0)
       const soonestFirst = queues.toSorted(([, a], [, b]) => a.retryAfterMs - b.retryAfterMs).map(([peer]) => peer)
@@ -107,12 +110,6 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
     }
   }
   for (const step of steps) if (actions[step]() !== false) return
-}
-
-/** Follows a parked job's refresh with a search. */
-export function searchNow(transition: Transition, { job: id, funnel }: Job): void {
-  transition.updateLive(id, { parked: undefined })
-  retryAttempt(transition, id, { failure: undefined, counted: false, waitMs: 1, funnel })
 }
 
 function hasBidAboveCeiling(transition: Transition, job: Job): boolean {

@@ -50,8 +50,13 @@ export function openOffer(transition: Transition, id: JobId, isSplitOffer = fals
   const directPeers = new Set(transition.state.offering ? [transition.context.self, ...candidates] : candidates)
   const queues = peersToRefresh(transition, job)
   if (queues !== undefined) {
-    const { seen, matched } = job.funnel
-    return offerDirectly(transition, job, [...new Set([...directPeers, ...queues])], { isRefresh: true, seen, matched })
+    const { seen, matched, unfit = [] } = job.funnel
+    return offerDirectly(transition, job, [...new Set([...directPeers, ...queues])], {
+      isRefresh: true,
+      seen,
+      matched,
+      unfit
+    })
   }
   search(transition, job)
   if (directPeers.size > 0) sendOfferTo(transition, job, [...directPeers])
@@ -64,11 +69,10 @@ function search(transition: Transition, job: Job): void {
   if (transition.live(id).parked !== undefined) transition.updateLive(id, { parked: undefined })
   const needs = payingNeeds(transition, job)
   const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
-  const oneIn = isKnownBusy(transition, job)
-    ? 0
-    : oneInFor(Math.max(needs.nodes, job.spec.bidsWanted ?? 0), transition.state.networkNodes)
+  const isBusy = isKnownBusy(transition, job)
+  const oneIn = isBusy ? 0 : oneInFor(Math.max(needs.nodes, job.spec.bidsWanted ?? 0), transition.state.networkNodes)
   publish(transition, job, oneIn)
-  const order = seeksCheapest(transition, job) && !isKnownBusy(transition, job) && { byPrice: true as const }
+  const order = seeksCheapest(transition, job) && !isBusy && { byPrice: true as const }
   if (order) transition.updateLive(id, { advertPrices: {} })
   transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit, ...order })
   transition.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })

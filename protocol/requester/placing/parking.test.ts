@@ -13,6 +13,7 @@ class Market extends Script {
   idle: string[] = []
   offline: string[] = []
   queue: NonNullable<Refusal['queue']> = { jobs: 5 }
+  closed = {}
   readonly gossipMinutes: number[] = []
   readonly attemptsAt: Record<string, Set<number>> = {}
 
@@ -45,7 +46,7 @@ class Market extends Script {
       const busy = refusal('jobOffer', effect.body, { code: 'busy', final: false, retryAfterMs: MINUTE_MS })
       const answer = this.idle.includes(effect.to)
         ? bidOf({ attempt: effect.body.attempt })
-        : { ...busy, line: 5, queue: this.queue }
+        : { ...busy, ...this.closed, line: 5, queue: this.queue }
       this.#answer(this.receive(effect.to, answer).effects)
     }
   }
@@ -68,6 +69,7 @@ const NOT_PARKED: Record<string, (market: Market) => Market> = {
     market.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true }).submit(),
   'among providers that know its requester': (market) =>
     Object.assign(market, { queue: { jobs: 5, place: 2 } }).submit(),
+  'while too few providers exist': (market) => market.submit({ nodes: 21 }),
   'among a few strangers': (market) => Object.assign(market, { listed: PROVIDERS.slice(0, 9) }).submit({}, 12)
 }
 
@@ -78,6 +80,8 @@ for (const [where, submit] of Object.entries(NOT_PARKED))
 
 const REASONS_TO_SEARCH: Record<string, (market: Market) => unknown> = {
   'most of its providers have left': (market) => Object.assign(market, { offline: PROVIDERS.slice(5) }),
+  'its providers close': (market) => Object.assign(market, { closed: { final: true, closure: { isPaused: true } } }),
+  'its requester has slept': (market) => Object.assign(market, { wallMs: market.wallMs + 60 * MINUTE_MS }),
   'its requester restarts': (market) => market.restart(),
   'its requester can now pay': (market) =>
     market.report({ type: 'paymentPolicy', monthlyLimit: { currency: 'USD', micro: 1e6 }, isPrivate: false })
@@ -91,14 +95,30 @@ for (const [reason, cause] of Object.entries(REASONS_TO_SEARCH))
     t.not(market.gossipIn(1.2), 0)
   })
 
-test('a parked restart searches before it settles for fewer members', (t) => {
+test('a restart searches before it settles for fewer members', (t) => {
   const market = new Market().running(['a', 'b'], specOf({}, { nodes: 2, minNodes: 1 }))
   market.offline = ['a', 'b']
   for (let second = 0; second < 900 && market.job().state === 'running'; second++) market.pass(1_000)
-  t.is(market.run(2).gossipIn(1.2), 0)
+  t.is(market.run(2).job().restarts, 1)
   market.idle = ['p0', 'new']
   market.listed = [...PROVIDERS, 'new']
   t.deepEqual(market.run(1.2).job().awards.toSorted(), ['new', 'p0'])
+})
+
+test('a parked job starts on a provider that was away for a while', (t) => {
+  const market = new Market().submit()
+  Object.assign(market, { offline: ['p0'] }).run(1.2)
+  t.is(Object.assign(market, { offline: [], idle: ['p0'] }).gossipIn(1.2), 0)
+  t.deepEqual(market.job().awards, ['p0'])
+})
+
+test('a job that is alone in its queues keeps searching every few minutes', (t) => {
+  t.true(
+    Object.assign(new Market(), { queue: { jobs: 1 } })
+      .submit()
+      .run(30)
+      .gossipIn(40) >= 3
+  )
 })
 
 test('a parked job asks everybody before it gives up', (t) => {
@@ -142,4 +162,9 @@ test('a new job skips the sample only if one like it has just had to queue', (t)
     return market.input(submitOf(specOf({}, needs), 'j-1111111111111111')).event('job:offered')?.['oneIn']
   }
   t.deepEqual([oneIn({ archiveBytes: 9 }), oneIn({ memoryMib: 64 }), oneIn({}, 5 * MINUTE_MS)], [0, 15, 15])
+})
+
+test('a gang that waits despite many bids does not make other jobs ask everybody', (t) => {
+  const market = Object.assign(new Market(), { idle: PROVIDERS.slice(5) }).submit({ nodes: 16 })
+  t.like(market.input(submitOf(specOf(), 'j-1111111111111111')).event('job:offered'), { oneIn: 15 })
 })

@@ -2,7 +2,7 @@
  * A job that waits among many strangers is parked: it refreshes a few queues directly, and searches the whole network
  * with exponential backoff (README, section 5.1).
  */
-import { MAX_BUSY_MS, MAX_DIRECT_OFFERS, MAX_QUEUES, WAITING_MS } from '../../limits.ts'
+import { MAX_BUSY_MS, MAX_DIRECT_OFFERS, MAX_QUEUES, WAITING_MS, ENOUGH_BIDS } from '../../limits.ts'
 import { oneInFor } from '../../market/answers.ts'
 import type { PeerId, Refusal } from '../../messages/messages.ts'
 import { hasRevision, Revision } from '../../revision.ts'
@@ -11,13 +11,15 @@ import { type Job, queuedAt } from '../job.ts'
 import { payingNeeds } from '../payment/allowance.ts'
 import type { JobLive, Parking } from '../state.ts'
 import type { Transition } from '../transition.ts'
+import { fewestNodes } from '../losses.ts'
+import { silentPeers } from './answers.ts'
 
 /** With fewer queues in a small network, a search costs little, and finds a new provider sooner. */
 const MIN_QUEUES = 10
 /** The first pause grows with the length of the queues, since many jobs then share the network's bandwidth. */
 const PAUSE_PER_JOB_MS = 2 * MAX_BUSY_MS
 const MAX_FIRST_PAUSE_MS = 8 * MAX_BUSY_MS
-const MAX_PAUSE_MS = 32 * MAX_BUSY_MS
+const MAX_PAUSE_GROWTH = 4
 /** A gang that one provider has called searches for the others after this part of its pause. */
 const CALLED_PAUSE_SHARE = 0.25
 
@@ -29,12 +31,18 @@ function fitKey(transition: Transition, job: Job): string {
   return JSON.stringify({ ...payingNeeds(transition, job), ...ignored })
 }
 
+/** Uses the wall clock, since the monotonic one may stop while a laptop sleeps. */
+function isRecent(transition: Transition, { at }: { at: number }): boolean {
+  return Math.abs(transition.at.wallMs - at) < WAITING_MS
+}
+
 /** Whether this job or one like it has just found its providers busy, so that asking a sample first would be in vain. */
 export function isKnownBusy(transition: Transition, job: Job): boolean {
   let key: string | undefined
   const isEvidence = ({ foundBusy }: JobLive): boolean =>
     foundBusy !== undefined &&
-    Math.abs(transition.at.wallMs - foundBusy.at) < WAITING_MS &&
+    foundBusy.bids < ENOUGH_BIDS &&
+    isRecent(transition, foundBusy) &&
     foundBusy.fitKey === (key ??= fitKey(transition, job))
   return Object.values(transition.state.live).some(isEvidence)
 }
@@ -43,7 +51,7 @@ export function isKnownBusy(transition: Transition, job: Job): boolean {
 export function peersToRefresh(transition: Transition, job: Job): PeerId[] | undefined {
   const { parked, foundBusy } = transition.live(job.job)
   if (parked === undefined || transition.at.monoMs >= parked.searchMonoMs) return undefined
-  if (foundBusy?.fitKey !== fitKey(transition, job)) return undefined
+  if (foundBusy?.fitKey !== fitKey(transition, job) || !isRecent(transition, foundBusy)) return undefined
   // Own machines and friends get waiting work as soon as they come online.
   const { mine, friends } = transition.state.contacts
   return [...parked.peers, ...mine, ...Object.keys(friends)]
@@ -61,26 +69,33 @@ export function takeCallOfSearch(transition: Transition, job: Job, from: PeerId,
 export function searchSooner(transition: Transition, job: Job): void {
   const { parked } = transition.live(job.job)
   if (parked === undefined || job.spec.needs.nodes === 1) return
-  transition.updateLive(job.job, { parked: { ...parked, searchMonoMs: parked.calledSearchMonoMs } })
-}
-
-/** Whether so many of a parked job's providers have gone that it needs new ones. */
-export function hasLostQueues(transition: Transition, job: Job, answers: number): boolean {
-  return answers < (transition.live(job.job).parked?.minAnswers ?? Infinity)
-}
-
-/** Notes that the job queues at these providers, and parks it there if a search each minute would be too costly. */
-export function noteQueued(transition: Transition, job: Job, busy: BusyProviders, mayPark: boolean): void {
-  if (!hasRevision(transition.context, Revision.current) || transition.audience(job) !== undefined) return
-  const live = transition.live(job.job)
-  // Bidders stay: a gang collects them, and a price can become acceptable.
-  const limit = Math.max(MAX_QUEUES, 4 * job.spec.needs.nodes)
-  const bidders = Object.keys(live.bids).slice(0, Math.max(MAX_DIRECT_OFFERS, job.spec.needs.nodes))
-  const peers = [...bidders, ...busy.map(([peer]) => peer).slice(0, limit)]
-  const parked = live.isRefresh ? live.parked && { ...live.parked, peers } : newParking(transition, job, busy, peers)
   transition.updateLive(job.job, {
-    foundBusy: { fitKey: fitKey(transition, job), at: transition.at.wallMs },
-    parked: mayPark ? parked : undefined
+    parked: { ...parked, searchMonoMs: Math.min(parked.searchMonoMs, parked.calledSearchMonoMs) }
+  })
+}
+
+/** Whether the job can start on the open providers that have answered, and has not lost half of its queues. */
+export function hasEnoughQueues(transition: Transition, job: Job, queues: number, bids: number): boolean {
+  const { parked } = transition.live(job.job)
+  return queues > 0 && queues + bids >= job.spec.needs.nodes && queues + bids > (parked?.queues ?? 0) / 2
+}
+
+/** Notes that the job has to queue, and parks it at `busy` if a search each minute would be too costly. */
+export function noteQueued(transition: Transition, job: Job, busy: BusyProviders): void {
+  if (!hasRevision(transition.context, Revision.current) || transition.audience(job) !== undefined) return
+  const { bids, parked } = transition.live(job.job)
+  const { nodes } = job.spec.needs
+  const bidders = Object.keys(bids)
+  const peers = [
+    // A gang collects its bidders, and a price can become acceptable.
+    ...bidders.slice(0, Math.max(MAX_DIRECT_OFFERS, nodes)),
+    ...busy.map(([peer]) => peer),
+    // One that restarts comes back idle.
+    ...silentPeers(transition, job)
+  ].slice(0, Math.max(MAX_QUEUES, 5 * nodes))
+  transition.updateLive(job.job, {
+    foundBusy: { fitKey: fitKey(transition, job), at: transition.at.wallMs, bids: bidders.length },
+    parked: parked === undefined ? newParking(transition, job, busy, peers) : { ...parked, peers }
   })
 }
 
@@ -88,21 +103,24 @@ function newParking(transition: Transition, job: Job, busy: BusyProviders, peers
   const { state, at } = transition
   // All jobs that search by price find the same providers, and would crowd their queues.
   if (transition.live(job.job).advertPrices !== undefined) return undefined
+  // A job that may shrink must know all free providers when one calls it.
+  if (fewestNodes(job) < job.spec.needs.nodes) return undefined
   // Only strangers state no place. Fair share and claims need a job in all queues.
   const lengths = busy.flatMap(([, { line = 0, queue }]) => (line === 0 || queue?.place ? [] : (queue?.jobs ?? line)))
   const isLargeNetwork = oneInFor(1, state.networkNodes) > 0
   if (state.policy?.isPrivate === true || lengths.length < (isLargeNetwork ? 1 : MIN_QUEUES)) return undefined
   const medianLength = Math.max(1, lengths.sort((a, b) => a - b)[lengths.length >> 1] ?? 1)
   const waitedMs = Math.max(0, at.wallMs - (job.lostAt ?? queuedAt(job)))
-  const meanMs = Math.min(MAX_PAUSE_MS, waitedMs + Math.min(MAX_FIRST_PAUSE_MS, medianLength * PAUSE_PER_JOB_MS))
+  const firstMs = Math.min(MAX_FIRST_PAUSE_MS, medianLength * PAUSE_PER_JOB_MS)
+  const meanMs = Math.min(MAX_PAUSE_GROWTH * firstMs, firstMs + waitedMs)
   // The jitter spreads the searches of a sweep, so that a new provider soon hears one of them.
   const pauseMs = meanMs / 2 + at.rng.below(Math.ceil(meanMs))
   return {
-    // The job has priority at its debtors. Those that do not queue it are asked only once.
+    // The job has priority at its debtors.
     peers: [...peers, ...debtorsFor(transition, job).slice(0, MAX_DIRECT_OFFERS)],
     attempt: job.attempt,
     callers: [],
-    minAnswers: Math.min(busy.length, peers.length) / 2,
+    queues: Math.min(busy.length, peers.length),
     searchMonoMs: at.monoMs + pauseMs,
     calledSearchMonoMs: at.monoMs + Math.max(WAITING_MS, pauseMs * CALLED_PAUSE_SHARE)
   }
