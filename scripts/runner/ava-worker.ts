@@ -25,9 +25,9 @@ const firstFile = relative('.', fileURLToPath(test.meta.file))
 const endedFile = process.env['TEST_FILES_ENDED']
 if (endedFile !== undefined) process.on('exit', () => appendFileSync(endedFile, `${resolve(firstFile)}\n`))
 
-const groups = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[][]
-const workerFiles = groups.find(([head]) => head === firstFile) ?? []
-if (workerFiles.length > 1) await declareAll(workerFiles, Number(process.env['TEST_FILES_AT_ONCE']))
+const workerFiles = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[]
+if (workerFiles.length > 1 && workerFiles[0] === firstFile)
+  await declareAll(workerFiles, Number(process.env['TEST_FILES_AT_ONCE']))
 
 async function declareAll(files: string[], maxConcurrentFiles: number): Promise<void> {
   let file = firstFile

@@ -10,20 +10,22 @@ import type { AvaRun } from './lanes.ts'
 import type { SuiteName } from './suite.ts'
 import { type FileResult, Tally } from './tally.ts'
 
+// Each running AVA process has an exit listener, and their number grows with the cores.
+process.setMaxListeners(0)
+
 /** @param root the directory that contains the test files and the package.json with AVA's settings */
-export async function runAva({ suite, workers, flags }: AvaRun, root: string): Promise<FileResult[]> {
+export async function runAva({ suite, files, flags }: AvaRun, root: string): Promise<FileResult[]> {
   const tempDir = mkdtempSync(join(tmpdir(), 'swarm-suite-'))
   const endedFile = join(tempDir, 'ended')
   const cli = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js')
   const preload = ['--preserve-symlinks', '--import', new URL('ava-main.ts', import.meta.url).href]
-  const firstFiles = workers.flatMap(([head = '']) => head)
   const workerEnv = {
     TEST_FILES_ENDED: endedFile,
-    TEST_FILES_TOGETHER: JSON.stringify(workers.filter(({ length }) => length > 1)),
+    TEST_FILES_TOGETHER: JSON.stringify(files),
     TEST_FILES_AT_ONCE: suite === 'unit' ? '6' : '1'
   }
-  const tally = new Tally(workers, performance.now(), console.log)
-  const child = spawn(process.execPath, [...preload, cli, '--tap', ...flags, ...firstFiles], {
+  const tally = new Tally(files, performance.now(), console.log)
+  const child = spawn(process.execPath, [...preload, cli, '--tap', ...flags, ...files.slice(0, 1)], {
     cwd: root,
     env: { ...testEnvironment(suite), ...workerEnv },
     stdio: ['ignore', 'pipe', 'inherit']

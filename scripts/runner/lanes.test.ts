@@ -18,7 +18,9 @@ function workersOf(t: ExecutionContext, leftMs: number): string[][] {
   t.teardown(() => rmSync(root, { recursive: true }))
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(root, name), text)
   const queue = new SystemQueue(Object.keys(FILES), root)
-  return Object.keys(FILES).flatMap(() => queue.take(leftMs)?.workers ?? [])
+  return Object.keys(FILES)
+    .flatMap(() => queue.take(leftMs) ?? [])
+    .map(({ files }) => files)
 }
 
 test('lanes follow the cores, as far as the memory allows', (t) => {

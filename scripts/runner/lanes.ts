@@ -1,7 +1,6 @@
 /**
- * Decides which test files share an AVA worker, and which workers share a process. Each worker loads and compiles its
- * modules from scratch, which takes more CPU time than most test files do. See ava-worker.ts. A lane is one of the
- * parallel slots in which system test files run.
+ * Decides which test files share an AVA worker. Each worker loads and compiles its modules from scratch, which takes
+ * more CPU time than most test files do. See ava-worker.ts. A lane is one of the parallel slots in which workers run.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
@@ -9,16 +8,20 @@ import { dirname, join } from 'node:path'
 import { secondsOf } from './durations.ts'
 import type { SuiteName } from './suite.ts'
 
-/** One AVA process. */
+/**
+ * One AVA process with a single worker. Workers are threads, so several would share their file descriptors: if one
+ * forks while another writes a script, the child holds the script open, and running it fails with ETXTBSY.
+ */
 export interface AvaRun {
   suite: SuiteName
-  /** The files of each worker. */
-  workers: string[][]
+  files: string[]
   /** AVA's flags. */
   flags: string[]
 }
 
 const CORES = availableParallelism()
+/** One more than there are cores: while a worker waits for a socket or a child process, another can use its core. */
+export const LANES_PER_QUEUE = CORES + 1
 /** Memory per lane: enough for a testnet with Ray on several providers. */
 const LANE_BYTES = 4 * 2 ** 30
 /** Limits on the system test files in one worker, because a hung test blocks all later ones. */
@@ -49,20 +52,18 @@ const USES_ASYNC = /\b(async|await|Promise)\b/
 const USES_SHARED_FIXTURE = /\/_shared-stage\.ts'/
 
 /**
- * The concurrent AVA processes for the unit, Python or network suite.
+ * The queues of AVA processes for the unit, Python or network suite. They run side by side.
  * Spawning is slower from a large process, so files that spawn subprocesses are kept apart from the others.
  * Asynchronous files run before CPU-bound ones, which then keep all cores busy until the end without delaying other
  * files' timers.
  */
-export function planConcurrentRuns(suite: SuiteName, files: string[], root: string): AvaRun[] {
+export function planConcurrentRuns(suite: SuiteName, files: string[], root: string): AvaRun[][] {
   const kinds = Object.groupBy(files, (file) => kindOf(join(root, file)))
   const { alone = [], starting = [], waiting = [], calculating = [] } = kinds
-  // Each process has one worker more than there are cores: while a worker waits for a socket or a child process, another one can use its core.
-  const flags = ['--concurrency', `${CORES + 1}`]
   return [
-    { suite, workers: [...split(starting, CORES), ...oneWorkerPerFile(alone)], flags },
-    { suite, workers: [...split(waiting, CORES + 1), ...split(calculating, CORES)], flags }
-  ].filter(({ workers }) => workers.length > 0)
+    [...split(starting, CORES), ...oneWorkerPerFile(alone)],
+    [...split(waiting, LANES_PER_QUEUE), ...split(calculating, CORES)]
+  ].map((groups) => groups.map((group) => ({ suite, files: group, flags: [] })))
 }
 
 /**
@@ -125,7 +126,7 @@ export class SystemQueue {
       files.push(file)
       this.#waiting.delete(file)
     }
-    return { suite: 'system', workers: [files], flags: ['--config', 'scripts/runner/ava.system.config.ts'] }
+    return { suite: 'system', files, flags: ['--config', 'scripts/runner/ava.system.config.ts'] }
   }
 }
 

@@ -1,7 +1,7 @@
 /** Runs test files suite by suite, and reports each file's result as soon as it is known. */
 import { ROOT } from '../root.ts'
 import { runAva } from './ava.ts'
-import { laneCount, planConcurrentRuns, SystemQueue } from './lanes.ts'
+import { type AvaRun, laneCount, LANES_PER_QUEUE, planConcurrentRuns, SystemQueue } from './lanes.ts'
 import { type SuiteName, suiteOf, SUITES } from './suite.ts'
 import type { FileResult } from './tally.ts'
 import { addTotals, closingLine } from './tap.ts'
@@ -39,9 +39,16 @@ type Options = Required<RunOptions> & { lanes: number }
 /** Runs a suite whose files run concurrently. Each file is charged an equal share of the suite's time. */
 async function runShared(suite: SuiteName, files: string[], { root, onResult }: Options): Promise<FileResult[]> {
   const startMs = performance.now()
-  const runs = await Promise.all(planConcurrentRuns(suite, files, root).map(async (run) => await runAva(run, root)))
+  const finished: FileResult[] = []
+  const runLane = async (queue: AvaRun[]): Promise<void> => {
+    for (let run; (run = queue.shift()) !== undefined; ) finished.push(...(await runAva(run, root)))
+  }
+  const queues = planConcurrentRuns(suite, files, root)
+  await Promise.all(
+    queues.flatMap((queue) => Array.from({ length: LANES_PER_QUEUE }, async () => await runLane(queue)))
+  )
   const ms = (performance.now() - startMs) / files.length
-  const results = runs.flat().map((result) => ({ ...result, ms }))
+  const results = finished.map((result) => ({ ...result, ms }))
   for (const result of results) onResult(result)
   return results
 }

@@ -29,7 +29,6 @@ function projectOf(t: ExecutionContext, files: Record<string, string>, serial = 
   mkdirSync(cache, { recursive: true })
   const root = mkdtempSync(join(cache, 'suite-'))
   t.teardown(() => rmSync(root, { recursive: true }))
-  // In a serial run, some files have not started yet when the first is stopped.
   const ava = {
     files: ['*.test.js'],
     require: [join(import.meta.dirname, 'ava-worker.ts')],
@@ -157,6 +156,13 @@ for (const [fault, text] of Object.entries({
     )
   })
 }
+
+test('workers share no process, so that none inherits a script that another is writing', (t) => {
+  const claimsProcess = `${noting('a', "t.notThrows(() => fs.mkdirSync('process-' + process.pid))")}
+    test.before(() => {})`
+  const { run } = projectOf(t, { 'a.test.js': claimsProcess, 'b.test.js': claimsProcess })
+  t.like(run(), { status: 0, closing: '2 passed, 0 failed' })
+})
 
 test('a test that is skipped without a reason fails', (t) => {
   const { run } = projectOf(t, { 'a.test.js': `${noting('a')}\ntest.skip('later', () => {})` })

@@ -26,18 +26,17 @@ const MARKS = { passed: '✓', failed: '✗', skipped: '-', todo: '…' }
 
 /** Counts the results itself, because AVA's summary counts `test.failing` twice and does not mention leaked handles. */
 export class Tally {
-  readonly #workers: FileResult[][]
+  readonly #results: FileResult[]
   readonly #print: (line: string) => void
   /** The file that reported last, and when. */
   #last: { result: FileResult | undefined; atMs: number }
   /** The failure that further output belongs to. */
   #failure: Failure | undefined
 
-  /** @param workers the files of each worker */
-  constructor(workers: string[][], startMs: number, print: (line: string) => void) {
-    this.#workers = workers.map((files) => files.map(emptyResult))
+  constructor(files: string[], startMs: number, print: (line: string) => void) {
+    this.#results = files.map(emptyResult)
     this.#print = print
-    this.#last = { result: this.#workers[0]?.[0], atMs: startMs }
+    this.#last = { result: this.#results[0], atMs: startMs }
   }
 
   /** Reads and prints a line of `ava --tap`. */
@@ -51,7 +50,7 @@ export class Tally {
       return
     }
     const { type, title } = parsed
-    const result = this.#workers.flat().find(({ file }) => title.startsWith(titlePrefix(file)))
+    const result = this.#results.find(({ file }) => title.startsWith(titlePrefix(file)))
     if (result === undefined) return this.#fail(this.#filesAffectedByCrash(title), title)
     this.#chargeTime(result, nowMs)
     if (type === 'failed') return this.#fail([result], title)
@@ -70,13 +69,12 @@ export class Tally {
    * @param ended the first file of each worker that exited normally, or whose timeout was reported
    */
   end(exitStatus: number | string, ended: ReadonlySet<string>, nowMs: number): FileResult[] {
-    const results = this.#workers.flat()
+    const results = this.#results
     if (this.#last.result !== undefined) this.#chargeTime(this.#last.result, nowMs)
     if (exitStatus === 0) return results
-    const leaking = this.#workers.filter(([head]) => !ended.has(head?.file ?? '')).flat()
-    if (leaking.length > 0) {
+    if (!ended.has(results[0]?.file ?? '')) {
       const explanation = 'they could not be loaded, or left a socket, timer, worker or child process open:'
-      this.#fail(leaking, 'files that did not end by themselves', [explanation, ...leaking.map(({ file }) => file)])
+      this.#fail(results, 'files that did not end by themselves', [explanation, ...results.map(({ file }) => file)])
     } else if (results.every(({ ok }) => ok)) this.#fail(results, `AVA ended with ${exitStatus}, but no test failed`)
     return results
   }
@@ -89,14 +87,10 @@ export class Tally {
     this.#last = { result, atMs: nowMs }
   }
 
-  /**
-   * The files that a crash affects: those in the worker of the file named in its title, or else all files. The named
-   * file comes first.
-   */
+  /** A crash affects all files. The one named in its title comes first. */
   #filesAffectedByCrash(title: string): FileResult[] {
     const isNamed = ({ file }: FileResult): boolean => title.includes(file)
-    const worker = this.#workers.find((results) => results.some(isNamed)) ?? this.#workers.flat()
-    return [...worker.filter(isNamed), ...worker.filter((result) => !isNamed(result))]
+    return [...this.#results.filter(isNamed), ...this.#results.filter((result) => !isNamed(result))]
   }
 
   /** Counts one failure, for the first of the files that it affects. */

@@ -2,10 +2,11 @@
  * Members of a gang on this host, for tests: each has a loopback address of its own, real job API servers and a real
  * store.
  */
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { threadId } from 'node:worker_threads'
 import type { ExecutionContext } from 'ava'
 import type { SwarmEvent } from '../../../protocol/effects.ts'
 import { systemClock } from '../../core/clock.ts'
@@ -19,6 +20,20 @@ import { StoreRegistry } from './store-registry.ts'
 
 export const JOB = 'j-0123456789abcdef'
 let gangs = 0
+let subnet: Promise<string> | undefined
+
+/** Reserves a loopback /16 against other test processes, with an abstract socket that lasts until this one exits. */
+async function reserveSubnet(): Promise<string> {
+  for (let octet = 100; octet < 200; octet++) {
+    try {
+      await once(createServer().listen(`\0swarm-test-subnet-${octet}`).unref(), 'listening')
+      return `127.${octet}`
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
+    }
+  }
+  throw new Error('other test processes have reserved all loopback subnets')
+}
 
 /** One member. Its stores outlive its job API servers. */
 export interface GangMember {
@@ -57,9 +72,8 @@ export interface GangOptions {
 export async function openGang(t: ExecutionContext, peers: string[], options: GangOptions = {}): Promise<GangMember[]> {
   const { attempt = 1, maxBytes = 1e6, disks = new Map<string, StoreRegistry>() } = options
   const net = ++gangs
-  // Test files are threads of one process, so its id alone would give two files the same address.
-  const host = (process.pid * 7 + threadId) % 200
-  const members = peers.map((peer, at) => ({ peer, address: `127.${host + 1}.${net}.${at + 1}` }))
+  const prefix = await (subnet ??= reserveSubnet())
+  const members = peers.map((peer, at) => ({ peer, address: `${prefix}.${net}.${at + 1}` }))
   const info: StorageInfo = {
     requester: 'asker',
     head: peers[0] ?? '',
