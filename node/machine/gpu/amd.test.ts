@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -52,6 +52,14 @@ test('an Instinct GPU becomes a unit with the device nodes of ROCm', async (t) =
   const { units, devices } = makeUnits({ cores: 16, memoryMib: 64_000, gpus: [], amdGpus: gpus }, {})
   t.like(units[0], { unit: 'AMD-0000:83:00.0', model: 'mi300x', memoryGb: 192 })
   t.like(devices.get('AMD-0000:83:00.0'), { driver: 'amd', minor: 128 })
+})
+
+test('an amd-smi that cannot be started is reported as a problem', async (t) => {
+  const paths = standIn(t, '')
+  const tool = join(paths.path!, 'amd-smi')
+  rmSync(tool)
+  symlinkSync(tool, tool)
+  t.regex((await detectAmd(paths)).problems.join(), /no AMD GPU is offered.*cannot be started.*ELOOP/)
 })
 
 test('a job gets an AMD GPU only if it names the model, since most programs are for CUDA', async (t) => {

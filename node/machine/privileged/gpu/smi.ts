@@ -11,6 +11,8 @@ import { execFile } from 'node:child_process'
 const TIMEOUT_MS = 60_000
 /** `nvidia-smi -q -x` prints about 50 KB for each GPU. */
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024
+/** A shell's exit code for a program that exists but cannot be started. */
+const CANNOT_EXECUTE = 126
 /** In WSL the driver's tools are here. It is not on the path of `sudo`. */
 export const WSL_FOLDER = '/usr/lib/wsl/lib'
 
@@ -37,14 +39,19 @@ export function runSmi(
     killSignal: 'SIGKILL',
     maxBuffer: MAX_OUTPUT_BYTES
   } as const
-  return new Promise((resolve) => {
+  let giveUpTimer: NodeJS.Timeout | undefined
+  return new Promise<SmiOutput | undefined>((resolve) => {
     // A process that is stuck on a broken GPU cannot be killed, so do not wait for it to exit.
-    const giveUpTimer = setTimeout(resolve, TIMEOUT_MS + 1000, { code: undefined, stdout: '', text: '' }).unref()
+    giveUpTimer = setTimeout(resolve, TIMEOUT_MS + 1000, { code: undefined, stdout: '', text: '' }).unref()
     execFile(tool, args, options, (error, stdout, stderr) => {
       clearTimeout(giveUpTimer)
       if (error?.code === 'ENOENT' || error?.code === 'EACCES') return resolve(undefined)
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : undefined
       resolve({ code, stdout, text: stderr === '' ? stdout : `${stdout}\n${stderr}` })
     })
+  }).catch((error: Error) => {
+    // execFile throws for errors such as ELOOP, EIO or ETXTBSY, instead of calling back.
+    clearTimeout(giveUpTimer)
+    return { code: CANNOT_EXECUTE, stdout: '', text: `cannot be started: ${error.message}` }
   })
 }
