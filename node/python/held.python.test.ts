@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -32,7 +33,7 @@ async function start(t: ExecutionContext, program = SCRIPT, command = 'tool', va
   t.teardown(() => rm(folder, { recursive: true }))
   const work = join(folder, 'work')
   await Promise.all(['bin', 'tool', 'work'].map((name) => mkdir(join(folder, name))))
-  await writeFile(join(folder, 'bin', command), program, { mode: 0o755 })
+  writeFileSync(join(folder, 'bin', command), program, { mode: 0o755 })
   await writeFile(join(folder, 'tool', 'cli.py'), MODULE)
   await writeFile(join(work, 'runpy.py'), 'print("the job runs")')
   const env = {

@@ -1,6 +1,6 @@
 /** What a node remembers of how a job was asked for, and whom it tells of the end. */
-import { watch } from 'node:fs'
-import { access, chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { watch, writeFileSync } from 'node:fs'
+import { access, chmod, mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
 import { within } from '../../core/waiting.ts'
@@ -14,7 +14,7 @@ test('a job that has ended is told to its user, and its flags are kept without i
   const told = join(network.dir, 'told')
   const script = join(network.dir, 'tell.sh')
   await mkdir(told)
-  await writeFile(script, `#!/bin/sh\necho "$NOTIFY_CAUSE: $1" > '${told}/new' && mv '${told}/new' '${told}/text'\n`)
+  writeFileSync(script, `#!/bin/sh\necho "$NOTIFY_CAUSE: $1" > '${told}/new' && mv '${told}/new' '${told}/text'\n`)
   await chmod(script, 0o755)
   const arrived = Promise.withResolvers<void>()
   const watcher = watch(told, () => void access(join(told, 'text')).then(arrived.resolve, () => {}))

@@ -1,4 +1,5 @@
 /** For tests: environments of jobs that are built by a double of pip. */
+import { writeFileSync } from 'node:fs'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -89,7 +90,7 @@ export async function testEnvironments(t: ExecutionContext, maxBytes = 100 * MIB
 /** A double of the managed environment's Python, which lists its packages. */
 async function fakePython(dir: string): Promise<string> {
   const file = join(dir, 'python')
-  await writeFile(file, '#!/bin/sh\necho \'{"ray": "2.60.0", "pip": "23"}\'\n', { mode: 0o755 })
+  writeFileSync(file, '#!/bin/sh\necho \'{"ray": "2.60.0", "pip": "23"}\'\n', { mode: 0o755 })
   return file
 }
 

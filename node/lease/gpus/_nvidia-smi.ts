@@ -1,4 +1,5 @@
 /** For tests: an `nvidia-smi` that replays texts again and again, first on the PATH of this process. */
+import { writeFileSync } from 'node:fs'
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,7 +28,7 @@ case "$*" in
 esac
 while cat $file; do sleep 0.05; done
 `
-  await writeFile(join(folder, 'nvidia-smi'), script)
+  writeFileSync(join(folder, 'nvidia-smi'), script)
   await chmod(join(folder, 'nvidia-smi'), 0o755)
   const before = process.env.PATH
   process.env.PATH = `${folder}:${before}`

@@ -1,4 +1,5 @@
-import { mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { writeFileSync } from 'node:fs'
+import { mkdtemp, readdir, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
@@ -110,7 +111,7 @@ test.serial('a folder whose size cannot be measured is an error, and does not co
   })
   const du = async (script: string): Promise<void> => {
     const file = join(dir, 'du.new')
-    await writeFile(file, `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+    writeFileSync(file, `#!/bin/sh\n${script}\n`, { mode: 0o755 })
     await rename(file, join(dir, 'du'))
   }
   process.env['PATH'] = `${dir}:${path}`
