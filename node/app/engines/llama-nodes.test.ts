@@ -36,7 +36,8 @@ async function describe(t: ExecutionContext, files: Record<string, Buffer>): Pro
   return await fetchModelMetadata(['hf:a/b'], { modelHub: hub.url }, {}, { gpus: '1' })
 }
 
-test('the headers of all parts give the size of each layer, and an invalid file is refused', async (t) => {
+// Serial, because other tests can block this thread until the request for metadata times out.
+test.serial('the headers of all parts give the size of each layer, and an invalid file is refused', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-gguf-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const shape = { layers: 3, width: 128, feedForward: 256, parts: 2 }

@@ -13,24 +13,28 @@ const FILES = {
   'pytorch_model.bin': noise(7000, 3)
 }
 
-test('a model is known by its small files, with the sizes of those that a program gets, whatever the hub tells', async (t) => {
-  const hub = await testHub({ 'a/b': { commit: 'c0'.repeat(20), files: FILES } })
-  const models = new Models(undefined, { HF_ENDPOINT: hub.url })
-  t.teardown(() => {
-    models.close()
-    hub.close()
-  })
-  for (const telling of ['revision', 'tree', 'headers'] as const) {
-    hub.telling = telling
-    const model = await models.describe('hf:a/b')
-    t.deepEqual(modelConfigIn(model!, 'config.json'), { model_type: 'qwen3' }, telling)
-    t.deepEqual(modelConfigIn(model!, 'tokenizer_config.json'), {}, 'a file that is no JSON says nothing')
-    t.is(model!.texts.get('1_Pooling/config.json'), FILES['1_Pooling/config.json'].toString())
-    t.is(sizeOfModel(model!), 5000 + 3000 + 23 + 34, telling)
+// Serial, because other tests can block this thread until the request for metadata times out.
+test.serial(
+  'a model is known by its small files, with the sizes of those that a program gets, whatever the hub tells',
+  async (t) => {
+    const hub = await testHub({ 'a/b': { commit: 'c0'.repeat(20), files: FILES } })
+    const models = new Models(undefined, { HF_ENDPOINT: hub.url })
+    t.teardown(() => {
+      models.close()
+      hub.close()
+    })
+    for (const telling of ['revision', 'tree', 'headers'] as const) {
+      hub.telling = telling
+      const model = await models.describe('hf:a/b')
+      t.deepEqual(modelConfigIn(model!, 'config.json'), { model_type: 'qwen3' }, telling)
+      t.deepEqual(modelConfigIn(model!, 'tokenizer_config.json'), {}, 'a file that is no JSON says nothing')
+      t.is(model!.texts.get('1_Pooling/config.json'), FILES['1_Pooling/config.json'].toString())
+      t.is(sizeOfModel(model!), 5000 + 3000 + 23 + 34, telling)
+    }
+    t.true((await models.describe('hf:a/b'))?.paths.includes('pytorch_model.bin'))
+    t.false(hub.asked.some((path) => path.includes('/store/') && path.includes('safetensors')))
   }
-  t.true((await models.describe('hf:a/b'))?.paths.includes('pytorch_model.bin'))
-  t.false(hub.asked.some((path) => path.includes('/store/') && path.includes('safetensors')))
-})
+)
 
 test('a hub that does not know the model, or does not answer, tells nothing and ends nothing', async (t) => {
   const hub = await testHub({})

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
+import { install } from '@sinonjs/fake-timers'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { DiskStore } from './disk-store.ts'
@@ -11,6 +12,7 @@ import { EventLog } from '../../core/events/events.ts'
 import { RequesterCopies } from './requester-copy.ts'
 
 const JOB = 'j-00112233445566aa'
+const COPY_EVERY_MS = 20
 
 /** A provider's store, this node's stores, and the copies between them. */
 async function setUp(t: ExecutionContext) {
@@ -33,7 +35,14 @@ async function setUp(t: ExecutionContext) {
   })
   const storages = { stores, maxBytes: 1e6, source }
   const onlyProvider = (job: string): string | undefined => (job === JOB ? 'provider' : undefined)
-  const copies = new RequesterCopies({ self: 'me', storages, events, onlyProvider, copyEveryMs: 20, openEveryMs: 0 })
+  const copies = new RequesterCopies({
+    self: 'me',
+    storages,
+    events,
+    onlyProvider,
+    copyEveryMs: COPY_EVERY_MS,
+    openEveryMs: 0
+  })
   t.teardown(async () => {
     await copies.stop()
     await theirs.close()
@@ -114,15 +123,19 @@ for (const [when, begin] of [
     t.is((await kept())?.text, 'one')
   })
 
-test('a program that stores nothing for a long time is still asked each minute', async (t) => {
-  // Others keep the same process busy.
-  t.timeout(90_000)
-  const { events, asked, put, copied, kept } = await setUp(t)
+test.serial('a program that stores nothing for a long time is still asked each minute', async (t) => {
+  const clock = install({ toFake: ['setInterval', 'clearInterval'] })
+  t.teardown(() => clock.uninstall())
+  const { events, copies, asked, put, kept } = await setUp(t)
+  const passInterval = async (): Promise<void> => {
+    clock.tick(COPY_EVERY_MS)
+    await copies.settled(JOB)
+  }
   events.emit({ event: 'job:started', job: JOB, attempt: 1, driver: 'provider' })
-  while (asked.length < 40) await delay(20)
-  const first = copied()
+  for (let round = 0; round < 40; round++) await passInterval()
+  t.is(asked.length, 40)
   await put('swarm-trial/checkpoint', 'one')
-  await first
+  await passInterval()
   t.like(await kept(), { text: 'one' })
 })
 

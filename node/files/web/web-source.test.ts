@@ -72,7 +72,8 @@ test('a reader that gives up does not end the download of a whole file', async (
   t.is(requests(), 1)
 })
 
-test('the download of a whole file ends when its source is closed', async (t) => {
+// Serial, because other tests can block this thread for longer than the timeout.
+test.serial('the download of a whole file ends when its source is closed', async (t) => {
   const closed = Promise.withResolvers<void>()
   const { source } = await opened(t, (response) => {
     response.on('close', closed.resolve).write(FILE.subarray(0, CHUNK_BYTES))

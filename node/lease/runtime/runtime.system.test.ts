@@ -53,6 +53,9 @@ def eat():
 ray.get(eat.remote())
 `
 
+/** The first request starts the dashboard. On a busy machine, that takes longer than Ray's default timeout. */
+const DASHBOARD_TIMEOUT_S = 240
+
 const SPREAD = `
 import os, ray
 ray.init()
@@ -71,7 +74,7 @@ print("nodes", sorted(ray.get([actor.where.remote() for actor in actors])))
 # These find the dashboard through the GCS, and are the first to ask for it.
 from ray.job_submission import JobSubmissionClient
 from ray.util.state import list_nodes
-print("states", {node.state for node in list_nodes()})
+print("states", {node.state for node in list_nodes(timeout=${DASHBOARD_TIMEOUT_S})})
 print("job", JobSubmissionClient().submit_job(entrypoint="true", submission_id="from-a-program"))
 `
 
@@ -307,7 +310,11 @@ real(`Ray's commands in a shell script that starts before Ray see the cluster${N
   const up = member.ray.startWorker({ ...start, provider: 'peer2', nodeIp: member.address })
   await made.event('open')
   const logFile = member.log('early.log')
-  const argv = ['sh', '-c', 'PYTHONPATH=. PYTHONPROFILEIMPORTTIME=1 ray list nodes --format json']
+  const argv = [
+    'sh',
+    '-c',
+    `PYTHONPATH=. PYTHONPROFILEIMPORTTIME=1 ray list nodes --format json --timeout ${DASHBOARD_TIMEOUT_S}`
+  ]
   const driver = await member.ray.startDriver({ env: {}, headAddress: HEAD, logFile, waitsForRay: true, argv })
   while (!/ray\.dashboard\.modules$/m.test(await readFile(logFile, 'utf8'))) await delay(20)
   await Promise.all([up, head.ray.startHead({ ...start, provider: 'peer1' })])

@@ -13,7 +13,8 @@ test('a service warns of a local path that its replicas do not have', async (t) 
   t.regex(warnings.join(), /^\/tmp\/ck is not uploaded/)
 })
 
-test("the node's own token goes only to the node's hub", async (t) => {
+// Serial, because other tests can block this thread until the request for metadata times out.
+test.serial("the node's own token goes only to the node's hub", async (t) => {
   const files = { 'config.json': Buffer.from('{}'), 'model.safetensors': Buffer.from('weights') }
   const hub = await testHub({ 'a/b': { commit: 'c0'.repeat(20), files, isGated: true, token: 'hf_canary' } })
   t.teardown(() => hub.close())
