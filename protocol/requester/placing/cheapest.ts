@@ -1,12 +1,11 @@
 /** How a job that prefers a low cost finds the cheap providers, which are rarely among the first to bid. */
 import { comparePrices } from '../../fit/price.ts'
 import { GOSSIP_GRACE_MS } from '../../limits.ts'
-import { Preference } from '../../market/ranker.ts'
+import { Preference, type RankedBid } from '../../market/ranker.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { isAwaited } from './answers.ts'
-import type { PlanChoice } from './plan.ts'
 
 /**
  * Whether this search goes by price. A queued job takes what becomes free: a reservation is shorter than the bidding
@@ -21,7 +20,7 @@ export function seeksCheapest(transition: Transition, { job, spec }: Job): boole
 export function awaitsCheaperBid(
   transition: Transition,
   job: Job,
-  { ranked = [], nodes }: Pick<PlanChoice, 'ranked' | 'nodes'>
+  { ranked = [], nodes }: { ranked: RankedBid[] | undefined; nodes: number }
 ): boolean {
   if (!seeksCheapest(transition, job)) return false
   const charging = ranked.slice(0, nodes).filter(({ bid }) => bid.priceMicroPerGpuHour > 0)
