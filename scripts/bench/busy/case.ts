@@ -38,6 +38,8 @@ const WAIT_MS = 86_400_000
 
 /** Reads words such as `providers=1000`. A later one overrides an earlier one. */
 export function parseCase(words: readonly string[]): Case {
+  const malformed = words.find((word) => !/^\w+=[^=]+$/.test(word))
+  if (malformed !== undefined) throw new Error(`'${malformed}' is not NAME=VALUE; --help lists the parameters`)
   const { data, error } = CASE.safeParse(Object.fromEntries(words.map((word) => word.split('='))))
   if (error !== undefined) throw new Error(`${z.prettifyError(error)}\n--help lists the parameters`)
   return data

@@ -1,0 +1,38 @@
+import test from 'ava'
+import { parseCase } from './case.ts'
+import { BusyRun, type Values } from './run.ts'
+import { plotOf, type Result, tableOf } from './suite.ts'
+
+function measure(words: string): Values {
+  return new BusyRun(parseCase(`providers=40 age=0 settle=1 minutes=3 ${words}`.split(' ')), 1).measure(() => {})
+}
+
+function saved(providers: number, seed: number, sentKBps: number, minutes = 1): Result {
+  const spec = parseCase([`providers=${providers}`, `minutes=${minutes}`])
+  return { name: `scale/busy/${providers}`, spec, seed, values: { sentKBps } }
+}
+
+test('a backlog keeps the GPUs busy, and current nodes gossip less for it than old ones', (t) => {
+  const current = measure('load=1.5')
+  const old = measure('load=1.5 old=1')
+  for (const values of [current, old]) {
+    const { utilization = 0, queued = 0, waitMaxS = 0 } = values
+    t.like(values, { violations: 0, failedJobs: 0, onlineProviders: 40 })
+    t.true(utilization > 0.95 && utilization <= 1, `utilization ${utilization}`)
+    t.true(queued >= 20 && queued <= 24, `${queued} jobs are queued`)
+    t.true(waitMaxS >= 240, 'some job has waited since the fill')
+  }
+  t.true(Number(old['offersPerS']) > 0.25, 'each of the 20 waiting jobs searches about once a minute')
+  t.true(Number(current['sentKBps/gossip']) < Number(old['sentKBps/gossip']) / 2)
+})
+
+test('saved runs are averaged only over the seeds of the latest parameters', (t) => {
+  const results = [saved(100, 3, 50, 2), saved(100, 1, 50), saved(100, 1, 1), saved(100, 2, 3), saved(300, 1, 4)]
+  t.regex(tableOf(results, [saved(100, 1, 8)]), /scale\/busy\/100 +2 +2 ± 13\s+over the baseline +1 +0\.25×/)
+  t.regex(plotOf(results, []), /backlog: 100: 2\b.*backlog: 300: 4\b/s)
+})
+
+test('a misspelled or impossible parameter is refused', (t) => {
+  for (const word of ['provider=10', 'old=50', 'churn=daily', 'load='])
+    t.throws(() => parseCase([word]), { message: /--help lists the parameters/ })
+})
