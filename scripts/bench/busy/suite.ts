@@ -15,9 +15,15 @@ export interface Result {
 }
 
 const TABLE = { single: '', old: 'old=0.5', gangs: 'gang=4', cheap: 'cheap=0.05 load=0.02 age=0 minutes=30' }
-const CURVES = { idle: 'load=0 age=0', busy: 'load=1.2' }
-/** The measured minutes for each number of providers. A larger network has enough jobs in less time. */
-const SIZES = { 100: 30, 300: 20, 1000: 10, 3000: 3, 10000: 1 }
+const VARIED = 'churn=ipfs-2023 mixed=1'
+/** The times for each number of providers. A larger network has enough jobs in less time, and its gossip costs more. */
+const SIZES = {
+  100: 'minutes=30',
+  300: 'minutes=20',
+  1000: 'minutes=10',
+  3000: 'age=9.75 settle=0.25 minutes=2',
+  10000: 'age=9.75 settle=0.25 minutes=0.5'
+}
 const COLUMNS = ['sentKBps', 'busiestKBps', 'utilization', 'waitMeanS', 'waitMaxS', 'cheapShare', 'cpuSPerMinute']
 
 export const SUITE = [
@@ -26,13 +32,12 @@ export const SUITE = [
     words: `providers=1000 ${words}`,
     seeds: 5
   })),
-  ...Object.entries(CURVES).flatMap(([name, words]) =>
-    Object.entries(SIZES).map(([providers, minutes]) => ({
-      name: `scale/${name}/${providers}`,
-      words: `providers=${providers} minutes=${minutes} churn=ipfs-2023 mixed=1 ${words}`,
-      seeds: 1
-    }))
-  )
+  // Long enough to show whether a gang or a job for the rare GPU starves.
+  { name: 'waits', words: `providers=300 ${VARIED} gang=4 minutes=120`, seeds: 1 },
+  ...Object.entries(SIZES).flatMap(([providers, times]) => [
+    { name: `scale/idle/${providers}`, words: `providers=${providers} ${VARIED} load=0 minutes=20`, seeds: 1 },
+    { name: `scale/busy/${providers}`, words: `providers=${providers} ${VARIED} ${times}`, seeds: 1 }
+  ])
 ]
 
 export function round(value: number): number {
