@@ -44,7 +44,7 @@ export function userOf({ settings }: ProviderLive, requester: PeerId): string {
 /** The jobs of the owner, friends and members, in the order in which they are served if nothing else changes. */
 export function inServingOrder(view: QueueView, entries: readonly Waiting[]): Waiting[] {
   const byTier = Map.groupBy(entries, ({ requester }) => trustTierOf(view.state.live, view.options.self, requester))
-  const order = TRUST_TIERS.flatMap((tier) => byRank(view, byTier.get(tier) ?? []))
+  const order = TRUST_TIERS.map((tier) => byRank(view, byTier.get(tier) ?? [])).reduce((all, tier) => all.concat(tier))
   // Tiers and leases differ between providers. Gangs need the same order everywhere, or their claims could deadlock.
   const statedRank = ({ sinceAt, inUse }: Turn): number => sinceAt + inUse * dayMsOf(view)
   const gangs = order
@@ -66,11 +66,16 @@ function isRankedGang(entry: Waiting): entry is Waiting & { turn: Turn } {
 function byRank(view: QueueView, entries: Waiting[]): Waiting[] {
   if (entries.length < 2) return entries
   const held = new Map<string, number>()
+  const offersByKind = new Map<boolean, Map<PeerId, Waiting>>()
   const ranked = entries
-    .toSorted((a, b) => turnOf(view, a).queuedAt - turnOf(view, b).queuedAt || byId(a, b))
-    .map((entry) => {
-      const share = `${entry.needs.gpus === undefined} ${userOf(view.state.live, entry.requester)}`
-      const units = held.get(share) ?? heldBy(view, entry, entries)
+    .map((entry) => ({ entry, queuedAt: turnOf(view, entry).queuedAt }))
+    .sort((a, b) => a.queuedAt - b.queuedAt || byId(a.entry, b.entry))
+    .map(({ entry }) => {
+      const isCpuJob = entry.needs.gpus === undefined
+      const offers = offersByKind.get(isCpuJob) ?? latestOffers(view, entry, entries)
+      offersByKind.set(isCpuJob, offers)
+      const share = `${isCpuJob} ${userOf(view.state.live, entry.requester)}`
+      const units = held.get(share) ?? heldBy(view, entry, offers)
       held.set(share, units + sizeOf(entry.needs))
       return { entry, rank: rankOf(view, entry, units) }
     })
@@ -99,12 +104,25 @@ export function dayMsOf({ options }: QueueView): number {
 }
 
 /**
- * The GPUs that a job's user holds, or for a job without GPUs, her leases without GPUs.
- * @param rivals the jobs that it is compared with, besides the queued ones
+ * The latest offer of each requester, among the jobs of this kind. Empty if what they hold elsewhere does not count.
+ * @param rivals the jobs that are compared, besides the queued ones
  */
-export function heldBy(view: QueueView, entry: Waiting, rivals: readonly Waiting[] = []): number {
+function latestOffers(view: QueueView, { needs }: Waiting, rivals: readonly Waiting[]): Map<PeerId, Waiting> {
+  const latest = new Map<PeerId, Waiting>()
+  if (view.state.live.isPrivate !== true) return latest
+  for (const entry of [...rivals, ...queueOf(view).waiting]) {
+    if (!isSameKind(entry.needs, needs)) continue
+    // Older requesters do not say what they hold elsewhere, and would always seem to hold the fewest.
+    if (entry.turn === undefined) return new Map()
+    if (entry.askedMono > (latest.get(entry.requester)?.askedMono ?? -Infinity)) latest.set(entry.requester, entry)
+  }
+  return latest
+}
+
+/** The GPUs that a job's user holds, or for a job without GPUs, her leases without GPUs. */
+export function heldBy(view: QueueView, entry: Waiting, offers = latestOffers(view, entry, [entry])): number {
   const { live } = view.state
-  const { waiting, reservations } = queueOf(view)
+  const { reservations } = queueOf(view)
   const user = userOf(live, entry.requester)
   const here = [
     ...rows(view).filter(({ phase }) => takesUnits(phase)),
@@ -112,11 +130,9 @@ export function heldBy(view: QueueView, entry: Waiting, rivals: readonly Waiting
   ]
     .filter(({ requester, needs }) => isSameKind(needs, entry.needs) && userOf(live, requester) === user)
     .reduce((sum, { needs }) => sum + sizeOf(needs, 1), 0)
-  const all = [entry, ...rivals, ...waiting].filter(({ needs }) => isSameKind(needs, entry.needs))
-  // Older requesters do not say what they hold elsewhere, and would always seem to hold the fewest.
-  if (live.isPrivate !== true || all.some(({ turn }) => turn === undefined)) return here
-  const latest = all.reduce((a, b) => (b.requester === a.requester && b.askedMono > a.askedMono ? b : a))
-  return here + (latest.heldElsewhere ?? 0)
+  const latest = offers.get(entry.requester)
+  if (latest === undefined) return here
+  return here + ((latest.askedMono > entry.askedMono ? latest : entry).heldElsewhere ?? 0)
 }
 
 /** Restarts the age of a user's queued jobs when her lease ends. Her next offers could be a minute away. */

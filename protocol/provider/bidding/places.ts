@@ -24,17 +24,18 @@ const MAX_UPDATED = 32
  */
 export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
   const waiting = queuedJobs(view)
-  const ordered = new Set(inServingOrder(view, waiting))
-  const others = waiting.filter((entry) => !ordered.has(entry)).sort((a, b) => a.sinceMono - b.sinceMono)
-  const all = [...ordered, ...others]
-  const byKind = Map.groupBy(all, wantsGpus)
-  const places = new Map([...byKind.values()].flatMap((entries) => entries.map((entry, index) => [entry, index + 1])))
-  return new Map(
-    all.map((entry) => {
-      const jobs = byKind.get(wantsGpus(entry))?.length ?? 0
-      return [entry, ordered.has(entry) ? { jobs, place: places.get(entry) ?? 0 } : { jobs }]
-    })
-  )
+  const gpuJobs = waiting.filter(wantsGpus).length
+  const gpuQueue = { jobs: gpuJobs, place: 0 }
+  const cpuQueue = { jobs: waiting.length - gpuJobs, place: 0 }
+  const positions = new Map<Waiting, QueuePlace>()
+  for (const entry of inServingOrder(view, waiting)) {
+    const queue = wantsGpus(entry) ? gpuQueue : cpuQueue
+    queue.place++
+    positions.set(entry, { ...queue })
+  }
+  for (const entry of waiting.filter((each) => !positions.has(each)).sort((a, b) => a.sinceMono - b.sinceMono))
+    positions.set(entry, { jobs: (wantsGpus(entry) ? gpuQueue : cpuQueue).jobs })
+  return positions
 }
 
 function queuedJobs(view: QueueView): Waiting[] {
