@@ -21,17 +21,21 @@ const PLACING_STATES: readonly JobState[] = [
 /** The queue in which the job has its best position, among those of these busy providers. */
 export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): JobQueue | undefined {
   const resource = job.spec.needs.gpus === undefined ? 'cpu' : 'gpu'
-  // A position at a closed provider says little about when the job starts.
-  const open = busy.filter(([, { closure }]) => closure === undefined)
-  const queues = open.flatMap(([peer, { queue }]): JobQueue[] => {
-    if (queue === undefined) return []
+  let best: JobQueue | undefined
+  for (const [peer, { queue, closure }] of busy) {
+    // A position at a closed provider says little about when the job starts.
+    if (queue === undefined || closure !== undefined) continue
     const { jobs, place = 0 } = queue
-    if (jobs < 1 || jobs > MAX_WAITING || place > jobs) return []
-    return [{ peer, resource, jobs, ...(place > 0 && { place }) }]
-  })
-  const [best] = queues.sort((a, b) => (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs)
+    if (jobs < 1 || jobs > MAX_WAITING || place > jobs) continue
+    const candidate: JobQueue = place > 0 ? { peer, resource, jobs, place } : { peer, resource, jobs }
+    if (best === undefined || compareQueues(candidate, best) < 0) best = candidate
+  }
   const backfillMs = busy.map(([, each]) => each.backfillMs ?? 0).sort((a, b) => b - a)[job.spec.needs.nodes - 1]
   return best && { ...best, ...(backfillMs && { backfillMs }) }
+}
+
+function compareQueues(a: JobQueue, b: JobQueue): number {
+  return (a.place ?? a.jobs) - (b.place ?? b.jobs) || a.jobs - b.jobs
 }
 
 /**
@@ -56,9 +60,10 @@ export function onQueued(transition: Transition, job: Job, { from, body }: Signe
   if (job.state !== JobState.waiting || waits === undefined || previousRefusal === undefined || !awaited.includes(from))
     return
   transition.note(job.job, 'refused', from, { ...previousRefusal, queue: body.queue, backfillMs: body.backfillMs ?? 0 })
+  if (moves >= MAX_MOVES) return
   const busy = Object.entries(transition.live(job.job).refused).filter(([peer]) => awaited.includes(peer))
   const queue = bestQueue(job, busy)
-  if (queue === undefined || moves >= MAX_MOVES || isSameQueue(queue, waits.queue)) return
+  if (queue === undefined || isSameQueue(queue, waits.queue)) return
   transition.updateLive(job.job, { waits: { ...waits, queue }, moves: moves + 1 })
   transition.emit(job, 'job:queue-moved', { ...waits, queue })
 }

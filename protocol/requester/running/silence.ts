@@ -85,8 +85,10 @@ function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silen
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
   if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = transition.at
-  const { leadMissedMonoMs = monoMs } = transition.live(job.job)
-  transition.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
+  const live = transition.live(job.job)
+  const { leadMissedMonoMs = monoMs } = live
+  if (isMissed || live.leadMissedMonoMs !== undefined)
+    transition.updateLive(job.job, { leadMissedMonoMs: isMissed ? leadMissedMonoMs : undefined })
   const outageMs = leadOutageMs(transition, job, gang)
   // After an outage, a member's first message may arrive before the heartbeat in which it confirms that the lead is
   // alive.
