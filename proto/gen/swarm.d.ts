@@ -8039,6 +8039,9 @@ export namespace swarm {
         /** AdvertGet cursor. */
         cursor: string;
 
+        /** AdvertGet sample. */
+        sample?: (swarm.AdvertSample.$Properties|null);
+
         /**
          * Encodes the specified AdvertGet message. Does not implicitly {@link swarm.AdvertGet.verify|verify} messages.
          * @param message AdvertGet message or plain object to encode
@@ -8089,12 +8092,92 @@ export namespace swarm {
             /** AdvertGet cursor */
             cursor?: (string|null);
 
+            /** AdvertGet sample */
+            sample?: (swarm.AdvertSample.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of an AdvertGet. */
         type $Shape = swarm.AdvertGet.$Properties;
+    }
+
+    /**
+     * Properties of an AdvertSample.
+     * @deprecated Use swarm.AdvertSample.$Properties instead.
+     */
+    interface IAdvertSample extends swarm.AdvertSample.$Properties {
+    }
+
+    /** Represents an AdvertSample. */
+    class AdvertSample {
+
+        /**
+         * Constructs a new AdvertSample.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.AdvertSample.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** AdvertSample allUpTo. */
+        allUpTo: number;
+
+        /** AdvertSample cheapestFirst. */
+        cheapestFirst: boolean;
+
+        /**
+         * Encodes the specified AdvertSample message. Does not implicitly {@link swarm.AdvertSample.verify|verify} messages.
+         * @param message AdvertSample message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.AdvertSample.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an AdvertSample message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.AdvertSample & swarm.AdvertSample.$Shape} AdvertSample
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.AdvertSample & swarm.AdvertSample.$Shape;
+
+        /**
+         * Creates a plain object from an AdvertSample message. Also converts values to other types if specified.
+         * @param message AdvertSample
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.AdvertSample, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this AdvertSample to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace AdvertSample {
+
+        /** Properties of an AdvertSample. */
+        interface $Properties {
+
+            /** AdvertSample allUpTo */
+            allUpTo?: (number|null);
+
+            /** AdvertSample cheapestFirst */
+            cheapestFirst?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an AdvertSample. */
+        type $Shape = swarm.AdvertSample.$Properties;
     }
 
     /**
@@ -8211,6 +8294,9 @@ export namespace swarm {
         /** AdvertReply cursor. */
         cursor: string;
 
+        /** AdvertReply isSample. */
+        isSample?: (boolean|null);
+
         /**
          * Encodes the specified AdvertReply message. Does not implicitly {@link swarm.AdvertReply.verify|verify} messages.
          * @param message AdvertReply message or plain object to encode
@@ -8266,6 +8352,9 @@ export namespace swarm {
 
             /** AdvertReply cursor */
             cursor?: (string|null);
+
+            /** AdvertReply isSample */
+            isSample?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -15717,6 +15717,15 @@ AdvertGet.prototype.keys = $util.emptyArray;
 AdvertGet.prototype.needs = null;
 AdvertGet.prototype.limit = 0;
 AdvertGet.prototype.cursor = "";
+AdvertGet.prototype.sample = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(AdvertGet.prototype, "_sample", {
+get: $util.oneOfGetter($oneOfFields = ["sample"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 AdvertGet.encode = function (message, writer, _depth) {
 if (!writer)
@@ -15734,6 +15743,8 @@ if (message.limit != null && $Object.hasOwnProperty.call(message, "limit") && me
 writer.uint32(24).uint32(message.limit);
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor") && message.cursor !== "")
 writer.uint32(34).string(message.cursor);
+if (message.sample != null && $Object.hasOwnProperty.call(message, "sample"))
+$root.swarm.AdvertSample.encode(message.sample, writer.uint32(1362).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -15799,6 +15810,13 @@ else
 delete message.cursor;
 continue;
 }
+case 170: {
+if (wireType !== 2)
+break;
+message.sample = $root.swarm.AdvertSample.decode(reader, reader.size(), $undefined, _depth + 1, message.sample);
+message._sample = "sample";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -15842,6 +15860,8 @@ if (message.limit != null && $Object.hasOwnProperty.call(message, "limit"))
 object.limit = message.limit;
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor"))
 object.cursor = message.cursor;
+if (message.sample != null && $Object.hasOwnProperty.call(message, "sample"))
+object.sample = $root.swarm.AdvertSample.toObject(message.sample, options, _depth + 1);
 return object;
 };
 
@@ -15850,6 +15870,123 @@ return AdvertGet.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return AdvertGet;
+})();
+
+swarm.AdvertSample = (function() {
+
+const AdvertSample = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+AdvertSample.prototype.allUpTo = 0;
+AdvertSample.prototype.cheapestFirst = false;
+
+AdvertSample.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.allUpTo != null && $Object.hasOwnProperty.call(message, "allUpTo") && message.allUpTo !== 0)
+writer.uint32(8).uint32(message.allUpTo);
+if (message.cheapestFirst != null && $Object.hasOwnProperty.call(message, "cheapestFirst") && message.cheapestFirst !== false)
+writer.uint32(16).bool(message.cheapestFirst);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+AdvertSample.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.AdvertSample();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.allUpTo = value;
+else
+delete message.allUpTo;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.cheapestFirst = value;
+else
+delete message.cheapestFirst;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+AdvertSample.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.allUpTo = 0;
+object.cheapestFirst = false;
+}
+if (message.allUpTo != null && $Object.hasOwnProperty.call(message, "allUpTo"))
+object.allUpTo = message.allUpTo;
+if (message.cheapestFirst != null && $Object.hasOwnProperty.call(message, "cheapestFirst"))
+object.cheapestFirst = message.cheapestFirst;
+return object;
+};
+
+AdvertSample.prototype.toJSON = function() {
+return AdvertSample.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return AdvertSample;
 })();
 
 swarm.AdvertRefusal = (function() {
@@ -15987,6 +16124,15 @@ AdvertReply.prototype.adverts = $util.emptyArray;
 AdvertReply.prototype.seen = 0;
 AdvertReply.prototype.matched = 0;
 AdvertReply.prototype.cursor = "";
+AdvertReply.prototype.isSample = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(AdvertReply.prototype, "_isSample", {
+get: $util.oneOfGetter($oneOfFields = ["isSample"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 AdvertReply.encode = function (message, writer, _depth) {
 if (!writer)
@@ -16010,6 +16156,8 @@ if (message.matched != null && $Object.hasOwnProperty.call(message, "matched") &
 writer.uint32(40).uint32(message.matched);
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor") && message.cursor !== "")
 writer.uint32(50).string(message.cursor);
+if (message.isSample != null && $Object.hasOwnProperty.call(message, "isSample"))
+writer.uint32(1360).bool(message.isSample);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -16094,6 +16242,13 @@ else
 delete message.cursor;
 continue;
 }
+case 170: {
+if (wireType !== 0)
+break;
+message.isSample = reader.bool();
+message._isSample = "isSample";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -16150,6 +16305,8 @@ if (message.matched != null && $Object.hasOwnProperty.call(message, "matched"))
 object.matched = message.matched;
 if (message.cursor != null && $Object.hasOwnProperty.call(message, "cursor"))
 object.cursor = message.cursor;
+if (message.isSample != null && $Object.hasOwnProperty.call(message, "isSample"))
+object.isSample = message.isSample;
 return object;
 };
 

@@ -7,6 +7,7 @@
 import { MAX_SKEW_MS, ADVERT_TTL_MS } from '../limits.ts'
 import type { PeerId, Requirements, ResourceAdvert, Signed } from '../messages/messages.ts'
 import { advertKeys, isCapabilityKey, MAX_KEYS_PER_ADVERT } from './keys.ts'
+import { type AdvertSample, compareForJob, pick, type Random } from './sample.ts'
 import { advertMismatch } from '../fit/advert.ts'
 
 /** The size limit of an advert's envelope. */
@@ -171,17 +172,30 @@ export function createAdvertStore() {
     return { stored, refused: verdicts.flatMap(({ key, reason }) => (reason === undefined ? [] : [{ key, reason }])) }
   }
 
-  const get = (query: AdvertQuery, wallMs: number): AdvertPage => {
+  const match = (query: AdvertQuery, wallMs: number) => {
     const peers = [...new Set(query.keys.flatMap((key) => livePeers(key, wallMs)))].sort()
     const matching = peers
       .map((peer) => (byPeer.get(peer) as StoredAdvert).signed)
       .filter((signed) => advertMismatch(query.needs, signed.body) === undefined)
+    return { matching, counts: { seen: peers.length, matched: matching.length } }
+  }
+
+  const sample = (query: AdvertQuery, wanted: AdvertSample, wallMs: number, random: Random): AdvertPage => {
+    const { matching, counts } = match(query, wallMs)
+    const count = Math.min(matching.length <= wanted.allUpTo ? matching.length : query.limit, MAX_PAGE_SIZE)
+    const adverts = pick(matching, count, random, (a, b) =>
+      wanted.cheapestFirst ? compareForJob(query.needs, a.body, b.body) : 0
+    )
+    return { adverts, ...counts, cursor: '' }
+  }
+
+  const get = (query: AdvertQuery, wallMs: number): AdvertPage => {
+    const { matching, counts } = match(query, wallMs)
     const rest = matching.filter((signed) => signed.from > query.cursor)
     const adverts = rest.slice(0, Math.max(1, Math.min(query.limit, MAX_PAGE_SIZE)))
     return {
       adverts,
-      seen: peers.length,
-      matched: matching.length,
+      ...counts,
       cursor: rest.length > adverts.length ? (adverts.at(-1)?.from ?? '') : ''
     }
   }
@@ -190,6 +204,8 @@ export function createAdvertStore() {
     /** Stores a verified advert, whose `bytes` must be present. `wallMs` is the current time. */
     put,
     get,
+    /** Like `get`, but ignores the cursor, and picks adverts at random or by price. */
+    sample,
     /**
      * Removes expired adverts from their keys, and deletes them once `forgetAt` has passed. Returns how many expired
      * adverts it found, deleted or not. It only frees memory: the results of `put` and `get` do not depend on it.

@@ -91,14 +91,17 @@ export class Outbox {
     )
   }
 
-  lookup({ job, attempt, needs, limit }: Extract<Effect, { type: 'lookup' }>): void {
+  lookup({ job, attempt, needs, limit, byPrice }: Extract<Effect, { type: 'lookup' }>): void {
     const { network, report } = this.#options
     const friends = this.#options.friends()
     // Includes this node, because a provider also sends its own job offers to itself.
     const directPeers = [network.self, ...friends.map(({ peer }) => peer)]
-    network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), directPeers).then(
+    network.lookup(needs, limit, AbortSignal.timeout(LOOKUP_TIMEOUT_MS), directPeers, byPrice).then(
       ({ candidates, seen, matched, unfit, failed, misfits = [] }) => {
-        const found = candidates.map(({ peer, advert }) => ({ peer, name: advert.body.name }))
+        const found = candidates.map(({ peer, advert }) => {
+          const { name, priceMicroPerGpuHour, payment } = advert.body
+          return { peer, name, ...(byPrice && { price: { priceMicroPerGpuHour, ...(payment && { payment }) } }) }
+        })
         const coveredPeers = [...directPeers, ...misfits, ...found.map(({ peer }) => peer)]
         const fallbackPeers = found.length < needs.nodes ? [...friends, ...this.#peersWithoutAdvert(coveredPeers)] : []
         const peers = [...found, ...fallbackPeers.filter(({ peer }) => !found.some((each) => each.peer === peer))]

@@ -32,7 +32,13 @@ export interface Network {
   send(to: PeerId, channel: Channel, envelope: Uint8Array): Promise<void>
   publish(topics: string[], envelope: Uint8Array): Promise<number>
   advertise(advert: Uint8Array): Promise<number>
-  lookup(needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]): Promise<LookupResult>
+  lookup(
+    needs: Requirements,
+    limit: number,
+    signal: AbortSignal,
+    asked?: readonly PeerId[],
+    byPrice?: boolean
+  ): Promise<LookupResult>
   /** Records a peer's addresses. */
   learn(peer: PeerId, addrs: string[]): void
   originOf?(peer: PeerId): string

@@ -303,7 +303,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       handlers.peerSlow = handler
     },
     advertise: (advert) => adverts.advertise(advert),
-    lookup: (needs, limit, signal, asked) => adverts.lookup(needs, limit, signal, asked),
+    lookup: adverts.lookup,
     learn: (peer, addrs) => peerMemory.learn(peer, addrs),
     addrsOf: (peer) => peerMemory.addrsOf(peer),
     dial: async (address, signal) =>

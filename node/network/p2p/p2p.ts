@@ -85,8 +85,15 @@ export interface P2p {
   /**
    * Finds matching providers in the DHT and among remembered ones, and verifies their adverts.
    * @param asked providers to leave out of `unfit`, because they are asked directly and give their own reasons
+   * @param byPrice whether to return the cheapest instead of a random sample
    */
-  lookup(needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]): Promise<LookupResult>
+  lookup(
+    needs: Requirements,
+    limit: number,
+    signal: AbortSignal,
+    asked?: readonly PeerId[],
+    byPrice?: boolean
+  ): Promise<LookupResult>
   /** Remembers addresses of a peer, from a message that it signed. */
   learn(peer: PeerId, addrs: string[]): void
   /** The remembered addresses of a peer. */

@@ -4,6 +4,7 @@ import { createAdvertStore } from '../../../protocol/advert/store.ts'
 import { NO_REQUIREMENTS, type ResourceAdvert } from '../../../protocol/messages/messages.ts'
 import { createRng } from '../../../protocol/rng.ts'
 import { TestWorld } from '../_world.ts'
+import { UNCONSTRAINED_NODE } from '../scenario/scenario.ts'
 import { HolderDirectory } from './directory.ts'
 import { AdvertTable } from './advert-table.ts'
 
@@ -107,6 +108,29 @@ test('offline holders that routing tables still name cost time and are reported'
   const slow = directory.lookup(50, query)
   t.true(slow.failed.length > 0)
   t.true(slow.ms > quick.ms)
+})
+
+test('among 1,000 providers, current nodes reach nearly all, and the busiest sends a tenth of what it did', (t) => {
+  const run = (isOld: boolean) => {
+    const population = [{ name: 'node', count: 1_000, ...UNCONSTRAINED_NODE, isOld }]
+    const world = new TestWorld({ nodes: 1_000, scenario: { revision: 'current', population } })
+    const directory = new HolderDirectory(world)
+    for (let node = 0; node < 1_000; node++) directory.put(node, KEYS, 0)
+    world.run(1_000)
+    world.sent.dht.fill(0)
+    const reached: number[] = []
+    for (let node = 0; node < 200; node++)
+      directory.find(node, { ...query, limit: 20 }, ({ nodes }) => reached.push(...nodes))
+    return { directory, reached: new Set(reached).size, busiest: Math.max(...world.sent.dht) }
+  }
+  const old = run(true)
+  const current = run(false)
+  t.true(old.reached <= 512)
+  t.true(current.reached > 950, `${current.reached}`)
+  t.true(current.busiest < old.busiest / 10)
+  current.directory.find(500, { ...query, limit: 3, priceOf: (node) => -node }, ({ nodes, matched }) =>
+    t.deepEqual([nodes, matched], [[999, 998, 997], 1_000])
+  )
 })
 
 function advert(seq: number, ttlMs: number): ResourceAdvert {

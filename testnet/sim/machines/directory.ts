@@ -1,13 +1,16 @@
 /**
  * Models provider discovery in `node/network/p2p`. A provider's advert (a description of its resources) is stored on
- * the 5 DHT nodes closest to each of its capability keys, the key's holders. A lookup pages through the closest 8
+ * the 5 DHT nodes closest to each of its capability keys, the key's holders. A lookup asks the closest 8
  * within 2.5 s. The closest nodes are computed directly from the ids. Stale routing table entries are modeled randomly:
  * such an offline node stores nothing, delays lookups, and is evicted within 5 min.
  */
+import { shardPosition } from '../../../protocol/advert/shards.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import type { World } from '../part.ts'
 import { Purpose, type Stream } from '../math/random.ts'
 import { type Key, KeySpace } from './key-space.ts'
+import { DhtCosts } from './dht-costs.ts'
+import { ShardedAdverts } from './sharded-adverts.ts'
 import { estimateNetworkSize } from './network-size.ts'
 import { LOOKUP_LIMIT_MS, STALE_MS } from './times.ts'
 import {
@@ -38,6 +41,8 @@ export interface Directory {
 
 /** Round trips of a walk through the DHT: the depth of a look-up among 10,000 nodes. */
 const WALK_HOPS = 3
+/** A walk ends when this many closest nodes have answered. */
+const WALK_WIDTH = 20
 
 /** The advert that a provider has stored. */
 interface StoredAdvert {
@@ -55,6 +60,8 @@ interface StoredAdvert {
 /** The ideal directory, which costs far less CPU time than `KadDirectory`. */
 export class HolderDirectory implements Directory {
   #world: World
+  #costs: DhtCosts
+  #sharded: ShardedAdverts
   #stream: Stream
   #ids: Uint32Array
   #keys: KeySpace
@@ -68,10 +75,26 @@ export class HolderDirectory implements Directory {
     this.#ids = Uint32Array.from({ length: world.nodes }, () => ids.uint32())
     this.#offlineSince = new Float64Array(world.nodes).fill(-STALE_MS)
     this.#keys = new KeySpace(world, this.#ids)
+    this.#costs = new DhtCosts(world)
+    this.#sharded = new ShardedAdverts(world, this.#costs, {
+      table: (holder, key, shard) => this.#keys.table(this.#keys.of(shardPosition(key, shard)), holder),
+      known: () => [],
+      walkToPut: (node, position, then) => {
+        this.#countWalk(node, position)
+        then(this.#closest(this.#keys.of(position), WALK_RESULT_SIZE), true)
+      },
+      walkToGet: (node, position, _withinMs, then) => {
+        this.#countWalk(node, position)
+        then(this.#closestWithStale(this.#keys.of(position), HOLDERS_QUERIED), this.#walkMs(node))
+      }
+    })
   }
 
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
+    if (this.#sharded.publishes(node)) return this.#sharded.put(node, keys, issuedAtMs)
     const previous = this.#storedAdverts.get(node)
+    for (const key of keys)
+      if (previous?.issuedAtMs !== issuedAtMs || !previous.full.has(key)) this.#countWalk(node, key)
     const versions = keys.reduce((sum, key) => sum + this.#keys.of(key).version, 0)
     if (previous?.issuedAtMs === issuedAtMs && previous.versions === versions) return
     const endsAtMs = issuedAtMs + ADVERT_TTL_MS
@@ -80,7 +103,13 @@ export class HolderDirectory implements Directory {
     let needsRetry = false
     for (const key of keys) {
       if (full.has(key)) continue
-      const { copies, isFull } = storeAdvert(this.#world, node, this.#walkResult(this.#keys.of(key)), endsAtMs)
+      const { copies, isFull } = storeAdvert(
+        this.#world,
+        this.#costs,
+        node,
+        this.#walkResult(this.#keys.of(key)),
+        endsAtMs
+      )
       if (isFull) full.add(key)
       else if (copies < HOLDERS) needsRetry = true
     }
@@ -88,6 +117,7 @@ export class HolderDirectory implements Directory {
   }
 
   withdraw(node: number): void {
+    if (this.#sharded.publishes(node)) return this.#sharded.withdraw(node)
     const advert = this.#storedAdverts.get(node)
     if (advert === undefined) return
     this.#storedAdverts.delete(node)
@@ -98,13 +128,16 @@ export class HolderDirectory implements Directory {
   }
 
   find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
-    onResult(this.lookup(node, query))
+    if (this.#sharded.samples(node)) this.#sharded.find(node, query, onResult)
+    else onResult(this.lookup(node, query))
   }
 
+  /** A lookup as up to release 0.6.0. */
   lookup(node: number, query: LookupQuery): LookupResult {
     const walkMs = this.#walkMs(node)
     const tablesByHolder = new Map<number, AdvertTable[]>()
     for (const name of query.keys) {
+      this.#countWalk(node, name)
       const key = this.#keys.of(name)
       for (const holder of this.#closestWithStale(key, HOLDERS_QUERIED))
         tablesByHolder.set(holder, [...(tablesByHolder.get(holder) ?? []), this.#keys.table(key, holder)])
@@ -122,6 +155,7 @@ export class HolderDirectory implements Directory {
   onChange(node: number): void {
     const isOffline = this.#world.online[node] === 0
     if (isOffline) this.#offlineSince[node] = this.#world.kernel.now
+    else this.#sharded.onStart(node)
     this.#keys.onChange(node, isOffline)
   }
 
@@ -132,6 +166,15 @@ export class HolderDirectory implements Directory {
       key.walked = { version: key.version, holders }
     }
     return key.walked.holders
+  }
+
+  /** Counts the traffic of a walk: a random node per hop, and then the closest ones. */
+  #countWalk(node: number, position: string): void {
+    if (!this.#costs.isLarge || this.#world.kernel.now === 0) return
+    const { nodes, online, relay } = this.#world
+    const hops = Array.from({ length: WALK_HOPS }, () => this.#stream.below(nodes))
+    const servers = hops.filter((hop) => online[hop] === 1 && relay[hop] === 0)
+    this.#costs.walk(node, [...servers, ...this.#closest(this.#keys.of(position), WALK_WIDTH)])
   }
 
   /** The duration of a DHT walk: one round trip to a random node per hop. */

@@ -4,6 +4,7 @@ import type { Stream } from '../math/random.ts'
 import type { World } from '../part.ts'
 import { isCurrent } from '../scenario/revision.ts'
 import type { AdvertTable } from './advert-table.ts'
+import type { DhtCosts } from './dht-costs.ts'
 import { HOLDER_LIMIT_MS, LOOKUP_LIMIT_MS, STRAGGLER_MS } from './times.ts'
 
 export interface LookupResult {
@@ -27,6 +28,8 @@ export interface LookupQuery {
   keys: readonly string[]
   fits: (node: number) => boolean
   limit: number
+  /** If set, the lookup returns the cheapest providers. */
+  priceOf?: (node: number) => number
 }
 
 /** A holder that a lookup queries, `afterMs` after it began, with its table for each key. */
@@ -41,8 +44,8 @@ export const HOLDERS_QUERIED = 8
 /** The number of peers that a DHT walk returns. Those beyond `HOLDERS` replace peers that fail to store an advert. */
 export const WALK_RESULT_SIZE = 16
 /** Sizes of a full page of adverts, of a request, and of one advert that is sent to a holder. */
-const PAGE_BYTES = 16 * 1024
-const REQUEST_BYTES = 300
+export const PAGE_BYTES = 16 * 1024
+export const REQUEST_BYTES = 300
 const ADVERT_BYTES = 600
 
 /** Sends an advert or its tombstone, and returns whether it arrives. */
@@ -50,25 +53,32 @@ export function sendAdvert(world: World, node: number, holder: number): boolean 
   return holder === node || (world.deliver(node, holder, ADVERT_BYTES, 'dht') >= 0 && world.online[holder] === 1)
 }
 
-/** Tries the holders in order until five have stored the advert. `isFull` means that all of them refused it. */
+/** Tries the holders in order until five have stored the advert, or `maxRefusals` are full. `isFull`: all are. */
 export function storeAdvert(
   world: World,
+  costs: DhtCosts,
   node: number,
   holders: ReadonlyArray<{ node: number; table: AdvertTable }>,
-  endsAtMs: number
-): { copies: number; isFull: boolean } {
+  endsAtMs: number,
+  maxRefusals = Infinity
+): { copies: number; refusals: number; failures: number; isFull: boolean } {
   let copies = 0
   let refusals = 0
+  let failures = 0
   for (const { node: holder, table } of holders) {
-    if (copies === HOLDERS) break
-    if (!sendAdvert(world, node, holder)) continue
+    if (copies === HOLDERS || refusals === maxRefusals) break
+    if (!sendAdvert(world, node, holder)) {
+      failures++
+      continue
+    }
+    costs.put(node, holder)
     if (table.put(node, world.identity[node] as number, endsAtMs, world.kernel.now)) copies++
     else refusals++
   }
-  return { copies, isFull: refusals > 0 && refusals === holders.length }
+  return { copies, refusals, failures, isFull: refusals > 0 && refusals === holders.length }
 }
 
-/** The requests of one lookup, with the newest advert of each provider in their responses. */
+/** A lookup as up to release 0.6.0: it reads all pages, and keeps the newest advert of each provider. */
 export class HolderQuery {
   #world: World
   #node: number
@@ -142,7 +152,7 @@ export class HolderQuery {
  * The duration of a lookup. It waits for all holders except the last two, which get only `STRAGGLER_MS`. If more than
  * two are unresponsive, it lasts until the request or the lookup times out.
  */
-function lookupMs(responseTimesMs: readonly number[], unresponsiveCount: number, walkMs: number): number {
+export function lookupMs(responseTimesMs: readonly number[], unresponsiveCount: number, walkMs: number): number {
   const lastResponseMs = responseTimesMs.length === 0 ? walkMs : Math.max(...responseTimesMs)
   const maxStragglers = Math.min(2, responseTimesMs.length + unresponsiveCount - 1)
   if (unresponsiveCount === 0) return Math.min(lastResponseMs, LOOKUP_LIMIT_MS)

@@ -18,6 +18,8 @@ import {
   storeAdvert
 } from './holders.ts'
 import { KadWalks, type Later } from './kad-walks.ts'
+import { DhtCosts } from './dht-costs.ts'
+import { ShardedAdverts } from './sharded-adverts.ts'
 import { estimateNetworkSize } from './network-size.ts'
 import { LOOKUP_LIMIT_MS } from './times.ts'
 
@@ -30,6 +32,8 @@ interface Advert {
 
 export class KadDirectory implements Directory {
   #world: World
+  #costs: DhtCosts
+  #sharded: ShardedAdverts
   #kad: KadPart
   #walks: KadWalks
   #adverts = new Map<number, Advert>()
@@ -38,17 +42,31 @@ export class KadDirectory implements Directory {
   constructor(world: World, kad: KadPart, later: Later) {
     this.#world = world
     this.#kad = kad
-    this.#walks = new KadWalks(world, kad, later)
+    this.#costs = new DhtCosts(world)
+    this.#walks = new KadWalks(world, kad, later, this.#costs)
+    this.#sharded = new ShardedAdverts(world, this.#costs, {
+      table: (holder, key) => this.#table(holder, key),
+      known: (node, position) => this.#walks.closestKnown(node, position),
+      walkToPut: (node, position, then) => {
+        if (world.kernel.now === 0) then(this.#walks.trulyClosest(position), true)
+        else this.#walks.forShard(node, position, then)
+      },
+      walkToGet: (node, position, withinMs, then) => {
+        const beganAt = world.kernel.now
+        this.#walks.forLookup(node, position, (closest) => then(closest, world.kernel.now - beganAt), withinMs)
+      }
+    })
   }
 
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
+    if (this.#sharded.publishes(node)) return this.#sharded.put(node, keys, issuedAtMs)
     const previous = this.#adverts.get(node)
     const advert = previous?.issuedAtMs === issuedAtMs ? previous : { keys, issuedAtMs, full: new Set<string>() }
     this.#adverts.set(node, advert)
     const store = (key: string, closest: number[]): void => {
       if (this.#adverts.get(node) !== advert || this.#world.online[node] === 0) return
       const holders = closest.map((holder) => ({ node: holder, table: this.#table(holder, key) }))
-      if (storeAdvert(this.#world, node, holders, issuedAtMs + ADVERT_TTL_MS).isFull) advert.full.add(key)
+      if (storeAdvert(this.#world, this.#costs, node, holders, issuedAtMs + ADVERT_TTL_MS).isFull) advert.full.add(key)
     }
     // The network has formed before the run begins.
     if (this.#world.kernel.now === 0) for (const key of keys) store(key, this.#walks.trulyClosest(key))
@@ -62,6 +80,7 @@ export class KadDirectory implements Directory {
 
   /** A leaving node is already offline in the Kademlia model, so its tombstones go to the holders that it knows. */
   withdraw(node: number): void {
+    if (this.#sharded.publishes(node)) return this.#sharded.withdraw(node)
     for (const key of this.#adverts.get(node)?.keys ?? [])
       for (const holder of this.#walks.closestKnown(node, key).slice(0, HOLDERS_QUERIED))
         if (sendAdvert(this.#world, node, holder)) this.#table(holder, key).drop(node)
@@ -69,6 +88,15 @@ export class KadDirectory implements Directory {
   }
 
   find(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
+    if (!this.#sharded.samples(node)) return this.#readAll(node, query, onResult)
+    this.#sharded.find(node, query, (result) => {
+      if (result.failed.length > 0) this.#walks.forget(node)
+      onResult(result)
+    })
+  }
+
+  /** A lookup as up to release 0.6.0. */
+  #readAll(node: number, query: LookupQuery, onResult: (result: LookupResult) => void): void {
     const { kernel } = this.#world
     const beganAt = kernel.now
     const requests = new HolderQuery(this.#world, node, query)
@@ -102,6 +130,7 @@ export class KadDirectory implements Directory {
 
   onChange(node: number, change: Change): void {
     this.#walks.forget(node)
+    if (change === 'up') this.#sharded.onStart(node)
     if (change === 'leave' || change === 'crash') this.#tablesByHolder.delete(node)
   }
 

@@ -2,14 +2,15 @@
 import { distanceOf } from '../kad/ids.ts'
 import type { KadPart } from '../kad/part.ts'
 import type { World } from '../part.ts'
+import type { DhtCosts } from './dht-costs.ts'
 import { WALK_RESULT_SIZE } from './holders.ts'
 import { textHash } from './key-space.ts'
 import { LOOKUP_LIMIT_MS } from './times.ts'
 
 /** Calls `callback` after a delay in virtual time. */
 export type Later = (afterMs: number, callback: () => void) => void
-/** Receives nodes, nearest first. */
-type OnClosest = (closest: number[]) => void
+/** Receives nodes, nearest first, and whether the walk ended in time. */
+type OnClosest = (closest: number[], isComplete: boolean) => void
 
 const WALK_TIMEOUT_MS = 4_000
 const CACHE_TTL_MS = 30_000
@@ -20,10 +21,12 @@ export class KadWalks {
   #world: World
   #kad: KadPart
   #later: Later
+  #costs: DhtCosts
   #recentWalks = new Map<number, Map<string, { atMs: number; closest: number[] }>>()
   #buffer: Int32Array
 
-  constructor(world: World, kad: KadPart, later: Later) {
+  constructor(world: World, kad: KadPart, later: Later, costs: DhtCosts) {
+    this.#costs = costs
     this.#world = world
     this.#kad = kad
     this.#later = later
@@ -41,11 +44,16 @@ export class KadWalks {
     })
   }
 
+  /** Walks to the shard in which a provider wants to store its advert. */
+  forShard(node: number, position: string, onClosest: OnClosest): void {
+    this.#walk(node, position, WALK_TIMEOUT_MS, onClosest)
+  }
+
   /** Walks to a key, unless the node has recently done so. */
-  forLookup(node: number, key: string, onClosest: OnClosest): void {
+  forLookup(node: number, key: string, onClosest: OnClosest, withinMs = LOOKUP_LIMIT_MS): void {
     const recent = this.#recentWalks.get(node)?.get(key)
-    if (recent !== undefined && this.#world.kernel.now - recent.atMs < CACHE_TTL_MS) onClosest(recent.closest)
-    else this.#walk(node, key, LOOKUP_LIMIT_MS, onClosest)
+    if (recent !== undefined && this.#world.kernel.now - recent.atMs < CACHE_TTL_MS) onClosest(recent.closest, true)
+    else this.#walk(node, key, withinMs, onClosest)
   }
 
   /** Drops a node's recent walks. */
@@ -70,16 +78,17 @@ export class KadWalks {
   #walk(node: number, key: string, timeoutMs: number, onClosest: OnClosest): void {
     let isDone = false
     this.#later(timeoutMs, () => {
-      if (!isDone) onClosest(this.closestKnown(node, key))
+      if (!isDone) onClosest(this.closestKnown(node, key), false)
       isDone = true
     })
     this.#kad.lookup(node, textHash(key), (found) => {
+      for (const peer of found) this.#costs.connect(node, peer)
       if (isDone) return
       isDone = true
       const closest = this.#byDistance(key, [node, ...found])
       const walks = this.#recentWalks.get(node) ?? new Map()
       if (found.length > 0) this.#recentWalks.set(node, walks.set(key, { atMs: this.#world.kernel.now, closest }))
-      onClosest(closest)
+      onClosest(closest, found.length > 0)
     })
   }
 

@@ -15,10 +15,11 @@ export function lookUpProviders(
   directory: Directory,
   offers: Offers,
   node: MachineNode,
-  { job, attempt, needs, limit }: Extract<Effect, { type: 'lookup' }>
+  { job, attempt, needs, limit, byPrice }: Extract<Effect, { type: 'lookup' }>,
+  priceOf: (provider: number) => number
 ): void {
   const { world } = host
-  const query = { keys: offers.lookupKeys(needs), fits: offers.fits(needs), limit }
+  const query = { keys: offers.lookupKeys(needs), fits: offers.fits(needs), limit, ...(byPrice && { priceOf }) }
   const { life } = node
   const beganAt = world.kernel.now
   const deliver = ({ nodes, identities, seen, matched, failed, ms }: LookupResult): void => {
@@ -27,7 +28,7 @@ export function lookUpProviders(
       const peer = peerName(provider, identities[at] as number)
       world.metrics.count('provider_dials')
       if (world.online[provider] === 0 || host.peerId(provider) !== peer) world.metrics.count('stale_dials')
-      return { peer, name: peer }
+      return { peer, name: peer, ...(byPrice && { price: { priceMicroPerGpuHour: priceOf(provider) } }) }
     })
     node.input({
       type: 'report',

@@ -247,7 +247,9 @@ export class MachinesPart implements Part, Host {
   }
 
   lookup(node: MachineNode, effect: Extract<Effect, { type: 'lookup' }>): void {
-    lookUpProviders(this, this.#directory, this.#offers, node, effect)
+    const priceOf = (provider: number): number =>
+      (this.#peers.existingMachine(provider) ?? this.#offers.kindOf(provider))?.settings.priceMicroPerGpuHour ?? 0
+    lookUpProviders(this, this.#directory, this.#offers, node, effect, priceOf)
   }
 
   /** Schedules the completion of a node's pending journal writes. */

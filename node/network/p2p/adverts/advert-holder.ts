@@ -93,7 +93,11 @@ export function createAdvertHolder(options: AdvertHolderOptions) {
 
   const answer = (request: AdvertRequest, from: PeerId): AdvertReply => {
     if ('put' in request) return put(request.put.keys, request.put.advert, from)
-    const page = store.get(request.get, wallMs())
+    const { get } = request
+    const page =
+      get.sample === undefined
+        ? store.get(get, wallMs())
+        : { ...store.sample(get, get.sample, wallMs(), Math.random), isSample: true }
     const alive = page.adverts.filter((signed) => advertEndsAt(signed) > wallMs())
     return { ...EMPTY_REPLY, ...page, adverts: alive.map((signed) => signed.bytes as Uint8Array) }
   }

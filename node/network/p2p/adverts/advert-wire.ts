@@ -3,6 +3,7 @@
  * resources). Requests and replies from other nodes are checked field by field.
  */
 import { isCapabilityKey } from '../../../../protocol/advert/keys.ts'
+import type { AdvertSample } from '../../../../protocol/advert/sample.ts'
 import { MAX_PAGE_SIZE } from '../../../../protocol/advert/store.ts'
 import type { Requirements } from '../../../../protocol/messages/messages.ts'
 import { wire } from '../../../../proto/wire.ts'
@@ -20,7 +21,7 @@ export const MAX_KEYS = 16
 /** Stores an advert (`put`), or finds some (`get`). `advert` is an envelope. There are 1 to 16 capability keys. */
 export type AdvertRequest =
   | { put: { keys: string[]; advert: Uint8Array } }
-  | { get: { keys: string[]; needs: Requirements; limit: number; cursor: string } }
+  | { get: { keys: string[]; needs: Requirements; limit: number; cursor: string; sample?: AdvertSample } }
 
 /** A put reply sets `stored` and `refused`. A get reply sets the rest; `cursor` is empty on the last page. */
 export interface AdvertReply {
@@ -31,6 +32,8 @@ export interface AdvertReply {
   seen: number
   matched: number
   cursor: string
+  /** Holders up to 0.6.0 ignore a request's `sample`, and do not set this. */
+  isSample?: boolean
 }
 
 export const EMPTY_REPLY: Readonly<AdvertReply> = Object.freeze({
@@ -62,7 +65,7 @@ export function decodeRequest(bytes: Uint8Array): AdvertRequest {
   if (!get?.needs) throw new MessageError('needs: missing')
   const { gpus, image } = get.needs
   const needs = { ...get.needs, gpus: gpus ?? undefined, image: image ?? undefined } as Requirements
-  return { get: { keys, needs, limit: get.limit, cursor: get.cursor } }
+  return { get: { keys, needs, limit: get.limit, cursor: get.cursor, ...(get.sample && { sample: get.sample }) } }
 }
 
 /** Decodes and checks a reply. Throws `MessageError` if it is not valid or exceeds the limits. */

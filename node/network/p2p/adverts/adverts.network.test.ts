@@ -135,6 +135,31 @@ test.serial('more than 32 adverts arrive in pages, each once, and invalid ones a
   t.is((await found(ask, needs({ models: ['l4'] }), 10)).length, 10)
 })
 
+test.serial('holders send samples that differ, and the cheapest adverts on request', async (t) => {
+  const asked = needs({ models: ['t4'] })
+  const raw = await rawNode()
+  const issuedAt = Date.now()
+  for (let price = 1; price <= 24; price++) {
+    const { peer, sign } = createIdentity()
+    const body = advertBody({ units: [unit('t4', 16)], priceMicroPerGpuHour: price })
+    const advert = sealEnvelope({ from: peer, issuedAt, expiresAt: issuedAt + 600_000, body }, { network, sign })
+    for (const holder of some()) await raw.put(holder.p2p.self, [capabilityKey('t4', '')], advert)
+  }
+  const sample = { allUpTo: 4, cheapestFirst: false }
+  const reply = await raw.ask(at(0).p2p.self, {
+    get: { keys: [capabilityKey('t4', '')], needs: asked, limit: 2, cursor: '', sample }
+  })
+  await raw.stop()
+  t.deepEqual([reply.adverts.length, reply.matched, reply.isSample], [2, 24, true])
+  const reached = new Set<string>()
+  await until(async () => {
+    for (const peer of await found(at(6), asked, 12)) reached.add(peer)
+    return reached.size === 24
+  }, 'every provider was in a sample')
+  const { candidates, matched } = await at(6).p2p.lookup(asked, 3, soon(), [], true)
+  t.deepEqual([candidates.map(({ advert }) => advert.body.priceMicroPerGpuHour), matched], [[1, 2, 3], 24])
+})
+
 test.serial('dead holders hide no advert', async (t) => {
   const owner = at(1)
   await store(owner, advertOf(owner, { seq: 30, units: [unit('v100', 32)], region: '' }))
@@ -188,6 +213,7 @@ async function rawNode(...others: TestNode[]) {
     return decodeReply((await stream.read()).subarray())
   }
   return {
+    ask,
     put: (peer: string, keys: string[], advert: Uint8Array) => ask(peer, { put: { keys, advert } }),
     get: (peer: string, keys: string[]) => ask(peer, { get: { keys, needs: needs(), limit: 32, cursor: '' } }),
     stop

@@ -39,6 +39,7 @@ function setUp(
     reader: { open: () => ({ advert }), knows: () => true },
     closest: {
       find: async () => ({ peers: [...holders], complete: true }),
+      networkNodes: () => holders.length,
       local: () => holders,
       reset: () => {},
       survey: async () => {}
@@ -132,7 +133,12 @@ for (const ttlMs of [600_000, 0])
       self: self.peer,
       wallMs: Date.now,
       reader,
-      closest: { find: async () => ({ peers: ['holder'], complete: true }), reset: () => {}, survey: async () => {} },
+      closest: {
+        find: async () => ({ peers: ['holder'], complete: true }),
+        networkNodes: () => 2,
+        reset: () => {},
+        survey: async () => {}
+      },
       ask: async (_: string, request: AdvertRequest) => holder.answer(request, self.peer),
       onForeign: (advert: Signed<ResourceAdvert>) => seen.push(advert.body.name)
     } as unknown as AdvertsOptions)

@@ -2,7 +2,10 @@
  * Publishes and republishes this node's advert (the signed description of its resources) at the DHT nodes closest to
  * its keys, called holders. Also looks up other providers' adverts.
  */
+import { hash } from 'node:crypto'
 import { advertKeys, lookupKeys } from '../../../../protocol/advert/keys.ts'
+import { HOLDERS_QUERIED_PER_KEY, type ShardSizes } from '../../../../protocol/advert/search.ts'
+import { HOLDERS_PER_KEY, ShardChoice, shardPosition, SMALL_DHT_NODES } from '../../../../protocol/advert/shards.ts'
 import { advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
 import {
   NO_REQUIREMENTS,
@@ -11,16 +14,17 @@ import {
   type ResourceAdvert,
   type Signed
 } from '../../../../protocol/messages/messages.ts'
-import { HOLDERS_QUERIED_PER_KEY, lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
+import { RecentMap } from '../../../core/recent-map.ts'
+import { lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
 
-/** The replication factor. */
-export const HOLDERS_PER_KEY = 5
+/** For how many sets of keys the sizes of shards are remembered. */
+const MAX_REMEMBERED_KEYS = 256
 /** Timeout for one request, including the dial. */
 const REQUEST_TIMEOUT_MS = 3000
 /** Republish interval, so that nodes that joined in the meantime get the advert too. */
 const REPUBLISH_MS = 60_000
 
-export interface AdvertsOptions extends LookupOptions {
+export interface AdvertsOptions extends Omit<LookupOptions, 'shardSizes'> {
   self: PeerId
   /** Called with a newer advert that is signed with this node's key, but was not published by this node. */
   onForeign?: ((advert: Signed<ResourceAdvert>) => void) | undefined
@@ -31,13 +35,20 @@ interface Replication {
   key: string
   missing: number
   candidates: PeerId[]
-  /** Whether holders were asked and all of them are full. */
-  full: boolean
+  /** How many holders were full, and how many failed to store the advert for another reason. */
+  refusals: number
+  failures: number
+}
+
+function replicationAt(key: string, peers: readonly PeerId[], missing: number): Replication {
+  return { key, missing, candidates: [...peers], refusals: 0, failures: 0 }
 }
 
 export function createAdverts(options: AdvertsOptions) {
   const { self, closest, reader, wallMs, ask } = options
   const stopped = new AbortController()
+  const lookupOptions = { ...options, shardSizes: new RecentMap<string, ShardSizes>(MAX_REMEMBERED_KEYS) }
+  const shardChoices = new Map<string, ShardChoice<PeerId>>()
   let current: Signed<ResourceAdvert> | undefined
   let timer: NodeJS.Timeout | undefined
   let dueAt = Infinity
@@ -72,45 +83,82 @@ export function createAdverts(options: AdvertsOptions) {
           const stored = reply?.stored.includes(replication.key) === true
           if (stored) holders.add(holder)
           const refused = reply?.refused.find(({ key }) => key === replication.key)?.reason
-          if (refused !== PutRefusal.full) replication.full = false
           // A holder that has a newer advert counts as a replica.
           if (stored || refused === PutRefusal.old) replication.missing -= 1
+          else if (refused === PutRefusal.full) replication.refusals += 1
+          else replication.failures += 1
         }
       })
     )
     return replications.some((replication) => replication.missing > 0 && replication.candidates.length > 0)
   }
 
+  /** In a large network: stores an advert in the first shard of a key that has room. */
+  const putInShard = async (key: string, bytes: Uint8Array, isNew: boolean, holders: Set<PeerId>): Promise<void> => {
+    const choice = shardChoices.get(key) ?? new ShardChoice<PeerId>(hash('sha256', self, 'buffer').readUInt32BE())
+    shardChoices.set(key, choice)
+    const steps = choice.puts(wallMs(), closest.networkNodes(), isNew)
+    for (let step = steps.next().value; step !== undefined && !stopped.signal.aborted; ) {
+      const { peers, complete } =
+        step.holders === undefined
+          ? await closest.find(shardPosition(key, step.shard), stopped.signal, true)
+          : { peers: step.holders, complete: true }
+      const replication = replicationAt(key, peers, HOLDERS_PER_KEY)
+      while (
+        (await putRound(bytes, [replication], holders)) &&
+        replication.refusals < HOLDERS_PER_KEY &&
+        !stopped.signal.aborted
+      );
+      const { missing, refusals, failures } = replication
+      step = steps.next({
+        holders: peers,
+        isComplete: complete,
+        copies: HOLDERS_PER_KEY - missing,
+        refusals,
+        failures
+      }).value
+    }
+  }
+
   /**
    * Stores an advert at the five closest holders of each key that is not in `full`. If a holder refuses or fails, the
    * next closest is asked. Adds to `full` the keys under which all holders were full.
    */
-  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>): Promise<number> => {
+  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>, isNew: boolean): Promise<number> => {
     const holders = new Set<PeerId>()
     const keys = advertKeys(signed.body)
     const bytes = signed.bytes as Uint8Array
     // This node always holds its own advert, since nodes that remember this provider ask it directly.
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
+    const isTombstone = signed.body.ttlMs === 0
+    if (!isTombstone && closest.networkNodes() > SMALL_DHT_NODES) {
+      await Promise.all(keys.map((key) => putInShard(key, bytes, isNew, holders)))
+      if (isNew || holders.size > 0) lastHolderCount = holders.size
+      return holders.size
+    }
+    if (!isTombstone) shardChoices.clear()
     // A tombstone (an advert with a TTL of 0) goes to all nodes that a lookup would query, since others may hold the
     // advert by now.
-    const replicaCount = signed.body.ttlMs === 0 ? HOLDERS_QUERIED_PER_KEY : HOLDERS_PER_KEY
+    const replicaCount = isTombstone ? HOLDERS_QUERIED_PER_KEY : HOLDERS_PER_KEY
     const replications = await Promise.all(
       keys
         .filter((key) => !full.has(key))
         .map(async (key) => {
-          const { peers } = await closest.find(key, stopped.signal, true)
-          return { key, missing: replicaCount, full: peers.length > 0, candidates: peers }
+          const kept = shardChoices.get(key)?.holders ?? []
+          const peers = kept.length > 0 ? kept : (await closest.find(key, stopped.signal, true)).peers
+          return replicationAt(key, peers, replicaCount)
         })
     )
     while ((await putRound(bytes, replications, holders)) && !stopped.signal.aborted);
-    for (const replication of replications) if (replication.full) full.add(replication.key)
+    for (const { key, missing, refusals, failures } of replications)
+      if (refusals > 0 && failures === 0 && missing === replicaCount) full.add(key)
     lastHolderCount = holders.size
     return holders.size
   }
 
   const republish = async (advert: Signed<ResourceAdvert>): Promise<void> => {
     await closest.survey(stopped.signal)
-    if (advert === current) await putAll(advert, fullKeys)
+    if (advert === current) await putAll(advert, fullKeys, false)
   }
 
   /** Schedules the next put of the current advert, unless an earlier one is due. */
@@ -140,7 +188,7 @@ export function createAdverts(options: AdvertsOptions) {
       : current
     clearTimeout(timer)
     dueAt = Infinity
-    const put = putAll(signed, fullKeys)
+    const put = putAll(signed, fullKeys, true)
     running = put.catch(() => 0)
     if (current.body.ttlMs > 0) schedule(REPUBLISH_MS)
     return await put
@@ -148,11 +196,17 @@ export function createAdverts(options: AdvertsOptions) {
 
   return {
     advertise,
-    lookup: (needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[]) =>
-      lookupWithReasons(options, lookupKeys(needs), needs, limit, AbortSignal.any([signal, stopped.signal]), asked),
+    lookup: (needs: Requirements, limit: number, signal: AbortSignal, asked?: readonly PeerId[], byPrice?: boolean) =>
+      lookupWithReasons(
+        lookupOptions,
+        { keys: lookupKeys(needs), needs, limit, byPrice },
+        AbortSignal.any([signal, stopped.signal]),
+        asked
+      ),
     /** Up to 32 providers that advertise under a key, regardless of requirements. */
     providersUnder: async (key: string, signal: AbortSignal): Promise<PeerId[]> => {
-      const result = await lookup(options, [key], NO_REQUIREMENTS, 32, AbortSignal.any([signal, stopped.signal]))
+      const query = { keys: [key], needs: NO_REQUIREMENTS, limit: 32 }
+      const result = await lookup(lookupOptions, query, AbortSignal.any([signal, stopped.signal]))
       return result.candidates.map(({ peer }) => peer)
     },
     /** Stores the current advert again soon. Called when peers connect. */

@@ -8,16 +8,22 @@ test('a lookup does not wait for two holders that never answer', async (t) => {
   const options = {
     wallMs: () => advert.issuedAt,
     reader: { open: () => ({ advert }) },
-    closest: { find: async () => ({ peers: holders, complete: true }), local: () => holders, reset: () => {} },
+    closest: {
+      find: async () => ({ peers: holders, complete: true }),
+      local: () => holders,
+      networkNodes: () => 4,
+      reset: () => {}
+    },
     ask: async (holder: string) =>
       await (holder === 'a' || holder === 'b'
         ? new Promise(() => {})
-        : { adverts: [advert.bytes], seen: 1, cursor: '' }),
+        : { adverts: [advert.bytes], seen: 1, matched: 1, cursor: '' }),
+    shardSizes: new Map(),
     remembered: () => [],
     remember: () => {}
   }
   const { signal } = new AbortController()
-  const found = await lookup(options as unknown as LookupOptions, ['key'], needs(), 8, signal)
+  const found = await lookup(options as unknown as LookupOptions, { keys: ['key'], needs: needs(), limit: 8 }, signal)
   t.deepEqual(
     found.candidates.map(({ peer }) => peer),
     ['provider']

@@ -2,10 +2,16 @@
  * Looks up providers that fit a job, by querying holders: the DHT nodes that store providers' adverts (signed
  * descriptions of their resources).
  */
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { publicKeyFromRaw } from '@libp2p/crypto/keys'
+import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
-import { shuffled } from '../../../core/shuffled.ts'
-import { advertEndsAt } from '../../../../protocol/advert/store.ts'
+import { compareForJob, pick } from '../../../../protocol/advert/sample.ts'
+import { AdvertSearch, HOLDERS_QUERIED_PER_KEY, type ShardSizes } from '../../../../protocol/advert/search.ts'
+import { shardPosition, SMALL_DHT_NODES } from '../../../../protocol/advert/shards.ts'
+import { advertEndsAt, MAX_PAGE_SIZE } from '../../../../protocol/advert/store.ts'
 import {
   NO_REQUIREMENTS,
   type PeerId,
@@ -15,15 +21,14 @@ import {
 } from '../../../../protocol/messages/messages.ts'
 import type { AdvertReader } from './advert-holder.ts'
 import type { HolderClient } from './advert-client.ts'
-import { MAX_KEYS } from './advert-wire.ts'
+import { type AdvertReply, MAX_KEYS } from './advert-wire.ts'
 import type { ClosestFinder } from '../closest.ts'
 import { reasonOf } from '../errors.ts'
 import type { LookupResult } from '../p2p.ts'
 
-export const HOLDERS_QUERIED_PER_KEY = 8
 /** Page limit per holder. One key has up to 256 adverts, at 32 per page, and a query can have several keys. */
 const MAX_PAGES = 16
-/** How many adverts are examined to explain why providers do not match. */
+/** How many adverts are examined to explain why providers do not match. Of more, one page is sampled. */
 const MAX_EXPLAINED = 256
 /** Timeout for one page, including the dial. */
 const REQUEST_TIMEOUT_MS = 3000
@@ -40,54 +45,23 @@ export interface LookupOptions {
   remember: (advert: Signed<ResourceAdvert>) => void
   /** Penalizes a holder that sent invalid data. */
   strike: (peer: PeerId, reason: string) => void
+  /** What earlier lookups learned, by their keys. */
+  shardSizes: Map<string, ShardSizes>
 }
 
-/** The merged responses of all holders so far, with the newest advert of each provider. */
-interface Responses {
-  newest: Map<PeerId, Signed<ResourceAdvert>>
-  seen: number
-  failed: string[]
-  /** When the last response arrived. */
-  lastResponseAt: number
+export interface LookupQuery {
+  keys: string[]
+  needs: Requirements
+  limit: number
+  byPrice?: boolean | undefined
 }
 
 /**
- * Queries the eight closest holders of each key, and remembered providers. Keeps each provider's newest advert and
- * rechecks it against the requirements. If the signal aborts, returns the results so far.
+ * Returns a random sample of the matching providers, or the cheapest. Keeps each provider's newest advert and rechecks
+ * it against the requirements. If the signal aborts, returns the results so far.
  */
-export async function lookup(
-  options: LookupOptions,
-  keys: string[],
-  needs: Requirements,
-  limit: number,
-  signal: AbortSignal
-): Promise<LookupResult> {
-  const responses: Responses = { newest: new Map(), seen: 0, failed: [], lastResponseAt: performance.now() }
-  const queries = new Map<PeerId, Promise<void>>()
-  const queryAll = (peers: PeerId[], queryKeys: string[]): void => {
-    for (const peer of peers)
-      if (!queries.has(peer)) queries.set(peer, queryHolder(options, peer, queryKeys, needs, signal, responses))
-  }
-  // Query known peers while the DHT walk runs, and the peers that it discovers afterwards.
-  queryAll(knownTargets(options, keys), keys)
-  const walks = await Promise.all(keys.map((key) => options.closest.find(key, signal)))
-  for (const { reason } of walks) if (reason !== undefined) responses.failed.push(reason)
-  queryAll([...new Set(walks.flatMap(({ peers }) => peers.slice(0, HOLDERS_QUERIED_PER_KEY)))], keys)
-  await settleMost([...queries.values()], responses, signal)
-
-  const live = [...responses.newest.values()].filter(
-    (signed) => advertEndsAt(signed) > options.wallMs() && advertMismatch(needs, signed.body) === undefined
-  )
-  for (const signed of live) options.remember(signed)
-  return {
-    candidates: shuffled(live)
-      .slice(0, limit)
-      .map((advert) => ({ peer: advert.from, advert })),
-    seen: Math.max(responses.seen, live.length),
-    matched: live.length,
-    unfit: [],
-    failed: [...responses.failed]
-  }
+export async function lookup(options: LookupOptions, query: LookupQuery, signal: AbortSignal): Promise<LookupResult> {
+  return await new Lookup(options, query, signal).run()
 }
 
 /**
@@ -96,17 +70,17 @@ export async function lookup(
  */
 export async function lookupWithReasons(
   options: LookupOptions,
-  keys: string[],
-  needs: Requirements,
-  limit: number,
+  query: LookupQuery,
   signal: AbortSignal,
   asked?: readonly PeerId[]
 ): Promise<LookupResult> {
-  const found = await lookup(options, keys, needs, limit, signal)
+  const { keys, needs } = query
+  const found = await lookup(options, query, signal)
   if (found.matched >= needs.nodes || signal.aborted) return found
   const broaderKeys = [...new Set([...lookupKeys(NO_REQUIREMENTS), ...keys])].slice(0, MAX_KEYS)
   if (broaderKeys.every((key) => keys.includes(key)) && found.seen <= found.matched) return found
-  const unfiltered = await lookup(options, broaderKeys, NO_REQUIREMENTS, MAX_EXPLAINED, signal)
+  const limit = found.seen > MAX_EXPLAINED ? MAX_PAGE_SIZE : MAX_EXPLAINED
+  const unfiltered = await lookup(options, { keys: broaderKeys, needs: NO_REQUIREMENTS, limit }, signal)
   const adverts = unfiltered.candidates.flatMap(({ peer, advert }) =>
     asked?.includes(peer) === true ? [] : [advert.body]
   )
@@ -114,60 +88,164 @@ export async function lookupWithReasons(
   return { ...found, seen: Math.max(found.seen, unfiltered.seen), unfit: countMismatches(needs, adverts), misfits }
 }
 
-/** Targets that are known without a walk: the closest peers in the routing table, and remembered providers. */
-function knownTargets(options: LookupOptions, keys: string[]): PeerId[] {
-  return [
-    ...new Set([
-      ...keys.flatMap((key) => options.closest.local(key).slice(0, HOLDERS_QUERIED_PER_KEY)),
-      ...options.remembered()
-    ])
-  ]
+interface Found {
+  advert: Signed<ResourceAdvert>
+  rank: number
 }
 
-/** Reads all pages from one holder. Stops at an invalid advert, which an honest holder never stores. */
-async function queryHolder(
-  options: LookupOptions,
-  holder: PeerId,
-  keys: string[],
-  needs: Requirements,
-  signal: AbortSignal,
-  responses: Responses
-): Promise<void> {
-  try {
-    for (let page = 0, cursor = ''; page === 0 || (cursor !== '' && page < MAX_PAGES); page++) {
-      const requestSignal = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
-      const reply = await options.ask(holder, { get: { keys, needs, limit: 32, cursor } }, requestSignal)
-      responses.lastResponseAt = performance.now()
-      for (const bytes of reply.adverts) {
-        const opened = options.reader.open(bytes)
-        if ('bad' in opened) {
-          if (opened.isExpired) continue
-          options.strike(holder, 'holds a bad advert')
-          throw new Error(`sent an invalid advert (${opened.bad})`)
-        }
-        const previous = responses.newest.get(opened.advert.from)
-        if (previous === undefined || previous.body.seq < opened.advert.body.seq)
-          responses.newest.set(opened.advert.from, opened.advert)
-      }
-      responses.seen = Math.max(responses.seen, reply.seen)
-      cursor = reply.cursor > cursor ? reply.cursor : ''
+/** The rank of an advert that only its own provider sent. Otherwise remembered providers would fill every sample. */
+const LAST_RANK = Number.MAX_SAFE_INTEGER
+
+class Lookup {
+  readonly #options: LookupOptions
+  readonly #query: LookupQuery
+  readonly #signal: AbortSignal
+  readonly #search: AdvertSearch
+  /** How many providers the last lookup saw at the keys themselves. */
+  readonly #lastSeen: number
+  readonly #newest = new Map<PeerId, Found>()
+  readonly #failed: string[] = []
+  /** Holders that have more matching adverts than they sent. */
+  readonly #withMore: PeerId[] = []
+  #lastResponseAt = performance.now()
+
+  constructor(options: LookupOptions, query: LookupQuery, signal: AbortSignal) {
+    const sizes = options.shardSizes.get(query.keys.join()) ?? []
+    options.shardSizes.set(query.keys.join(), sizes)
+    this.#options = options
+    this.#query = query
+    this.#signal = signal
+    this.#search = new AdvertSearch(query, sizes, Math.random)
+    this.#lastSeen = sizes[0] ?? 0
+  }
+
+  async run(): Promise<LookupResult> {
+    const { needs, limit, byPrice } = this.#query
+    let shards = this.#search.nextShards(0)
+    do {
+      await Promise.all(shards.map((shard) => this.#readShard(shard)))
+      await this.#topUp()
+      shards = this.#search.nextShards(this.#live().length)
+    } while (shards.length > 0 && !this.#signal.aborted)
+    const live = this.#live()
+    for (const { advert } of live) this.#options.remember(advert)
+    const chosen = pick(live, limit, Math.random, (a, b) =>
+      byPrice === true ? compareForJob(needs, a.advert.body, b.advert.body) : a.rank - b.rank
+    )
+    return {
+      candidates: chosen.map(({ advert }) => ({ peer: advert.from, advert })),
+      ...this.#search.counts(live.length),
+      unfit: [],
+      failed: [...this.#failed]
     }
-  } catch (error) {
-    if (!signal.aborted) responses.failed.push(`holder ${holder}: ${reasonOf(error)}`)
-    options.closest.reset()
+  }
+
+  #live(): Found[] {
+    return [...this.#newest.values()].filter(
+      ({ advert }) =>
+        advertEndsAt(advert) > this.#options.wallMs() && advertMismatch(this.#query.needs, advert.body) === undefined
+    )
+  }
+
+  /** Queries known peers while the DHT walks run, and the peers that they discover afterwards. */
+  async #readShard(shard: number): Promise<void> {
+    const { closest, remembered } = this.#options
+    const positions = this.#query.keys.map((key) => shardPosition(key, shard))
+    const queries = new Map<PeerId, Promise<void>>()
+    const queryAll = (peers: PeerId[]): void => {
+      for (const peer of peers) if (!queries.has(peer)) queries.set(peer, this.#queryHolder(peer, shard))
+    }
+    for (const position of positions) queryAll(closest.local(position).slice(0, HOLDERS_QUERIED_PER_KEY))
+    // A lookup that finds too few providers always gets to shard 0.
+    if (shard === 0) queryAll(remembered())
+    for (const { peers, reason } of await Promise.all(positions.map((each) => closest.find(each, this.#signal)))) {
+      if (reason !== undefined) this.#failed.push(reason)
+      queryAll(peers.slice(0, HOLDERS_QUERIED_PER_KEY))
+    }
+    await settleMost([...queries.values()], () => this.#lastResponseAt, this.#signal)
+  }
+
+  /** Asks one holder after the other for more, until there are enough. A slow one does not hold up the next. */
+  async #topUp(): Promise<void> {
+    const queries: Array<Promise<void>> = []
+    const isDone = (): boolean => this.#signal.aborted || this.#live().length >= this.#query.limit
+    for (const holder of this.#withMore.splice(0)) {
+      if (isDone()) return
+      queries.push(this.#queryHolder(holder))
+      await Promise.race([queries.at(-1), sleep(STRAGGLER_MS)])
+    }
+    // A single holder that claims to have more may be lying, and has had its time.
+    if (queries.length > 1 && !isDone()) await settleMost(queries, () => this.#lastResponseAt, this.#signal)
+  }
+
+  /** @param shard undefined for a top-up */
+  async #queryHolder(holder: PeerId, shard?: number): Promise<void> {
+    const isTopUp = shard === undefined
+    const request = this.#search.request(isTopUp)
+    try {
+      let reply = await this.#get(holder, request && { ...request, cursor: this.#startCursor() })
+      if (!isTopUp) this.#search.record(shard, reply)
+      if (request !== undefined) {
+        // An old holder may match adverts that this node rejects, so a top-up counts only those that fit.
+        const received = isTopUp ? this.#live().length : reply.adverts.length
+        if (reply.isSample === true || !this.#search.needsAllPages(reply.matched, received, isTopUp)) {
+          if (!isTopUp && received < reply.matched) this.#withMore.push(holder)
+          return
+        }
+        reply = await this.#get(holder)
+      }
+      for (let page = 1, cursor = ''; reply.cursor > cursor && page < MAX_PAGES; page++) {
+        cursor = reply.cursor
+        reply = await this.#get(holder, { cursor })
+      }
+    } catch (error) {
+      if (!this.#signal.aborted) this.#failed.push(`holder ${holder}: ${reasonOf(error)}`)
+      this.#options.closest.reset()
+    }
+  }
+
+  /** Where a holder that cannot sample starts: at a random peer ID, unless all its adverts will probably be needed. */
+  #startCursor(): string {
+    if (this.#lastSeen <= this.#query.limit && this.#options.closest.networkNodes() <= SMALL_DHT_NODES) return ''
+    return peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))).toString()
+  }
+
+  /** Sends one request, by default for the first page. Throws at an invalid advert, which no honest holder stores. */
+  async #get(holder: PeerId, request?: { cursor: string }): Promise<AdvertReply> {
+    const { ask, reader, strike } = this.#options
+    const { keys, needs } = this.#query
+    const signal = AbortSignal.any([this.#signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
+    const reply = await ask(holder, { get: { keys, needs, limit: MAX_PAGE_SIZE, cursor: '', ...request } }, signal)
+    this.#lastResponseAt = performance.now()
+    for (const bytes of reply.adverts) {
+      const opened = reader.open(bytes)
+      if ('bad' in opened) {
+        if (opened.isExpired) continue
+        strike(holder, 'holds a bad advert')
+        throw new Error(`sent an invalid advert (${opened.bad})`)
+      }
+      const { advert } = opened
+      const previous = this.#newest.get(advert.from) ?? { advert, rank: LAST_RANK }
+      this.#newest.set(advert.from, {
+        advert: previous.advert.body.seq < advert.body.seq ? advert : previous.advert,
+        rank: advert.from === holder ? previous.rank : Math.min(previous.rank, this.#search.rank)
+      })
+    }
+    return reply
   }
 }
 
 /** Waits for all requests except up to two stragglers, so that a dead holder does not cost a whole dial timeout. */
-async function settleMost(requests: Array<Promise<void>>, responses: Responses, signal: AbortSignal): Promise<void> {
+async function settleMost(
+  requests: Array<Promise<void>>,
+  lastResponseAt: () => number,
+  signal: AbortSignal
+): Promise<void> {
   let pendingCount = requests.length
   const maxStragglers = Math.min(2, requests.length - 1)
   const { promise: enough, resolve } = Promise.withResolvers<void>()
   const timer = setInterval(() => {
-    if (
-      signal.aborted ||
-      (pendingCount <= maxStragglers && performance.now() - responses.lastResponseAt > STRAGGLER_MS)
-    )
+    if (signal.aborted || (pendingCount <= maxStragglers && performance.now() - lastResponseAt() > STRAGGLER_MS))
       resolve()
   }, 25)
   const settled = requests.map((request) => request.then(() => (pendingCount -= 1)))
