@@ -68,7 +68,7 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
    */
   hasTriedSplit?: true
   /** Present if the lookup goes by price: the advertised prices of the providers that it has found. */
-  advertPrices?: Readonly<Record<PeerId, Price | undefined>>
+  advertPrices?: Readonly<Record<PeerId, Price | undefined>> | undefined
   /** Since when this offer has waited for GPU benchmarks. */
   benchmarkMonoMs?: number
   /** Whether this offer is split only because the providers that fit the whole model are busy. */

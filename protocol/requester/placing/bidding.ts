@@ -15,7 +15,7 @@ import { JobState } from '../job-states.ts'
 import { restartsOf } from '../losses.ts'
 import { refusal } from '../../messages/make.ts'
 import { chooseGang, choosePlan, excludedBids, isRuledOut, type PlanChoice } from './plan.ts'
-import { awaitsCheaperBid } from './cheapest.ts'
+import { awaitsCheaperBid, lookUpOthers } from './cheapest.ts'
 import { poolFunnel } from './pools.ts'
 import { funnelOf } from '../state.ts'
 import type { Transition } from '../transition.ts'
@@ -140,6 +140,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   )
     return transition.timer(BID_GRACE_MS, id, 'window')
   if (awaitsBenchmark(transition, job, choice.ranked !== undefined && choice.nodes >= job.spec.needs.nodes)) return
+  if (choice.ranked === undefined && lookUpOthers(transition, job)) return
   const funnel: Funnel = {
     ...funnelOf(transition.live(id), bids.length, job.spec.needs, ({ peer, bid }) =>
       paymentMismatch(transition, job, peer, bid)

@@ -96,3 +96,14 @@ test('a job ranks as many bids as it wants, or those that arrive within the wind
     t.is(bid(submitted({ bidsWanted }), Array(30).fill(1)).job().plan.length, bidsWanted)
   t.is(biddingMs(bid(submitted({ bidsWanted: 25 }), [1])), BID_WINDOW_MS)
 })
+
+test('if the cheapest providers refuse for good, the job queues at others', (t) => {
+  const script = find(submitted({ ...CHEAP, waitMs: 600_000 }), { closed: 0 })
+  script.receive('closed', refusal(RefusalCode.notAllowed, { final: true })).pass(GOSSIP_GRACE_MS)
+  t.like(
+    script.effects.find(({ type }) => type === 'lookup'),
+    { attempt: 1, byPrice: undefined }
+  )
+  find(script, { dear: undefined }).receive('dear', BUSY)
+  t.like(script.event('job:waiting'), { busy: 1 })
+})

@@ -6,6 +6,8 @@ import { hasRevision, Revision } from '../../revision.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { isAwaited } from './answers.ts'
+import { busyRefusals } from '../waiting.ts'
+import { payingNeeds } from '../payment/allowance.ts'
 
 /**
  * Whether this search goes by price. A queued job takes what becomes free: a reservation is shorter than the bidding
@@ -33,4 +35,19 @@ export function awaitsCheaperBid(
     if (price === undefined) return transition.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS
     return charging.some(({ bid }) => comparePrices(price, bid) < 0)
   })
+}
+
+/**
+ * Looks up other providers if all the cheapest have refused for good. Busy ones do not answer gossip, so the job would
+ * fail instead of queueing. Returns whether it did.
+ */
+export function lookUpOthers(transition: Transition, job: Job): boolean {
+  const { job: id, attempt } = job
+  const { advertPrices = {}, matched } = transition.live(id)
+  const limit = Object.keys(advertPrices).length
+  if (limit === 0 || matched <= limit || busyRefusals(transition, id).length > 0) return false
+  transition.updateLive(id, { advertPrices: undefined, lookupDone: false })
+  transition.effects.push({ type: 'lookup', job: id, attempt, needs: payingNeeds(transition, job), limit })
+  transition.startPhaseTimer(id)
+  return true
 }
