@@ -19,7 +19,7 @@ export const CASE = z.strictObject({
     .describe('three GPU models; 2% of the GPUs are rare, and 1% of the jobs need one'),
   private: z.stringbool().default(false).describe('a private network'),
   cheap: amount.max(1).default(0).describe('the share of providers at a third of the price; jobs then prefer cheap'),
-  discovery: z.enum(['ideal', 'kademlia']).default('ideal').describe('kademlia also counts DHT walks'),
+  discovery: z.enum(['ideal', 'kademlia']).default('ideal').describe('ideal estimates DHT walks, kademlia runs them'),
   age: amount.default(8).describe('minutes after the fill in which the backlog ages, with thinned gossip'),
   settle: amount.default(2).describe('minutes with full gossip before measuring'),
   minutes: amount.positive().default(10).describe('minutes that are measured')
