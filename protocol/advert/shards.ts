@@ -7,8 +7,8 @@
 /** The replication factor. */
 export const HOLDERS_PER_KEY = 5
 const CHILDREN = 4
-/** Five levels have 341 shards, with room for 87,000 providers. */
-export const LEVELS = 5
+/** Four levels have 85 shards, with room for 21,000 providers. */
+export const LEVELS = 4
 /** Up to this many DHT servers, walks are cheap, and shards would share their holders. */
 export const SMALL_DHT_NODES = 64
 /** How long a provider in a larger network keeps its holders. A walk costs more than ten renewals. */
@@ -59,11 +59,10 @@ export class ShardChoice<Peer> {
     this.#peerHash = peerHash
   }
 
-  /** The puts that are due. An advert that enough holders have is not sent again. */
-  *puts(nowMs: number, networkNodes: number, isNewAdvert: boolean): PutSteps<Peer> {
+  /** The puts that store the advert once. */
+  *puts(nowMs: number, networkNodes: number): PutSteps<Peer> {
     const isReview = nowMs - this.#reviewed.atMs >= KEEP_HOLDERS_MS || networkNodes > 2 * this.#reviewed.networkNodes
     const keepsHolders = this.#isSettled && !isReview
-    if (keepsHolders && !isNewAdvert) return
     if (isReview) this.#reviewed = { atMs: nowMs, networkNodes }
     // Lookups only look below crowded shards, so providers move up when there is room.
     let level = isReview ? Math.max(0, this.#level - 1) : this.#level

@@ -184,13 +184,12 @@ workload: {jobs: {every: 10s, duration: 10s}}`
     const { distributions, counters } = await run(t, `${yaml}\n${faults}`, {}, set)
     return {
       ms: distributions['discovery_time']!.mean!,
-      found: counters['provider_dials']!,
-      messages: counters['messages_sent/dht']!
+      found: counters['provider_dials']!
     }
   }
   const calm = await discovery('')
   t.true(calm.found > 0)
-  t.true((await discovery('', 'protocol.kad.k=4')).messages < calm.messages / 1.2)
+  t.true((await discovery('', 'protocol.kad.k=4')).ms < calm.ms / 1.5)
   t.true((await discovery('', 'protocol.kad.timeout=1ms')).found < calm.found)
   t.true((await discovery('faults: [{kind: mass-leave, at: 1m, part: 40%}]')).ms > calm.ms * 1.2)
 })

@@ -68,15 +68,22 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
   let tableCompleteUntil = -Infinity
   const closestInTable = (key: string, count: number): PeerId[] =>
     sortByDistance(key, [self, ...dht.routingTable.closestPeers(hash('sha256', key, 'buffer'), { count }).map(String)])
-  const local = (key: string): PeerId[] => closestInTable(key, MAX_CLOSEST).slice(0, MAX_CLOSEST)
+  /** The peers that have answered the running walks. A full bucket keeps them out of the routing table. */
+  const progress = new Set<{ key: string; peers: PeerId[] }>()
+  const answered = (key: string): PeerId[] => [...progress].flatMap((each) => (each.key === key ? each.peers : []))
+  const local = (key: string): PeerId[] =>
+    sortByDistance(key, [...closestInTable(key, MAX_CLOSEST), ...answered(key)]).slice(0, MAX_CLOSEST)
 
   const walk = async (key: string, signal: AbortSignal): Promise<Closest> => {
     const found: PeerId[] = []
     const tablePeers = new Set(closestInTable(key, SMALL_NETWORK + 1))
     let reason: string | undefined
+    const own = { key, peers: [] as PeerId[] }
+    progress.add(own)
     try {
       const options = { signal: AbortSignal.any([signal, AbortSignal.timeout(WALK_TIMEOUT_MS)]) }
       for await (const event of dht.getClosestPeers(new TextEncoder().encode(key), options)) {
+        if (event.name === 'PEER_RESPONSE') own.peers.push(event.from.toString())
         if (event.name === 'FINAL_PEER') found.push(event.peer.id.toString())
       }
     } catch (error) {
@@ -92,11 +99,12 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       tableCompleteUntil = performance.now() + CACHE_TTL_MS
     }
     const peers = sortByDistance(key, [self, ...found, ...(complete ? [] : local(key))]).slice(0, MAX_CLOSEST)
+    progress.delete(own)
     return reason === undefined ? { peers, complete } : { peers, complete, reason }
   }
 
   return {
-    /** The closest peers in the local routing table. */
+    /** The closest peers in the routing table, and among those that have answered a running walk. */
     local,
     /**
      * Estimates the network's size from the distance to the nearest neighbors. An incomplete routing table makes the
@@ -123,7 +131,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       tableCompleteUntil = -Infinity
     },
     /**
-     * Walks the DHT. After `WALK_TIMEOUT_MS`, or on failure, the result comes from the routing table. Results are
+     * Walks the DHT. After `WALK_TIMEOUT_MS`, or on failure, the result comes from `local`. Results are
      * cached for `CACHE_TTL_MS`. `skipCache` ignores a cached result.
      */
     find: async (key: string, signal: AbortSignal, skipCache = false): Promise<Closest> => {

@@ -76,6 +76,8 @@ export class KadNetwork {
   messages = 0
   /** The bytes that each peer sent and received. Counted only without `send`. */
   readonly bytes: Float64Array
+  /** Called at each response, with the tag of its lookup. */
+  onResponse: ((tag: number, peer: number) => void) | undefined
   #kernel: Kernel
   #firstKind: number
   #send: Send
@@ -303,6 +305,7 @@ export class KadNetwork {
     const number = this.#lookups.answered(slot, tag)
     const peer = this.#lookups.candidate(slot, number)
     this.tables.add(owner, peer)
+    this.onResponse?.(this.#lookups.purpose(slot), peer)
     if (this.#holds?.(this.#lookups.purpose(slot), peer) === true && this.#firstRecordMs[slot] === -1)
       this.#firstRecordMs[slot] = this.#kernel.now - this.#lookups.beganMs(slot)
     if (this.#lookups.isListening(slot)) {

@@ -73,6 +73,7 @@ export class KadPart implements Part {
   #identities = new Int32Array(0)
   #maintenance!: Maintenance
   #probeStream!: Stream
+  #responders = new Map<number, number[]>()
   #callbacks = new Map<number, (found: number[]) => void>()
   /** The number of `lookup` calls so far. Each call's number is the key of its callback. */
   #calls = 0
@@ -226,10 +227,12 @@ export class KadPart implements Part {
 
   /**
    * Looks up the k nodes closest to a key, for other components. `onFound` receives those that responded, nearest
-   * first.
+   * first. Until then, each node that responds is added to `responders`.
    */
-  lookup(node: number, target: number, onFound: (nodes: number[]) => void): void {
+  lookup(node: number, target: number, onFound: (nodes: number[]) => void, responders: number[] = []): void {
     const call = this.#calls++ & 0xfffffff
+    this.#responders.set(tagOf(FOR_CALLER, call), responders)
+    this.#network.onResponse ??= (tag, peer) => this.#responders.get(tag)?.push(this.#members.nodeOf[peer] as number)
     this.#callbacks.set(call, onFound)
     this.#network.lookup(this.#members.peerOf[node] as number, target >>> 0, tagOf(FOR_CALLER, call))
   }
@@ -297,6 +300,7 @@ export class KadPart implements Part {
     else if (purpose === FOR_CALLER) {
       this.#callbacks.get(number)?.(result.found.map((peer) => nodeOf[peer] as number))
       this.#callbacks.delete(number)
+      this.#responders.delete(result.tag)
     }
   }
 

@@ -4,7 +4,8 @@
  * within 2.5 s. The closest nodes are computed directly from the ids. Stale routing table entries are modeled randomly:
  * such an offline node stores nothing, delays lookups, and is evicted within 5 min.
  */
-import { shardPosition } from '../../../protocol/advert/shards.ts'
+import { HOLDERS_QUERIED_PER_KEY } from '../../../protocol/advert/search.ts'
+import { HOLDERS_PER_KEY, shardPosition } from '../../../protocol/advert/shards.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import type { World } from '../part.ts'
 import { Purpose, type Stream } from '../math/random.ts'
@@ -13,15 +14,7 @@ import { DhtCosts } from './dht-costs.ts'
 import { ShardedAdverts } from './sharded-adverts.ts'
 import { estimateNetworkSize } from './network-size.ts'
 import { LOOKUP_LIMIT_MS, STALE_MS } from './times.ts'
-import {
-  HolderQuery,
-  HOLDERS,
-  HOLDERS_QUERIED,
-  type LookupQuery,
-  type LookupResult,
-  storeAdvert,
-  WALK_RESULT_SIZE
-} from './holders.ts'
+import { HolderQuery, type LookupQuery, type LookupResult, storeAdvert, WALK_RESULT_SIZE } from './holders.ts'
 import type { AdvertTable } from './advert-table.ts'
 import type { Change } from '../scenario/modules.ts'
 
@@ -85,7 +78,7 @@ export class HolderDirectory implements Directory {
       },
       walkToGet: (node, position, _withinMs, then) => {
         this.#countWalk(node, position)
-        then(this.#closestWithStale(this.#keys.of(position), HOLDERS_QUERIED), this.#walkMs(node))
+        then(this.#closestWithStale(this.#keys.of(position), HOLDERS_QUERIED_PER_KEY), this.#walkMs(node))
       }
     })
   }
@@ -111,7 +104,7 @@ export class HolderDirectory implements Directory {
         endsAtMs
       )
       if (isFull) full.add(key)
-      else if (copies < HOLDERS) needsRetry = true
+      else if (copies < HOLDERS_PER_KEY) needsRetry = true
     }
     this.#storedAdverts.set(node, { keys, issuedAtMs, versions: needsRetry ? -1 : versions, full })
   }
@@ -123,7 +116,7 @@ export class HolderDirectory implements Directory {
     this.#storedAdverts.delete(node)
     for (const name of advert.keys) {
       const key = this.#keys.of(name)
-      for (const holder of this.#closest(key, HOLDERS_QUERIED)) this.#keys.table(key, holder).drop(node)
+      for (const holder of this.#closest(key, HOLDERS_QUERIED_PER_KEY)) this.#keys.table(key, holder).drop(node)
     }
   }
 
@@ -139,7 +132,7 @@ export class HolderDirectory implements Directory {
     for (const name of query.keys) {
       this.#countWalk(node, name)
       const key = this.#keys.of(name)
-      for (const holder of this.#closestWithStale(key, HOLDERS_QUERIED))
+      for (const holder of this.#closestWithStale(key, HOLDERS_QUERIED_PER_KEY))
         tablesByHolder.set(holder, [...(tablesByHolder.get(holder) ?? []), this.#keys.table(key, holder)])
     }
     const requests = new HolderQuery(this.#world, node, query)

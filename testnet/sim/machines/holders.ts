@@ -1,4 +1,5 @@
 /** Requests to the holders of a key: the DHT nodes that store providers' adverts under it. */
+import { HOLDERS_PER_KEY } from '../../../protocol/advert/shards.ts'
 import { MAX_PAGE_SIZE } from '../../../protocol/advert/store.ts'
 import type { Stream } from '../math/random.ts'
 import type { World } from '../part.ts'
@@ -39,9 +40,7 @@ export interface QueriedHolder {
   afterMs: number
 }
 
-export const HOLDERS = 5
-export const HOLDERS_QUERIED = 8
-/** The number of peers that a DHT walk returns. Those beyond `HOLDERS` replace peers that fail to store an advert. */
+/** The number of peers that a DHT walk returns. Those beyond `HOLDERS_PER_KEY` replace peers that fail to store an advert. */
 export const WALK_RESULT_SIZE = 16
 /** Sizes of a full page of adverts, of a request, and of one advert that is sent to a holder. */
 export const PAGE_BYTES = 16 * 1024
@@ -66,7 +65,7 @@ export function storeAdvert(
   let refusals = 0
   let failures = 0
   for (const { node: holder, table } of holders) {
-    if (copies === HOLDERS || refusals === maxRefusals) break
+    if (copies === HOLDERS_PER_KEY || refusals === maxRefusals) break
     if (!sendAdvert(world, node, holder)) {
       failures++
       continue

@@ -2,6 +2,7 @@
  * Provider discovery over the Kademlia model, as in `closest.ts` and `adverts/` of `node/network/p2p`. Providers and
  * requesters walk the DHT to the holders of a key, so bucket size, timeouts and churn decide whom they find.
  */
+import { HOLDERS_QUERIED_PER_KEY } from '../../../protocol/advert/search.ts'
 import { ADVERT_TTL_MS } from '../../../protocol/limits.ts'
 import type { KadPart } from '../kad/part.ts'
 import { Purpose } from '../math/random.ts'
@@ -9,14 +10,7 @@ import type { World } from '../part.ts'
 import type { Change } from '../scenario/modules.ts'
 import { AdvertTable } from './advert-table.ts'
 import type { Directory } from './directory.ts'
-import {
-  HolderQuery,
-  HOLDERS_QUERIED,
-  type LookupQuery,
-  type LookupResult,
-  sendAdvert,
-  storeAdvert
-} from './holders.ts'
+import { HolderQuery, type LookupQuery, type LookupResult, sendAdvert, storeAdvert } from './holders.ts'
 import { KadWalks, type Later } from './kad-walks.ts'
 import { DhtCosts } from './dht-costs.ts'
 import { ShardedAdverts } from './sharded-adverts.ts'
@@ -51,9 +45,9 @@ export class KadDirectory implements Directory {
         if (world.kernel.now === 0) then(this.#walks.trulyClosest(position), true)
         else this.#walks.forShard(node, position, then)
       },
-      walkToGet: (node, position, withinMs, then) => {
+      walkToGet: (node, position, withinMs, then, onSlow) => {
         const beganAt = world.kernel.now
-        this.#walks.forLookup(node, position, (closest) => then(closest, world.kernel.now - beganAt), withinMs)
+        this.#walks.forLookup(node, position, (closest) => then(closest, world.kernel.now - beganAt), withinMs, onSlow)
       }
     })
   }
@@ -82,7 +76,7 @@ export class KadDirectory implements Directory {
   withdraw(node: number): void {
     if (this.#sharded.publishes(node)) return this.#sharded.withdraw(node)
     for (const key of this.#adverts.get(node)?.keys ?? [])
-      for (const holder of this.#walks.closestKnown(node, key).slice(0, HOLDERS_QUERIED))
+      for (const holder of this.#walks.closestKnown(node, key).slice(0, HOLDERS_QUERIED_PER_KEY))
         if (sendAdvert(this.#world, node, holder)) this.#table(holder, key).drop(node)
     this.#adverts.delete(node)
   }
@@ -102,7 +96,7 @@ export class KadDirectory implements Directory {
     const requests = new HolderQuery(this.#world, node, query)
     const asked = new Set<number>()
     const ask = (closest: number[]): void => {
-      for (const holder of closest.slice(0, HOLDERS_QUERIED).filter((each) => !asked.has(each))) {
+      for (const holder of closest.slice(0, HOLDERS_QUERIED_PER_KEY).filter((each) => !asked.has(each))) {
         asked.add(holder)
         const tables = query.keys.map((key) => this.#table(holder, key))
         requests.ask({ node: holder, tables, afterMs: kernel.now - beganAt })

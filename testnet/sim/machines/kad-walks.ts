@@ -1,7 +1,9 @@
 /** Finds the nodes closest to a key with the Kademlia model, with the deadlines and caches of `node/network/p2p/closest.ts`. */
+import { SLOW_WALK_MS } from '../../../protocol/advert/search.ts'
 import { distanceOf } from '../kad/ids.ts'
 import type { KadPart } from '../kad/part.ts'
 import type { World } from '../part.ts'
+import { isOldNode } from '../scenario/revision.ts'
 import type { DhtCosts } from './dht-costs.ts'
 import { WALK_RESULT_SIZE } from './holders.ts'
 import { textHash } from './key-space.ts'
@@ -50,10 +52,10 @@ export class KadWalks {
   }
 
   /** Walks to a key, unless the node has recently done so. */
-  forLookup(node: number, key: string, onClosest: OnClosest, withinMs = LOOKUP_LIMIT_MS): void {
+  forLookup(node: number, key: string, onClosest: OnClosest, withinMs = LOOKUP_LIMIT_MS, onSlow?: OnClosest): void {
     const recent = this.#recentWalks.get(node)?.get(key)
     if (recent !== undefined && this.#world.kernel.now - recent.atMs < CACHE_TTL_MS) onClosest(recent.closest, true)
-    else this.#walk(node, key, withinMs, onClosest)
+    else this.#walk(node, key, withinMs, onClosest, onSlow)
   }
 
   /** Drops a node's recent walks. */
@@ -74,22 +76,35 @@ export class KadWalks {
     return this.#bufferedNodes(this.#kad.network.peers.closest(textHash(key), WALK_RESULT_SIZE, this.#buffer))
   }
 
-  /** At the deadline, the result comes from the routing table. */
-  #walk(node: number, key: string, timeoutMs: number, onClosest: OnClosest): void {
+  /** At the deadline, the result comes from the routing table, and after 0.6.0 also from the responses so far. */
+  #walk(node: number, key: string, timeoutMs: number, onClosest: OnClosest, onSlow?: OnClosest): void {
     let isDone = false
+    const responders: number[] = []
+    const usesResponders = this.#costs.isLarge && !isOldNode(this.#world, node)
+    const soFar = (): number[] =>
+      this.#byDistance(key, [...this.closestKnown(node, key), ...(usesResponders ? responders : [])])
+    if (usesResponders && onSlow !== undefined)
+      this.#later(SLOW_WALK_MS, () => {
+        if (!isDone) onSlow(soFar(), false)
+      })
     this.#later(timeoutMs, () => {
-      if (!isDone) onClosest(this.closestKnown(node, key), false)
+      if (!isDone) onClosest(soFar(), false)
       isDone = true
     })
-    this.#kad.lookup(node, textHash(key), (found) => {
-      for (const peer of found) this.#costs.connect(node, peer)
-      if (isDone) return
-      isDone = true
-      const closest = this.#byDistance(key, [node, ...found])
-      const walks = this.#recentWalks.get(node) ?? new Map()
-      if (found.length > 0) this.#recentWalks.set(node, walks.set(key, { atMs: this.#world.kernel.now, closest }))
-      onClosest(closest, found.length > 0)
-    })
+    this.#kad.lookup(
+      node,
+      textHash(key),
+      (found) => {
+        for (const peer of found) this.#costs.connect(node, peer)
+        if (isDone) return
+        isDone = true
+        const closest = this.#byDistance(key, [node, ...found])
+        const walks = this.#recentWalks.get(node) ?? new Map()
+        if (found.length > 0) this.#recentWalks.set(node, walks.set(key, { atMs: this.#world.kernel.now, closest }))
+        onClosest(closest, found.length > 0)
+      },
+      responders
+    )
   }
 
   /** The nodes of the peers in the buffer, without peers that a new identity has replaced. */

@@ -1,6 +1,11 @@
 /** Publishes and looks up adverts as current nodes do, by the rules of `protocol/advert`, for both directories. */
 import { pick } from '../../../protocol/advert/sample.ts'
-import { AdvertSearch, HOLDERS_QUERIED_PER_KEY, type ShardSizes } from '../../../protocol/advert/search.ts'
+import {
+  AdvertSearch,
+  HOLDERS_QUERIED_PER_KEY,
+  type ShardSizes,
+  SLOW_WALK_MS
+} from '../../../protocol/advert/search.ts'
 import {
   HOLDERS_PER_KEY,
   KEEP_HOLDERS_MS,
@@ -33,7 +38,13 @@ export interface Dht {
   /** The closest nodes that a lookup asks while it walks. */
   known(node: number, position: string): number[]
   walkToPut(node: number, position: string, then: (closest: number[], isComplete: boolean) => void): void
-  walkToGet(node: number, position: string, withinMs: number, then: (closest: number[], ms: number) => void): void
+  walkToGet(
+    node: number,
+    position: string,
+    withinMs: number,
+    then: (closest: number[], ms: number) => void,
+    onSlow: (closest: number[]) => void
+  ): void
 }
 
 interface Context {
@@ -70,7 +81,6 @@ export class ShardedAdverts {
   put(node: number, keys: readonly string[], issuedAtMs: number): void {
     const { world, dht, costs, random } = this.#context
     const publication: Publication = this.#publications.get(node) ?? { issuedAtMs: -Infinity, byKey: new Map() }
-    const isNew = publication.issuedAtMs !== issuedAtMs
     publication.issuedAtMs = issuedAtMs
     this.#publications.set(node, publication)
     // Nodes that are there from the start have walked at different times before it.
@@ -79,7 +89,7 @@ export class ShardedAdverts {
     for (const key of keys) {
       const place = publication.byKey.get(key) ?? { choice: new ShardChoice<number>(textHash(`n${node}`)), shard: 0 }
       publication.byKey.set(key, place)
-      const steps = place.choice.puts(nowMs, costs.servers, isNew)
+      const steps = place.choice.puts(nowMs, costs.servers)
       const run = (step: PutStep<number> | undefined): void => {
         if (step === undefined) return
         const store = (holders: readonly number[], isComplete: boolean): void => {
@@ -138,7 +148,7 @@ class SampleLookup {
   #context: Context
   #node: number
   #query: LookupQuery
-  #search: AdvertSearch
+  #search: AdvertSearch<number>
   #byPrice: ((a: Row, b: Row) => number) | undefined
   #found = new Map<number, Row>()
   #failed: string[] = []
@@ -150,14 +160,19 @@ class SampleLookup {
     this.#context = context
     this.#node = node
     this.#query = query
-    this.#search = new AdvertSearch({ limit, byPrice: priceOf !== undefined }, sizes, context.random)
+    this.#search = new AdvertSearch(
+      { limit, byPrice: priceOf !== undefined },
+      sizes,
+      context.costs.servers,
+      context.random
+    )
     this.#byPrice = priceOf && ((a, b) => priceOf(a.provider) - priceOf(b.provider))
   }
 
   run(onResult: (result: LookupResult) => void): void {
     const { dht } = this.#context
-    const shards = this.#search.nextShards(this.#found.size)
-    if (shards.length === 0 || this.#ms >= LOOKUP_LIMIT_MS) return onResult(this.#result())
+    const shards = this.#search.nextShards(this.#found.size, this.#ms >= LOOKUP_LIMIT_MS)
+    if (shards.length === 0) return onResult(this.#result())
     const answeredAt = new Map<string, number | undefined>()
     const ask = (closest: number[], shard: number, atMs: number): void => {
       for (const holder of closest.slice(0, HOLDERS_QUERIED_PER_KEY))
@@ -168,15 +183,21 @@ class SampleLookup {
     const walkedAt: number[] = []
     for (const { shard, at } of targets) {
       ask(dht.known(this.#node, at), shard, this.#ms)
-      dht.walkToGet(this.#node, at, LOOKUP_LIMIT_MS - this.#ms, (closest, ms) => {
-        ask(closest, shard, this.#ms + ms)
-        if (walkedAt.push(this.#ms + ms) < targets.length) return
-        const times = [...answeredAt.values()].filter((time) => time !== undefined)
-        const walkMs = Math.max(...walkedAt)
-        this.#ms = Math.max(walkMs, lookupMs(times, answeredAt.size - times.length, walkMs))
-        this.#topUp()
-        this.run(onResult)
-      })
+      dht.walkToGet(
+        this.#node,
+        at,
+        LOOKUP_LIMIT_MS - this.#ms,
+        (closest, ms) => {
+          ask(closest, shard, this.#ms + ms)
+          if (walkedAt.push(this.#ms + ms) < targets.length) return
+          const times = [...answeredAt.values()].filter((time) => time !== undefined)
+          const walkMs = Math.max(...walkedAt)
+          this.#ms = Math.max(walkMs, lookupMs(times, answeredAt.size - times.length, walkMs))
+          this.#topUp()
+          this.run(onResult)
+        },
+        (closest) => ask(closest, shard, this.#ms + SLOW_WALK_MS)
+      )
     }
   }
 
@@ -214,7 +235,7 @@ class SampleLookup {
         if ((this.#found.get(row.provider)?.endsAt ?? -Infinity) < row.endsAt) this.#found.set(row.provider, row)
     }
     if (isTopUp) return ms
-    this.#search.record(shard, { seen: rows.length, matched: matching.length })
+    this.#search.record(shard, holder, { seen: rows.length, matched: matching.length })
     if (replies.flat().length < matching.length) this.#withMore.push({ holder, shard })
     return ms
   }

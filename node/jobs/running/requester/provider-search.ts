@@ -14,6 +14,8 @@ import type { NodeParts } from '../parts.ts'
 import { poolMaxOf, withPools } from '../../pool-listing.ts'
 
 const LOOKUP_TIMEOUT_MS = 5_000
+/** A sample only estimates how many providers match, so a search reads at least this many, if there are any. */
+const MIN_COUNTED = 512
 
 export type ProviderSearch = NonNullable<Parameters<SwarmNode['providers']>[1]>
 
@@ -26,7 +28,9 @@ export async function findProviders(
   const { p2p, people, interpreter, clock, proofs, measured } = parts
   const timeout = AbortSignal.timeout(LOOKUP_TIMEOUT_MS)
   const signal = options.signal === undefined ? timeout : AbortSignal.any([options.signal, timeout])
-  const { candidates, misfits: _, ...counts } = await p2p.lookup(needs, options.limit ?? 32, signal)
+  const { limit = 32 } = options
+  const { candidates: all, misfits: _, ...counts } = await p2p.lookup(needs, Math.max(limit, MIN_COUNTED), signal)
+  const candidates = all.slice(0, limit)
   if (options.measure === true) {
     const benchmarkTargets = candidates.filter(
       ({ peer, advert }) => peer !== p2p.self && poolMaxOf(advert.body) === undefined

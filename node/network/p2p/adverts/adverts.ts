@@ -7,6 +7,7 @@ import { advertKeys, lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { HOLDERS_QUERIED_PER_KEY, type ShardSizes } from '../../../../protocol/advert/search.ts'
 import { HOLDERS_PER_KEY, ShardChoice, shardPosition, SMALL_DHT_NODES } from '../../../../protocol/advert/shards.ts'
 import { advertEndsAt, PutRefusal } from '../../../../protocol/advert/store.ts'
+import { ADVERT_TTL_MS } from '../../../../protocol/limits.ts'
 import {
   NO_REQUIREMENTS,
   type PeerId,
@@ -17,8 +18,8 @@ import {
 import { RecentMap } from '../../../core/recent-map.ts'
 import { lookup, lookupWithReasons, type LookupOptions } from './lookup.ts'
 
-/** For how many sets of keys the sizes of shards are remembered. */
-const MAX_REMEMBERED_KEYS = 256
+/** How many holders are remembered, and for how many sets of keys the sizes of shards. */
+const MAX_REMEMBERED = 256
 /** Timeout for one request, including the dial. */
 const REQUEST_TIMEOUT_MS = 3000
 /** Republish interval, so that nodes that joined in the meantime get the advert too. */
@@ -47,8 +48,10 @@ function replicationAt(key: string, peers: readonly PeerId[], missing: number): 
 export function createAdverts(options: AdvertsOptions) {
   const { self, closest, reader, wallMs, ask } = options
   const stopped = new AbortController()
-  const lookupOptions = { ...options, shardSizes: new RecentMap<string, ShardSizes>(MAX_REMEMBERED_KEYS) }
+  const lookupOptions = { ...options, shardSizes: new RecentMap<string, ShardSizes>(MAX_REMEMBERED) }
   const shardChoices = new Map<string, ShardChoice<PeerId>>()
+  /** When each holder of a shard last stored the advert. A tombstone must also reach those of earlier shards. */
+  const storedAt = new RecentMap<PeerId, number>(MAX_REMEMBERED)
   let current: Signed<ResourceAdvert> | undefined
   let timer: NodeJS.Timeout | undefined
   let dueAt = Infinity
@@ -94,10 +97,10 @@ export function createAdverts(options: AdvertsOptions) {
   }
 
   /** In a large network: stores an advert in the first shard of a key that has room. */
-  const putInShard = async (key: string, bytes: Uint8Array, isNew: boolean, holders: Set<PeerId>): Promise<void> => {
+  const putInShard = async (key: string, bytes: Uint8Array, holders: Set<PeerId>): Promise<void> => {
     const choice = shardChoices.get(key) ?? new ShardChoice<PeerId>(hash('sha256', self, 'buffer').readUInt32BE())
     shardChoices.set(key, choice)
-    const steps = choice.puts(wallMs(), closest.networkNodes(), isNew)
+    const steps = choice.puts(wallMs(), closest.networkNodes())
     for (let step = steps.next().value; step !== undefined && !stopped.signal.aborted; ) {
       const { peers, complete } =
         step.holders === undefined
@@ -124,7 +127,7 @@ export function createAdverts(options: AdvertsOptions) {
    * Stores an advert at the five closest holders of each key that is not in `full`. If a holder refuses or fails, the
    * next closest is asked. Adds to `full` the keys under which all holders were full.
    */
-  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>, isNew: boolean): Promise<number> => {
+  const putAll = async (signed: Signed<ResourceAdvert>, full: Set<string>): Promise<number> => {
     const holders = new Set<PeerId>()
     const keys = advertKeys(signed.body)
     const bytes = signed.bytes as Uint8Array
@@ -132,8 +135,9 @@ export function createAdverts(options: AdvertsOptions) {
     await ask(self, { put: { keys, advert: bytes } }, stopped.signal)
     const isTombstone = signed.body.ttlMs === 0
     if (!isTombstone && closest.networkNodes() > SMALL_DHT_NODES) {
-      await Promise.all(keys.map((key) => putInShard(key, bytes, isNew, holders)))
-      if (isNew || holders.size > 0) lastHolderCount = holders.size
+      await Promise.all(keys.map((key) => putInShard(key, bytes, holders)))
+      for (const holder of holders) storedAt.set(holder, wallMs())
+      lastHolderCount = holders.size
       return holders.size
     }
     if (!isTombstone) shardChoices.clear()
@@ -149,6 +153,12 @@ export function createAdverts(options: AdvertsOptions) {
           return replicationAt(key, peers, replicaCount)
         })
     )
+    if (isTombstone) {
+      const covered = new Set(replications.flatMap(({ candidates }) => candidates.slice(0, replicaCount)))
+      for (const [holder, at] of storedAt)
+        if (wallMs() - at < ADVERT_TTL_MS && !covered.has(holder))
+          replications.push(replicationAt(keys[0] as string, [holder], 1))
+    }
     while ((await putRound(bytes, replications, holders)) && !stopped.signal.aborted);
     for (const { key, missing, refusals, failures } of replications)
       if (refusals > 0 && failures === 0 && missing === replicaCount) full.add(key)
@@ -158,7 +168,7 @@ export function createAdverts(options: AdvertsOptions) {
 
   const republish = async (advert: Signed<ResourceAdvert>): Promise<void> => {
     await closest.survey(stopped.signal)
-    if (advert === current) await putAll(advert, fullKeys, false)
+    if (advert === current) await putAll(advert, fullKeys)
   }
 
   /** Schedules the next put of the current advert, unless an earlier one is due. */
@@ -188,7 +198,7 @@ export function createAdverts(options: AdvertsOptions) {
       : current
     clearTimeout(timer)
     dueAt = Infinity
-    const put = putAll(signed, fullKeys, true)
+    const put = putAll(signed, fullKeys)
     running = put.catch(() => 0)
     if (current.body.ttlMs > 0) schedule(REPUBLISH_MS)
     return await put
@@ -212,6 +222,8 @@ export function createAdverts(options: AdvertsOptions) {
     /** Stores the current advert again soon. Called when peers connect. */
     repair: (): void => {
       closest.reset()
+      // In a large network, peers connect all the time, and hardly any of them is a holder.
+      if (shardChoices.size > 0 && lastHolderCount >= HOLDERS_PER_KEY) return
       if (current !== undefined && current.body.ttlMs > 0) schedule(lastHolderCount < HOLDERS_PER_KEY ? 1000 : 10_000)
     },
     stop: async (): Promise<void> => {

@@ -9,7 +9,12 @@ import { peerIdFromPublicKey } from '@libp2p/peer-id'
 import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { compareForJob, pick } from '../../../../protocol/advert/sample.ts'
-import { AdvertSearch, HOLDERS_QUERIED_PER_KEY, type ShardSizes } from '../../../../protocol/advert/search.ts'
+import {
+  AdvertSearch,
+  HOLDERS_QUERIED_PER_KEY,
+  type ShardSizes,
+  SLOW_WALK_MS
+} from '../../../../protocol/advert/search.ts'
 import { shardPosition, SMALL_DHT_NODES } from '../../../../protocol/advert/shards.ts'
 import { advertEndsAt, MAX_PAGE_SIZE } from '../../../../protocol/advert/store.ts'
 import {
@@ -100,7 +105,7 @@ class Lookup {
   readonly #options: LookupOptions
   readonly #query: LookupQuery
   readonly #signal: AbortSignal
-  readonly #search: AdvertSearch
+  readonly #search: AdvertSearch<PeerId>
   /** How many providers the last lookup saw at the keys themselves. */
   readonly #lastSeen: number
   readonly #newest = new Map<PeerId, Found>()
@@ -115,7 +120,7 @@ class Lookup {
     this.#options = options
     this.#query = query
     this.#signal = signal
-    this.#search = new AdvertSearch(query, sizes, Math.random)
+    this.#search = new AdvertSearch(query, sizes, options.closest.networkNodes(), Math.random)
     this.#lastSeen = sizes[0] ?? 0
   }
 
@@ -125,8 +130,8 @@ class Lookup {
     do {
       await Promise.all(shards.map((shard) => this.#readShard(shard)))
       await this.#topUp()
-      shards = this.#search.nextShards(this.#live().length)
-    } while (shards.length > 0 && !this.#signal.aborted)
+      shards = this.#search.nextShards(this.#live().length, this.#signal.aborted)
+    } while (shards.length > 0)
     const live = this.#live()
     for (const { advert } of live) this.#options.remember(advert)
     const chosen = pick(live, limit, Math.random, (a, b) =>
@@ -155,13 +160,17 @@ class Lookup {
     const queryAll = (peers: PeerId[]): void => {
       for (const peer of peers) if (!queries.has(peer)) queries.set(peer, this.#queryHolder(peer, shard))
     }
-    for (const position of positions) queryAll(closest.local(position).slice(0, HOLDERS_QUERIED_PER_KEY))
+    const queryKnown = (): void =>
+      queryAll(positions.flatMap((position) => closest.local(position).slice(0, HOLDERS_QUERIED_PER_KEY)))
+    queryKnown()
+    const slowWalk = setTimeout(queryKnown, SLOW_WALK_MS)
     // A lookup that finds too few providers always gets to shard 0.
     if (shard === 0) queryAll(remembered())
     for (const { peers, reason } of await Promise.all(positions.map((each) => closest.find(each, this.#signal)))) {
       if (reason !== undefined) this.#failed.push(reason)
       queryAll(peers.slice(0, HOLDERS_QUERIED_PER_KEY))
     }
+    clearTimeout(slowWalk)
     await settleMost([...queries.values()], () => this.#lastResponseAt, this.#signal)
   }
 
@@ -184,7 +193,7 @@ class Lookup {
     const request = this.#search.request(isTopUp)
     try {
       let reply = await this.#get(holder, request && { ...request, cursor: this.#startCursor() })
-      if (!isTopUp) this.#search.record(shard, reply)
+      if (!isTopUp) this.#search.record(shard, holder, reply)
       if (request !== undefined) {
         // An old holder may match adverts that this node rejects, so a top-up counts only those that fit.
         const received = isTopUp ? this.#live().length : reply.adverts.length

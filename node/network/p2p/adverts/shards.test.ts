@@ -61,7 +61,7 @@ async function setUp(providerCount: number, hasOldHolders = false) {
     return candidates.map(({ advert }) => advert.body.priceMicroPerGpuHour)
   }
   const stop = async () => void (await Promise.all(providers.map((provider) => provider.stop())))
-  return { state, last: providers.at(-1)!, requester, prices, stop }
+  return { state, providers, last: providers.at(-1)!, requester, prices, stop }
 }
 
 for (const hasOldHolders of [false, true]) {
@@ -78,6 +78,9 @@ for (const hasOldHolders of [false, true]) {
     }
     t.true(state.fetched / 100 < 50, `${state.fetched} fetched`)
     t.true(reached.size > 400, `${reached.size} reached`)
+    state.fetched = 0
+    t.is((await prices(40)).length, 40)
+    t.true(state.fetched < 400, 'a sample of more than a page')
     t.is((await prices(1024)).length, 600, 'a list')
     t.deepEqual(await prices(20, needs({ minMemoryGb: 80 })), [1], 'a rare GPU')
     t.deepEqual(await prices(5, needs(), true), [1, 2, 3, 4, 5], 'the cheapest')
@@ -119,3 +122,15 @@ test.serial(
     t.is(state.walks, 1)
   }
 )
+
+test.serial('shards are still read after many have left, and a tombstone reaches an earlier shard', async (t) => {
+  const { state, providers, last, prices, stop } = await setUp(257)
+  t.teardown(stop)
+  state.nowMs += KEEP_HOLDERS_MS - 10_000
+  for (const { publish } of [...providers.slice(0, 100), last]) await publish()
+  t.deepEqual(await prices(20, needs({ minMemoryGb: 80 })), [1])
+  state.nowMs += 10_000
+  await last.publish()
+  await last.publish(0)
+  t.is((await prices(1024)).length, 100)
+})
