@@ -47,9 +47,9 @@ export interface Parking {
   callers: readonly PeerId[]
   /** How many open providers had queued the job after that search. */
   queues: number
-  /** When the next search is due, and when it is for a gang that a provider has called. */
-  searchMonoMs: number
-  calledSearchMonoMs: number
+  /** When that search ended, and when the next one is due. */
+  sinceMonoMs: number
+  untilMonoMs: number
 }
 
 /**

@@ -12,7 +12,7 @@ import { sendOfferTo, openOffer } from './offer.ts'
 import { isRuledOut } from './plan.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
-import { searchSooner, takeCallOfSearch } from './parking.ts'
+import { unparkCalledGang, takeCallOfSearch } from './parking.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
@@ -52,7 +52,7 @@ function askAgain(transition: Transition, job: Job, from: PeerId): void {
 function offerAgain(transition: Transition, job: Job, from: PeerId): void {
   const asksOnlySender = job.spec.needs.nodes === 1 && restartsOf(job) === 0
   if (!asksOnlySender) {
-    searchSooner(transition, job)
+    unparkCalledGang(transition, job)
     openOffer(transition, job.job, isSplit(job))
     return sendOfferTo(transition, transition.job(job.job), [from])
   }

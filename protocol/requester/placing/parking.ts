@@ -20,8 +20,6 @@ const MIN_QUEUES = 10
 const PAUSE_PER_JOB_MS = 2 * MAX_BUSY_MS
 const MAX_FIRST_PAUSE_MS = 8 * MAX_BUSY_MS
 const MAX_PAUSE_GROWTH = 4
-/** A gang that one provider has called searches for the others after this part of its pause. */
-const CALLED_PAUSE_SHARE = 0.25
 
 type BusyProviders = ReadonlyArray<[PeerId, Refusal]>
 
@@ -50,7 +48,7 @@ export function isKnownBusy(transition: Transition, job: Job): boolean {
 /** The peers that get a parked job's next offer. Undefined if the job must search. */
 export function peersToRefresh(transition: Transition, job: Job): PeerId[] | undefined {
   const { parked, foundBusy } = transition.live(job.job)
-  if (parked === undefined || transition.at.monoMs >= parked.searchMonoMs) return undefined
+  if (parked === undefined || transition.at.monoMs >= parked.untilMonoMs) return undefined
   if (foundBusy?.fitKey !== fitKey(transition, job) || !isRecent(transition, foundBusy)) return undefined
   // Own machines and friends get waiting work as soon as they come online.
   const { mine, friends } = transition.state.contacts
@@ -65,13 +63,14 @@ export function takeCallOfSearch(transition: Transition, job: Job, from: PeerId,
   return true
 }
 
-/** Brings the search of a called gang forward. It needs more free providers at once than its few queues will have. */
-export function searchSooner(transition: Transition, job: Job): void {
+/**
+ * A called gang needs more free providers at once than its few queues will have. It searches unless the others still
+ * have it queued. With backoff, new gangs would always get there first.
+ */
+export function unparkCalledGang(transition: Transition, job: Job): void {
   const { parked } = transition.live(job.job)
-  if (parked === undefined || job.spec.needs.nodes === 1) return
-  transition.updateLive(job.job, {
-    parked: { ...parked, searchMonoMs: Math.min(parked.searchMonoMs, parked.calledSearchMonoMs) }
-  })
+  if (parked !== undefined && job.spec.needs.nodes > 1 && transition.at.monoMs - parked.sinceMonoMs >= WAITING_MS)
+    transition.updateLive(job.job, { parked: undefined })
 }
 
 /** Whether the job can start on the open providers that have answered, and has not lost half of its queues. */
@@ -121,7 +120,7 @@ function newParking(transition: Transition, job: Job, busy: BusyProviders, peers
     attempt: job.attempt,
     callers: [],
     queues: Math.min(busy.length, peers.length),
-    searchMonoMs: at.monoMs + pauseMs,
-    calledSearchMonoMs: at.monoMs + Math.max(WAITING_MS, pauseMs * CALLED_PAUSE_SHARE)
+    sinceMonoMs: at.monoMs,
+    untilMonoMs: at.monoMs + pauseMs
   }
 }
