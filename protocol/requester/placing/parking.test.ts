@@ -70,7 +70,7 @@ const NOT_PARKED: Record<string, (market: Market) => Market> = {
   'among providers that know its requester': (market) =>
     Object.assign(market, { queue: { jobs: 5, place: 2 } }).submit(),
   'while too few providers exist': (market) => market.submit({ nodes: 21 }),
-  'among a few strangers': (market) => Object.assign(market, { listed: PROVIDERS.slice(0, 9) }).submit({}, 12)
+  'in a small network': (market) => market.submit({}, 40)
 }
 
 for (const [where, submit] of Object.entries(NOT_PARKED))

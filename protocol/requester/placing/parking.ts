@@ -3,7 +3,6 @@
  * with exponential backoff (README, section 5.1).
  */
 import { MAX_BUSY_MS, MAX_DIRECT_OFFERS, MAX_QUEUES, WAITING_MS, ENOUGH_BIDS } from '../../limits.ts'
-import { oneInFor } from '../../market/answers.ts'
 import type { PeerId, Refusal } from '../../messages/messages.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { debtorsFor } from '../introductions.ts'
@@ -14,8 +13,8 @@ import type { Transition } from '../transition.ts'
 import { fewestNodes } from '../losses.ts'
 import { silentPeers } from './answers.ts'
 
-/** With fewer queues in a small network, a search costs little, and finds a new provider sooner. */
-const MIN_QUEUES = 10
+/** In a smaller network, a search costs little, and finds a new provider sooner. */
+const MIN_NETWORK_NODES = 64
 /** The first pause grows with the length of the queues, since many jobs then share the network's bandwidth. */
 const PAUSE_PER_JOB_MS = 2 * MAX_BUSY_MS
 const MAX_FIRST_PAUSE_MS = 8 * MAX_BUSY_MS
@@ -100,14 +99,14 @@ export function noteQueued(transition: Transition, job: Job, busy: BusyProviders
 
 function newParking(transition: Transition, job: Job, busy: BusyProviders, peers: PeerId[]): Parking | undefined {
   const { state, at } = transition
+  if (state.policy?.isPrivate === true || state.networkNodes < MIN_NETWORK_NODES) return undefined
   // All jobs that search by price find the same providers, and would crowd their queues.
   if (transition.live(job.job).advertPrices !== undefined) return undefined
   // A job that may shrink must know all free providers when one calls it.
   if (fewestNodes(job) < job.spec.needs.nodes) return undefined
   // Only strangers state no place. Fair share and claims need a job in all queues.
   const lengths = busy.flatMap(([, { line = 0, queue }]) => (line === 0 || queue?.place ? [] : (queue?.jobs ?? line)))
-  const isLargeNetwork = oneInFor(1, state.networkNodes) > 0
-  if (state.policy?.isPrivate === true || lengths.length < (isLargeNetwork ? 1 : MIN_QUEUES)) return undefined
+  if (lengths.length === 0) return undefined
   const medianLength = Math.max(1, lengths.sort((a, b) => a - b)[lengths.length >> 1] ?? 1)
   const waitedMs = Math.max(0, at.wallMs - (job.lostAt ?? queuedAt(job)))
   const firstMs = Math.min(MAX_FIRST_PAUSE_MS, medianLength * PAUSE_PER_JOB_MS)
