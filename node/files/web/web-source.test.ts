@@ -46,7 +46,8 @@ test('a provider downloads a file once from a server that ignores Range, and aga
   }
 })
 
-test('a requester passes on chunks in any order to several providers from one download', async (t) => {
+// Tests of `RemoteDataset` are serial, because other tests can block this thread for longer than its timeout.
+test.serial('a requester passes on chunks in any order to several providers from one download', async (t) => {
   const { source, requests } = await opened(t, (response) => response.end(FILE))
   const set = new RemoteDataset(LIST, source)
   const pass = async (order: number[]): Promise<void> => {
@@ -56,7 +57,7 @@ test('a requester passes on chunks in any order to several providers from one do
   t.is(requests(), 1)
 })
 
-test('a reader that gives up does not end the download of a whole file', async (t) => {
+test.serial('a reader that gives up does not end the download of a whole file', async (t) => {
   const rest = Promise.withResolvers<ServerResponse>()
   const { source, requests } = await opened(t, (response) => {
     response.write(FILE.subarray(0, CHUNK_BYTES))
@@ -72,7 +73,6 @@ test('a reader that gives up does not end the download of a whole file', async (
   t.is(requests(), 1)
 })
 
-// Serial, because other tests can block this thread for longer than the timeout.
 test.serial('the download of a whole file ends when its source is closed', async (t) => {
   const closed = Promise.withResolvers<void>()
   const { source } = await opened(t, (response) => {
