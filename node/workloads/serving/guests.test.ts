@@ -173,7 +173,7 @@ test('more requests reach a program at once as soon as its user allows it', asyn
   await services.change('chat', { parallelRequests: 2 })
   ;(await next()).end('second')
   first.end('first')
-  t.deepEqual(new Set(await Promise.all(answers)), new Set(['first', 'second']))
+  t.deepEqual([...new Set(await Promise.all(answers))].sort(), ['first', 'second'])
 })
 
 test('answers of engines that count no tokens are estimated by their length, and vectors not at all', async (t) => {

@@ -109,7 +109,7 @@ test('the lead does not need the file if it has a recent lock, and other members
   const info = () => ({ requester: 'asker', driver: 'other', requirements })
   const member = await testEnvironment(t, { info, recent: 'its own recent lock does not count' })
   await member.environment.begin()
-  t.deepEqual(new Set(member.done.slice(0, 2)), new Set(['ask other', 'fetch from asker']))
+  t.deepEqual(member.done.slice(0, 2).sort(), ['ask other', 'fetch from asker'])
   t.is(member.done[2], 'use theirs of another')
   const pinned = await testEnvironment(t, { info, pinned: 'resolved' })
   await pinned.environment.begin()
