@@ -4,6 +4,7 @@
  */
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
+import type { EnvironmentAliases } from '../lease/environment/aliases.ts'
 import type { Declarations } from '../lease/environment/check/declarations.ts'
 import type { CondaSpec } from '../lease/environment/conda/spec.ts'
 import type { Digest, JobId, Requirements } from '../../protocol/messages/messages.ts'
@@ -88,6 +89,8 @@ export interface JobSubmission extends PartOf<'job'> {
     | undefined
   /** The project's declared requirements. Providers compare them with what is installed. */
   declared?: Declarations | undefined
+  /** The user's own environment. `changes` go into the summary, but do not fail a strict job. */
+  local?: { changes?: string[] | undefined; aliases?: EnvironmentAliases | undefined } | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /**

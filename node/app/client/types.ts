@@ -286,6 +286,18 @@ export interface ProgramJob {
         known?: Array<string> | undefined
       }
     | undefined
+  /** how the job differs from the user's Python environment, and what its scripts call that environment */
+  local?:
+    | {
+        changes?: Array<string> | undefined
+        aliases?:
+          | {
+              path?: string | undefined
+              conda?: string | undefined
+            }
+          | undefined
+      }
+    | undefined
   project?:
     | {
         version?: string | undefined

@@ -1,5 +1,6 @@
 /** Request and response schemas of the job routes. */
 import { isAbsolute } from 'node:path'
+import { EnvironmentAliases } from '../../lease/environment/aliases.ts'
 import { Declarations } from '../../lease/environment/check/declarations.ts'
 import { CondaSpec, isTooLarge } from '../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
@@ -134,6 +135,10 @@ const SubmitFields = z.object({
   declared: Declarations.optional().describe(
     'what the project declares, which providers compare with what is installed'
   ),
+  local: z
+    .object({ changes: z.array(z.string()).optional(), aliases: EnvironmentAliases.optional() })
+    .optional()
+    .describe("how the job differs from the user's Python environment, and what its scripts call that environment"),
   project: z
     .object({
       version: z

@@ -115,6 +115,8 @@ export interface JobRecord {
   isDeclared?: true
   /** How the submitted packages differ from the project's. */
   packageChanges?: string[]
+  /** How the packages differ from the user's own environment. */
+  localChanges?: string[]
   /** How to resubmit the job. Absent if it was not submitted from the CLI. */
   recipe?: JobRecipe
   /** Absent without a recipe, and in jobs of 0.5.0 and older. */

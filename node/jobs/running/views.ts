@@ -154,12 +154,13 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
 
 /**
  * Providers up to 0.5.0 do not verify packages. For them, this lists the environment differences that can be inferred
- * from the plan.
+ * from the plan. No provider knows the differences from the user's own environment.
  */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
   const isChecked = job.plan.every(({ versions }) => versions.features?.includes(Feature.strict))
-  if (isChecked && record?.isDeclared === true) return undefined
+  if (isChecked && record?.isDeclared === true) return record.localChanges
   const changes = [
+    ...(record?.localChanges ?? []),
     (job.lostConda ?? record?.lostConda) && LOST_CONDA,
     ...(record?.packageChanges ?? []),
     job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,

@@ -18,7 +18,10 @@ test('fields have the wire format of 0.4.0', (t) => {
     SWARM_MARK_STDERR: '1'
   }
   t.deepEqual(encodeFields(fields), wire)
-  t.deepEqual({ ...decodeFields(wire) }, { ...fields, declared: undefined, shared: [], readsLogGaps: false })
+  t.deepEqual(
+    { ...decodeFields(wire) },
+    { ...fields, aliases: undefined, declared: undefined, shared: [], readsLogGaps: false }
+  )
   t.deepEqual(encodeFields({ volumes: [], marksStderr: false }), {})
 })
 

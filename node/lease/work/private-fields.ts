@@ -5,6 +5,7 @@
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import { tryParseJson } from '../../core/text/json.ts'
+import { EnvironmentAliases } from '../environment/aliases.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
 import { MAX_SHARED_DIRS } from '../shared/spec.ts'
@@ -25,6 +26,8 @@ export interface PrivateFields {
   shared: string[]
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
+  /** Providers up to version 0.6.0 ignore it. */
+  aliases: EnvironmentAliases | undefined
   /** Asks providers to install the working directory as a package. The version comes from git, or is empty. */
   project: { version: string } | undefined
   /**
@@ -44,6 +47,7 @@ export const Reserved = {
   volumes: 'SWARM_VOLUMES',
   shared: 'SWARM_SHARED_PATHS',
   conda: 'SWARM_CONDA',
+  aliases: 'SWARM_ENV_ALIASES',
   project: 'SWARM_INSTALL_PROJECT',
   declared: 'SWARM_DECLARED',
   marksStderr: 'SWARM_MARK_STDERR'
@@ -67,6 +71,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
+    ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
     ...(shared.length > 0 && { [Reserved.shared]: JSON.stringify(shared) }),
     ...(volumes.length > 0 && { [Reserved.volumes]: JSON.stringify(volumes) })
@@ -86,6 +91,9 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     },
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
+    },
+    get aliases() {
+      return EnvironmentAliases.safeParse(tryParseJson(env[Reserved.aliases] ?? '')).data
     },
     get declared() {
       const text = env[Reserved.declared]

@@ -15,6 +15,7 @@ import { PackageIndex } from '../environment/package-index/route.ts'
 import { LeaseAttachments } from './parts/attachments.ts'
 import type { LeaseSignals } from './parts/context.ts'
 import { LeaseCheck } from './parts/preparation/check.ts'
+import { aliasesStep } from './parts/preparation/aliases.ts'
 import { LeaseConda } from './parts/preparation/conda.ts'
 import { LeaseGpus } from './parts/gpus.ts'
 import { endCauseOfDataError, LeaseData } from './parts/data.ts'
@@ -156,6 +157,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   preparation.add('conda', new LeaseConda({ ...context, preparation, check, program, jobApi, network }))
   const project = new LeaseProject({ ...context, preparation, jobApi, network })
   preparation.add('project', project)
+  preparation.add('aliases', aliasesStep(preparation, context.root))
   // The program and the other members get datasets through the job API.
   const data =
     bulk &&

@@ -17,8 +17,9 @@ import {
   metadataOf,
   venvFiles
 } from '../../../lease/environment/project/local/_environment.ts'
+import { missingEnvironment } from '../shell/environment.ts'
 import { readExtras } from './extras.ts'
-import { packageLines, withProject } from './packages.ts'
+import { packageLines, type ProjectFields, withProject } from './packages.ts'
 
 const LOCAL = { requirements: 'local' }
 const MAC = 'cp312-cp312-macosx_11_0_arm64'
@@ -36,10 +37,15 @@ function desk(t: ExecutionContext, installed: Installed[], files: Record<string,
   })
   const base = { HOME: root, PIP_CONFIG_FILE: '/dev/null', PIP_INDEX_URL: `file://${root}/mirror` }
   const describe = async (flags: FieldFlags = {}, more: NodeJS.ProcessEnv = {}, command = ['python', 'main.py']) => {
-    const { job, project } = await withProject({ command, ...readExtras(flags) }, join(root, 'p'), false, {
-      ...base,
-      ...more
-    })
+    const { job, project } = await withProject<ProjectFields>(
+      { command, ...readExtras(flags) },
+      join(root, 'p'),
+      false,
+      {
+        ...base,
+        ...more
+      }
+    )
     const lines = linesIn(project)
     return {
       job,
@@ -49,7 +55,11 @@ function desk(t: ExecutionContext, installed: Installed[], files: Record<string,
       said: packageLines(project).join('\n')
     }
   }
-  return { root, describe }
+  const offer = async (command = ['python', 'main.py'], fields: FieldFlags = {}) => {
+    const dir = join(root, 'p')
+    return (await missingEnvironment({ dir, root: dir, fields, command, env: base }))[0]?.label
+  }
+  return { root, base, describe, offer }
 }
 
 const SCIENCE: Installed[] = [
@@ -339,4 +349,98 @@ test('a file named local keeps its meaning, but not a directory, and wrong uses 
   await t.throwsAsync(withProject(job, root, false, {}), { message: /no virtualenv or conda environment is active/ })
   t.throws(() => readExtras({ requirements: ['local', 'more.txt'] }), { message: /cannot be combined with a file/ })
   t.throws(() => readExtras({ ...LOCAL, ignoreLocal: true }), { message: /cannot be combined/ })
+})
+
+const KIT: Installed = { name: 'kit', version: '2.0' }
+const OWN_KIT = { ...KIT, directUrl: { url: 'file:///code/kit' } }
+const lockOf = (version: string) => `lock-version = "1.0"\n[[packages]]\nname = "kit"\nversion = "${version}"\n`
+
+test('the environment is offered if the job would get something else, and the summary says so without it', async (t) => {
+  const unused = /^\.venv was not used for kit /
+  const guarded = 'import kit, near\ntry:\n  import apex\nexcept ImportError: pass'
+  const cases: Array<[Installed[], Record<string, string>, offer?: string | undefined, summary?: RegExp]> = [
+    [[KIT], {}],
+    [[KIT, { name: 'ruff', version: '1' }], { 'p/requirements.txt': 'kit>=1' }],
+    [[KIT], { 'p/pylock.toml': lockOf('2.0') }],
+    [[KIT], { 'p/pylock.toml': lockOf('1.0') }, '1 package, instead of pylock.toml', unused],
+    [[KIT], { 'p/environment.yml': 'dependencies: [kit=1]' }, '1 package, instead of environment.yml', unused],
+    [[KIT], { 'p/requirements.txt': 'kit==1.0' }, '1 package', unused],
+    [[KIT, { name: 'plugin', version: '1' }], {}, '2 packages'],
+    [[OWN_KIT], { 'p/requirements.txt': 'kit' }, '1 package', /^the published kit instead of your own build/],
+    [[OWN_KIT], { 'p/main.py': guarded, 'p/lib/near.py': '' }, '1 package', unused],
+    [[OWN_KIT], { 'p/main.py': 'import kit, absent' }, undefined, unused],
+    [[OWN_KIT], { 'p/main.py': 'import os' }]
+  ]
+  for (const [installed, files, label, summary = /^$/] of cases) {
+    const { offer, describe } = desk(t, installed, { 'p/main.py': 'import kit', ...files })
+    t.is(await offer(), label && `your environment (${label})`, JSON.stringify(files))
+    t.regex((await describe()).job.local?.changes?.join() ?? '', summary)
+    t.is((await describe({ ignoreLocal: true })).job.local, undefined)
+  }
+})
+
+test('flags and runners that choose the packages get no offer', async (t) => {
+  const { offer } = desk(t, [OWN_KIT], { 'p/main.py': 'import kit' })
+  for (const fields of [LOCAL, { strict: true }, { ignoreLocal: true }, { image: 'a' }, { python: '3.13' }])
+    t.is(await offer(undefined, fields), undefined)
+  for (const command of [['uv', 'run', 'main.py'], ['poetry run python main.py'], ['nvidia-smi']])
+    t.is(await offer(command), undefined)
+  for (const command of [['make'], ['python main.py | tee log'], ['.venv/bin/python', 'main.py']])
+    t.truthy(await offer(command, { with: ['tqdm'] }))
+})
+
+test('a script gets the virtualenv that it names, unless it creates one', async (t) => {
+  const older = { ...KIT, version: '1.0' }
+  const files = {
+    ...venvFiles('envs/old', [older]),
+    'p/main.py': 'import kit',
+    'p/job.slurm': 'source "$HOME/envs/old/bin/activate"\npython main.py',
+    'p/fresh.sh': 'python -m venv .venv\n.venv/bin/python main.py',
+    'p/Makefile': 'VENV = .venv\nall:\n\t$(VENV)/bin/python main.py'
+  }
+  const { describe } = desk(t, [KIT], files, [KIT, older].map(wheelOf))
+  const cases: Array<[line: string, FieldFlags, pin: string, path?: string]> = [
+    ['.venv/bin/python main.py', {}, 'kit==2.0', '.venv'],
+    ['python3 -m _swarm_slurm sbatch ./job.slurm', {}, 'kit==1.0', '~/envs/old'],
+    ['make', LOCAL, 'kit==2.0', '.venv'],
+    ['bash fresh.sh', LOCAL, 'kit==2.0']
+  ]
+  for (const [line, flags, pin, path] of cases) {
+    const { job, pins } = await describe(flags, {}, line.split(' '))
+    t.deepEqual([pins, job.local?.aliases?.path], [[pin], path], line)
+  }
+})
+
+test("a GPU job keeps torch's CUDA build", async (t) => {
+  const { root, base } = desk(t, [{ name: 'torch', version: '2.9.0+cu126' }])
+  const job = { command: ['make'], needs: { gpus: { count: 1 } }, ...readExtras(LOCAL) }
+  const { project } = await withProject(job, join(root, 'p'), false, base)
+  t.regex(project.packages?.text ?? '', /^torch==2\.9\.0\+cu126\n--extra-index-url \S+\/whl\/cu126$/m)
+})
+
+test("conda's packages are matched to their wheels, or named", async (t) => {
+  const names = ['opencv_python', 'opencv_python_headless', 'faiss', 'solver']
+  const installed = names.map((name) => ({ name, version: '4.1.0', installer: 'conda', files: [] }))
+  const files = {
+    'p/main.py': 'import cv2, bare',
+    'p/.venv/conda-meta/history': '',
+    'p/.venv/lib/python3.12/site-packages/cv2.abi3.so': '',
+    'p/.venv/lib/python3.12/site-packages/bare.so': ''
+  }
+  const wheels = [
+    'opencv_python-4.1.0.9',
+    'opencv_python_headless-4.1.0.9',
+    'opencv_python_headless-4.1.0.10',
+    'faiss_cpu-4.1.0'
+  ]
+  const { describe } = desk(
+    t,
+    installed,
+    files,
+    wheels.map((name) => `${name}-${LINUX}.whl`)
+  )
+  t.deepEqual((await describe()).pins, ['opencv-python-headless==4.1.0.10'])
+  const { pins, said } = await describe(LOCAL)
+  t.deepEqual(pins, ['faiss-cpu==4.1.0', 'opencv-python-headless==4.1.0.10'])
+  t.regex(said, /^skipped, .*: bare and solver$/m)
 })

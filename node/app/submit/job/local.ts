@@ -15,7 +15,7 @@ import { listed } from '../../format/units.ts'
 import { PIXI_LOCK } from './extras.ts'
 
 /** These files determine the Python and package versions, so the local environment is ignored if one exists. */
-const CONDA_FILES = ['environment.yml', 'environment.yaml', PIXI_LOCK]
+export const CONDA_FILES = ['environment.yml', 'environment.yaml', PIXI_LOCK]
 
 /** The environment of `--requirements local`. @throws UsageError if there is none */
 export async function requireLocalEnvironment(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironment> {
@@ -45,7 +45,7 @@ export async function defaultEnvironment(
   return isUsable ? environment : undefined
 }
 
-async function findLocalEnvironment(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironment | undefined> {
+export async function findLocalEnvironment(dir: string, env: NodeJS.ProcessEnv): Promise<LocalEnvironment | undefined> {
   return (await import('../../../lease/environment/project/local/environment.ts')).findEnvironment(dir, env)
 }
 

@@ -18,7 +18,13 @@ import { printDetail, type Sink } from '../../terminal/output.ts'
 import { condaLine, findConda } from './conda.ts'
 import { declarationsOf } from './declarations.ts'
 import { type Extras, isCondaFile, requirementsFiles } from './extras.ts'
-import { requireLocalEnvironment, defaultEnvironment, localLines, withLocalPython } from './local.ts'
+import {
+  requireLocalEnvironment,
+  defaultEnvironment,
+  findLocalEnvironment,
+  localLines,
+  withLocalPython
+} from './local.ts'
 import type { Submission } from './submission.ts'
 
 /** The maximum number of skipped packages to list by name. More would fill the screen. */
@@ -30,7 +36,7 @@ const ALTERNATIVES_HINT =
 /** The package and module fields that jobs, studies and services share. */
 export type ProjectFields = Pick<
   Submission,
-  'requirements' | 'packages' | 'declared' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
+  'requirements' | 'packages' | 'declared' | 'local' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
 > &
   Partial<Pick<Submission, 'source' | 'env'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
@@ -74,8 +80,10 @@ export async function withProject<T extends ProjectFields>(
   const { notInstalled } = wheelResult.project
   const project = { ...omitUndefined({ notInstalled }), leftOut: [], condaLines: [condaLine(from, spec), ...notes] }
   const declared = spec.isRequired ? undefined : wheelResult.job.declared
+  // Aliases would lead to the venv, which lacks conda's packages.
+  const local = wheelResult.job.local && { changes: wheelResult.job.local.changes }
   return {
-    job: { ...wheelResult.job, requirements: undefined, packages, declared },
+    job: { ...wheelResult.job, requirements: undefined, packages, declared, local },
     project,
     notes: [...notes, ...notesOf(project)]
   }
@@ -122,8 +130,12 @@ async function withWheels<T extends ProjectFields>(
   const { python: explicitPython = '' }: { python?: string } = job.needs ?? {}
   const pythons = explicitPython === '' ? allowed : [minorVersion(explicitPython)]
   const mayUseLocal = wantsPackages && local !== 'none'
-  const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, env, pythons) : undefined
-  const { read, ...project } = await findProject(dir, job.command, {
+  const { LaunchScripts } = await import('../../../lease/environment/project/local/launch-scripts.ts')
+  const scripts = new LaunchScripts(dir, [...job.command, job.setup ?? ''], env)
+  const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, scripts.env, pythons) : undefined
+  const compared = mayUseLocal && runner === undefined ? await findLocalEnvironment(dir, scripts.env) : undefined
+  const { gpus }: { gpus?: unknown } = job.needs ?? {}
+  const { read, localChanges, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
     runner,
@@ -131,8 +143,10 @@ async function withWheels<T extends ProjectFields>(
     setup: job.setup,
     named: explicitFiles ?? scriptExport,
     hasRequirements: requirements !== undefined,
-    environment: isAllLocal ? await requireLocalEnvironment(dir, env) : defaultLocalEnvironment,
+    environment: isAllLocal ? await requireLocalEnvironment(dir, scripts.env) : defaultLocalEnvironment,
     isAllLocal,
+    isCpuOnly: gpus === undefined,
+    compared,
     env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project
@@ -163,7 +177,9 @@ async function withWheels<T extends ProjectFields>(
     usesProjectPython: shouldDetect && pythonChoice === projectPythonChoice,
     local: isAllLocal ? project.local : undefined
   })
+  const aliases = isInImage ? undefined : scripts.aliases(isAllLocal)
   const detectedFields = omitUndefined({
+    local: (localChanges ?? aliases) && omitUndefined({ changes: localChanges, aliases }),
     declared,
     project: installable.project,
     packages:

@@ -179,7 +179,7 @@ async function packAndStore(
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
-      ...omitUndefined({ packageChanges: submission.packages?.changes }),
+      ...omitUndefined({ packageChanges: submission.packages?.changes, localChanges: submission.local?.changes }),
       logAttempt: 0,
       unpacked: []
     }
@@ -248,6 +248,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
     ...encodeFields({
       setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
       conda: packages?.conda && withPython(packages.conda, needs.python),
+      aliases: image === undefined ? submission.local?.aliases : undefined,
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
       declared: image === undefined ? declarationsOf(submission) : undefined,
       shared: sharedDirs(submission.shared),

@@ -73,6 +73,8 @@ export interface FoundProject {
   /** Lines that tell the user which parts of a conda file the job gets. */
   condaLines?: string[]
   local?: LocalEnvironmentUsage
+  /** How the packages differ from the local environment's. */
+  localChanges?: string[]
   /** The job's preferred minor Python version. */
   python?: string
 }
@@ -108,6 +110,9 @@ export interface ProjectOptions extends Additions, Partial<Pick<DependencySelect
   environment?: LocalEnvironment | undefined
   /** Use all packages of the local environment instead of the project's dependency files. */
   isAllLocal?: boolean
+  isCpuOnly?: boolean | undefined
+  /** The environment that `localChanges` compares the job with. */
+  compared?: LocalEnvironment | undefined
 }
 
 interface Program {
@@ -119,7 +124,7 @@ interface Program {
 }
 
 /** The needs assumed for a program whose imports are unknown. */
-const UNKNOWN_NEEDS: ProgramNeeds = {
+export const UNKNOWN_NEEDS: ProgramNeeds = {
   modules: new Set(['']),
   imports: new Set(),
   firmImports: new Set(),
@@ -175,7 +180,7 @@ export async function findProject(
   if (
     readers.length + additionLabels(options).length === 0 &&
     unsupportedFile === undefined &&
-    options.environment === undefined &&
+    (options.environment ?? options.compared) === undefined &&
     options.hasRequirements !== true &&
     !names.has('src') &&
     !names.has('pyproject.toml')
@@ -202,6 +207,11 @@ export async function findProject(
     (found.local === undefined && found.packages?.from.includes('lock') === true) ||
     found.local?.takes === 'all' ||
     (found.packages?.isDynamic && unsupportedFile?.startsWith('setup.'))
+  const choice = { ...found, file: found.read?.file ?? NO_PACKAGES }
+  const localChanges =
+    options.compared && (needs.imports.size > 0 || !isPlain)
+      ? unlessEmpty((await import('./local/comparison.ts')).localChanges(options.compared, choice, dir, needs))
+      : undefined
   return {
     ...found,
     ...(unsupportedFile !== undefined && mayDiffer && !isLocked
@@ -215,7 +225,7 @@ export async function findProject(
         }
       : {}),
     ...((await usesSrc(dir, needs, isInImage)) ? { usesSrc: true } : {}),
-    ...omitUndefined({ command: script, raylessImports: preinstalledImports })
+    ...omitUndefined({ command: script, raylessImports: preinstalledImports, localChanges })
   }
 }
 
@@ -269,20 +279,40 @@ async function findPackages(
   return undefined
 }
 
+/** What a job without flags would install, and from which file. It fetches no sources. @throws LayerError */
+export async function defaultPackages(
+  dir: string,
+  needs: ProgramNeeds,
+  options: ProjectOptions
+): Promise<LocalChoice & { from: string }> {
+  const selection = { extras: [], groups: [] }
+  for (const [from, load] of await projectFiles(dir, new Set(await readdir(dir)), selection)) {
+    const file = await readWanted(await load(), dir, from, selection, needs)
+    if (!declaresNothing(file.packages)) return { from, ...(await preferLocal(file, dir, needs, options)) }
+  }
+  const { environment, env = {}, isCpuOnly } = options
+  if (environment === undefined || needs.installs) return { from: '', file: NO_PACKAGES }
+  const { localPackages } = await import('./local/use.ts')
+  return { from: '', ...(await localPackages({ environment, dir, needs, env, isCpuOnly }, 'imports')) }
+}
+
 async function preferLocal(
   file: ProjectFile,
   dir: string,
   needs: ProgramNeeds,
-  { environment, env = {}, added = [], script }: ProjectOptions
+  { environment, env = {}, added = [], script, isCpuOnly }: ProjectOptions
 ): Promise<LocalChoice> {
   if (environment === undefined) return { file }
   const { withLocalVersions } = await import('./local/use.ts')
-  return await withLocalVersions(file, { environment, dir, needs, env }, [...added, ...(script?.dependencies ?? [])])
+  return await withLocalVersions(file, { environment, dir, needs, env, isCpuOnly }, [
+    ...added,
+    ...(script?.dependencies ?? [])
+  ])
 }
 
 /** The packages of a job for which no file of the project declares any. */
 async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
-  const { environment, isAllLocal = false, env = {} } = options
+  const { environment, isAllLocal = false, env = {}, isCpuOnly } = options
   const { needs, runsUv } = program
   if (!isAllLocal && additionLabels(options).length > 0) {
     const { file, local } = await preferLocal(NO_PACKAGES, dir, needs, options)
@@ -292,7 +322,10 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   const { label, python } = environment
   const { localPackages } = await import('./local/use.ts')
   try {
-    const { file, local } = await localPackages({ environment, dir, needs, env }, isAllLocal ? 'all' : 'imports')
+    const { file, local } = await localPackages(
+      { environment, dir, needs, env, isCpuOnly },
+      isAllLocal ? 'all' : 'imports'
+    )
     if (local === undefined) return { leftOut: [] }
     const found = await allPackages(file, file.packages.length === 0 ? '' : label, dir, needs, options)
     // Jobs that declare no packages have always run without the local ones, so a failed installation must not stop

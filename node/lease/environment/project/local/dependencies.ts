@@ -78,3 +78,8 @@ export function overridesFor(all: Distributions, included: readonly Distribution
 export function publicVersion({ name, version }: Distribution): string {
   return version.replace(TORCH.test(name) ? /\.?[a-z+].*/ : /\+.*/, '')
 }
+
+/** The CUDA build of a PyTorch release, such as `cu126`. */
+export function cudaBuild({ name, version }: Distribution): string | undefined {
+  return TORCH.test(name) ? /^[\d.]+\+(cu\d{2,3})$/.exec(version)?.[1] : undefined
+}

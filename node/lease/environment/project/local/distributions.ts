@@ -10,6 +10,7 @@ import { namesIn } from '../../../../machine/privileged/host/read.ts'
 import { normalName } from '../../packages/requirements.ts'
 import { rangeIn } from '../../packages/version-ranges.ts'
 import { extrasAndMarker, requirementName, type Origin, SWARM_CLIENT_PACKAGE } from '../declared.ts'
+import { packageProvides } from '../program/python-modules.ts'
 import type { LocalEnvironment } from './environment.ts'
 
 export interface Dependency {
@@ -49,14 +50,21 @@ const DirectUrl = z.looseObject({
 /** Every job already has these packages. */
 const PREINSTALLED = ['pip', SWARM_CLIENT_PACKAGE]
 
+/** The releases of the last read, keyed by path and change time. One submission reads its environment several times. */
+let lastRead = new Map<string, Distribution>()
+
 export function readDistributions({ sites }: LocalEnvironment): Distributions {
+  const known = lastRead
+  lastRead = new Map()
   const found = new Map<string, Distribution>()
   for (const site of sites) {
     const entries = readdirSync(site).map((name) => join(site, name))
     const changedAt = new Map(entries.map((path) => [path, lstatSync(path).ctimeMs]))
     // pip and conda overwrite each other's files, and can leave the older metadata behind.
     for (const entry of entries.sort((a, b) => (changedAt.get(b) ?? 0) - (changedAt.get(a) ?? 0))) {
-      const distribution = readEntry(entry)
+      const key = `${entry} ${changedAt.get(entry)}`
+      const distribution = known.get(key) ?? readEntry(entry)
+      if (distribution !== undefined && distribution.origin === undefined) lastRead.set(key, distribution)
       if (distribution !== undefined && !found.has(distribution.name)) found.set(distribution.name, distribution)
     }
   }
@@ -67,6 +75,10 @@ export function readDistributions({ sites }: LocalEnvironment): Distributions {
 /** Whether it was installed from the project in this directory. */
 export function isProject({ origin }: Distribution, dir: string): boolean {
   return origin?.path !== undefined && resolve(origin.path, origin.subdirectory ?? '') === resolve(dir)
+}
+
+export function modulesIn(site: string): string[] {
+  return namesIn(site).flatMap((name) => /^(\w+)(?:$|\.(?:.*\.)?(?:py|so|pyd)$)/.exec(name)?.[1] ?? [])
 }
 
 function readEntry(path: string): Distribution | undefined {
@@ -98,11 +110,16 @@ function readInfo(infoDir: string, metadata: string): Distribution | undefined {
   const listed = headerValues(head, 'Requires-Dist')
   // In conda packages, `direct_url.json` only points to the directory in which they were built.
   const origin = installer === 'conda' ? undefined : parseOrigin(read('direct_url.json'))
+  const provided = providedModulesAndCommands(infoDir, origin?.path !== undefined)
+  // Some conda packages list none of their files.
+  if (provided.length === 0 && read('RECORD') === '')
+    provided.push(...modulesIn(dirname(infoDir)).filter((module) => packageProvides(normalName(name), module)))
   return {
-    name: normalName(name),
+    // Only conda's builds have this name.
+    name: name === 'faiss' && ['conda', ''].includes(installer) ? 'faiss-cpu' : normalName(name),
     version,
     dependencies: (listed.length > 0 ? listed : eggRequirements(read('requires.txt'))).map(parseDependency),
-    provides: new Set(providedModulesAndCommands(infoDir, origin?.path !== undefined)),
+    provides: new Set(provided),
     tags: headerValues(read('WHEEL'), 'Tag'),
     installer,
     metadataSha256: hash('sha256', metadata),

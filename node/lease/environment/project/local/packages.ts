@@ -1,4 +1,7 @@
 /** Turns the distributions of a local environment into the packages of a job. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { namesIn } from '../../../../machine/privileged/host/read.ts'
 import { requirementsError } from '../../errors.ts'
 import {
   type DeclaredPackage,
@@ -8,11 +11,13 @@ import {
   projectItself,
   localPackage,
   type ProjectFile,
+  pytorchOptions,
   TORCH
 } from '../declared.ts'
 import { CUDA_LIBRARY } from '../fetch/download-size.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import {
+  cudaBuild,
   dependenciesOnLinux,
   installedExtras,
   overridesFor,
@@ -20,7 +25,7 @@ import {
   publicVersion,
   withDependencies
 } from './dependencies.ts'
-import { type Distribution, type Distributions, isProject } from './distributions.ts'
+import { type Distribution, type Distributions, isProject, modulesIn } from './distributions.ts'
 import type { LocalEnvironment } from './environment.ts'
 import { otherPlatformOnly } from './platforms.ts'
 import { findReleases, type Releases } from './releases.ts'
@@ -45,6 +50,8 @@ export interface LocalRequest {
   needs: ProgramNeeds
   /** The user's environment variables. */
   env: NodeJS.ProcessEnv
+  /** Whether the job has no GPUs. */
+  isCpuOnly?: boolean | undefined
 }
 
 /**
@@ -57,7 +64,7 @@ export async function allInstalledPackages(request: LocalRequest): Promise<Local
   const indexed = await IndexedPackages.of(installed, request)
   const otherPlatform = otherPlatformOnly(all, indexed.releases)
   const included = installed.filter((each) => !otherPlatform.has(each))
-  const file = indexed.file(included)
+  const file = { ...indexed.file(included), programs: condaOnly(request) }
   return {
     file,
     otherPlatform: namesOf([...otherPlatform]),
@@ -123,6 +130,23 @@ function isProvidersBuild({ name, origin }: Distribution): boolean {
   return TORCH.test(name) || (name === 'ray' && origin === undefined)
 }
 
+/** conda's OpenCV has the metadata of two wheels, which overwrite each other. The headless one needs no libGL. */
+function withOneOpenCv(included: readonly Distribution[]): readonly Distribution[] {
+  const hasHeadless = included.some(({ name, installer }) => name === 'opencv-python-headless' && installer === 'conda')
+  const isRequired = included.some((each) => dependenciesOnLinux(each).some(({ name }) => name === 'opencv-python'))
+  return hasHeadless && !isRequired ? included.filter(({ name }) => name !== 'opencv-python') : included
+}
+
+/** The modules and commands that the program uses from conda packages without Python metadata. */
+function condaOnly({ all, needs, environment: { prefix, sites } }: LocalRequest): string[] {
+  if (!existsSync(join(prefix, 'conda-meta'))) return []
+  const modules = sites.flatMap(modulesIn).filter((name) => needs.imports.has(name))
+  const commands = namesIn(join(prefix, 'bin')).filter((name) => needs.commands.has(name))
+  return [...new Set([...modules, ...commands])].filter(
+    (name) => !/^(python|pip|swarm)[\d.]*$/.test(name) && distributionsProviding(all, [name]).length === 0
+  )
+}
+
 function fromSource(distribution: Distribution, dir: string): DeclaredPackage {
   const { name, origin = {} } = distribution
   if (isProject(distribution, dir)) return projectItself(name)
@@ -178,20 +202,35 @@ class IndexedPackages {
     const used = distributionsProviding(all, [...needs.firmImports, ...needs.commands]).filter(
       ({ name }) => name !== 'ray'
     )
-    const packages = included.map(
+    const packages = withOneOpenCv(included).map(
       (each): DeclaredPackage => ({
         ...this.#toDeclaredPackage(each),
         needs: dependenciesOnLinux(each).map(({ name }) => name),
         ...(used.includes(each) && { isRequested: true })
       })
     )
-    const overrides = overridesFor(all, included)
-    return { packages, options: [], overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
+    const overrides = overridesFor(all, included).map((line) => {
+      // A wheel's version can differ from conda's.
+      const release = this.releases.get(line.split('==')[0] ?? '')
+      return typeof release === 'object' && !release.version.includes('+')
+        ? line.replace(/==.*/, `==${release.version}`)
+        : line
+    })
+    const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
+    return { packages, options, overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
   }
 
   /** As in a lock, hashes prevent other packages with the same name from being installed. */
   #toDeclaredPackage(distribution: Distribution): DeclaredPackage {
     const { name } = distribution
+    // The build decides which drivers and GPUs fit.
+    const build = this.#request.isCpuOnly === true ? undefined : cudaBuild(distribution)
+    if (build !== undefined)
+      return {
+        name,
+        line: `${name}==${distribution.version}`,
+        indexes: { pinned: `https://download.pytorch.org/whl/${build}` }
+      }
     if (isProvidersBuild(distribution)) return { name, line: `${name}==${publicVersion(distribution)}` }
     const release = this.releases.get(name)
     if (release === undefined) return fromSource(distribution, this.#request.dir)

@@ -94,18 +94,20 @@ class ReleaseSearch implements Disposable {
       : found
   }
 
-  async #find(distribution: Distribution, version: string): Promise<Release | string> {
+  async #find(distribution: Distribution, wanted: string): Promise<Release | string> {
     const { name } = distribution
     let unusable: Release | undefined
     for (const index of this.#indexes.keys()) {
-      const files = (await this.#list(index, name)).filter(({ filename }) => isOfVersion(filename, version))
+      const listed = await this.#list(index, name)
+      const version = distribution.installer === 'conda' ? wheelVersion(listed, wanted) : wanted
+      const files = listed.filter(({ filename }) => isOfVersion(filename, version))
       if (files.length === 0 || isOtherPackage(distribution, files)) continue
       const kind = await (this.#kinds[index] ??= this.#kindOf(index))
       const release = { index, version, kind, ...filesForProviders(files) }
       if (release.wheels.length > 0 || kind === 'private') return release
       unusable ??= release
     }
-    return unusable ?? `your package indexes do not have the version ${version} that is installed`
+    return unusable ?? `your package indexes do not have the version ${wanted} that is installed`
   }
 
   async #kindOf(index: number): Promise<Release['kind']> {
@@ -127,6 +129,15 @@ class ReleaseSearch implements Disposable {
     this.#closed.abort()
     for (const server of this.#servers) server.close()
   }
+}
+
+/** Wheels can add a build number to conda's version, as in OpenCV's `4.13.0.90`. The newest build is taken. */
+function wheelVersion(files: readonly ListedFile[], version: string): string {
+  if (files.some(({ filename }) => isOfVersion(filename, version))) return version
+  const builds = files
+    .flatMap(({ filename }) => (isWheelForProviders(filename) && filename.split('-')[1]) || [])
+    .filter((each) => each.replace(/(?<=\..+\..+)\.\d+$|\.post\d+$/, '') === version)
+  return builds.sort((a, b) => b.localeCompare(a, 'en', { numeric: true }))[0] ?? version
 }
 
 /**

@@ -142,7 +142,8 @@ async function withUndeclared({ file, local }: Required<LocalChoice>, request: L
     const indexUses = [...(file.indexUses ?? []), ...explicit]
     const undeclared = importedFile.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
     const alsoFrom = [...(file.alsoFrom ?? []), local.label]
-    return { file: { ...file, packages, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
+    const options = [...file.options, ...importedFile.options]
+    return { file: { ...file, packages, options, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
   } catch (error) {
     if (!(error instanceof LayerError)) throw error
     return { file, local: { ...local, why: error.message } }
@@ -154,7 +155,7 @@ type RequirementLine = { name: string; line: string }
 /**
  * Lists the requirements of a file. If the project's dependencies are dynamic, reads them from its local installation.
  */
-function requirementLinesOf({ packages }: ProjectFile, all: Distributions, dir: string): RequirementLine[] {
+export function requirementLinesOf({ packages }: ProjectFile, all: Distributions, dir: string): RequirementLine[] {
   const installed = [...all.values()].find((each) => isProject(each, dir))
   return packages.flatMap(({ name, line, folder, origin, isMention }): RequirementLine[] => {
     if (isMention === true || (folder === '.' && origin === undefined)) return []
@@ -184,6 +185,6 @@ function isDeclared(declared: readonly RequirementLine[], use: string): boolean 
 }
 
 /** The modules that the program imports when it starts, and that the environment lacks. */
-function missingImports(all: Distributions, { eagerImports }: ProgramNeeds): string[] {
+export function missingImports(all: Distributions, { eagerImports }: ProgramNeeds): string[] {
   return [...eagerImports].filter((module) => module !== 'swarm' && distributionsProviding(all, [module]).length === 0)
 }

@@ -147,6 +147,7 @@ class ImportScanner implements ProgramNeeds {
     const isScannable = (word: string): boolean => (SCRIPT_PATH.test(word) && !/[*?{]/.test(word)) || isCodeFlag(word)
     if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isScannable)) this.startsUnseen = true
     if (words.includes('unittest')) this.startsUnseen = true
+    const batchScript = words.includes('sbatch') ? words.find((word) => word.startsWith('./')) : undefined
     let program = basename(first)
     for (const [at, word] of words.entries()) {
       const next = words[at + 1]
@@ -160,7 +161,8 @@ class ImportScanner implements ProgramNeeds {
       else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#scanShell(next)
       else if (/^-[a-zA-Z]*m$/.test(word) && next !== undefined && PYTHON.test(program))
         this.#scanModule(next, this.#dir)
-      else if (at === 0 || !word.startsWith('-')) this.file(join(this.#dir, word), SHELL.test(program))
+      else if (at === 0 || !word.startsWith('-'))
+        this.file(join(this.#dir, word), SHELL.test(program) || word === batchScript)
     }
   }
 

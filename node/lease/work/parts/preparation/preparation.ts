@@ -16,7 +16,7 @@ import type { LeaseProgram } from '../program.ts'
 import { withProgress } from '../reports.ts'
 import { finalLog } from '../../../../files/logs/sparse-log.ts'
 
-const STAGES = ['conda', 'sources', 'project'] as const
+const STAGES = ['conda', 'sources', 'project', 'aliases'] as const
 export type PreparationStage = (typeof STAGES)[number]
 
 /** Expires before the attempt's own deadline, whose error would not name the command. */

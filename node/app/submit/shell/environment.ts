@@ -1,0 +1,34 @@
+/** Offers the user's Python environment, if the program can run in it and the job would get something else. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { findEnvironment, isTooOld } from '../../../lease/environment/project/local/environment.ts'
+import { LaunchScripts } from '../../../lease/environment/project/local/launch-scripts.ts'
+import { minorVersion } from '../../../../protocol/fit/versions.ts'
+import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
+import { CONDA_FILES, defaultEnvironment } from '../job/local.ts'
+import { hasRunner, toProviderCommand } from '../job/typed-command.ts'
+import { projectPython } from '../../../lease/environment/project/python-version.ts'
+import type { Missing, ShellProject } from './missing.ts'
+
+export async function missingEnvironment(project: ShellProject): Promise<Missing[]> {
+  const { dir, fields } = project
+  const { requirements, image, extra, group, strict, ignoreLocal, gpus = 0 } = fields
+  if ([requirements, image, extra, group, strict, ignoreLocal].flat().some(Boolean) || hasRunner(project.command))
+    return []
+  const command = toProviderCommand(project.command, dir)
+  const { env } = new LaunchScripts(dir, [...command, fields.setup ?? ''], project.env)
+  const environment = findEnvironment(dir, env)
+  if (environment === undefined || isTooOld(environment)) return []
+  if (fields.python && minorVersion(String(fields.python)) !== environment.python) return []
+  const { python = [], others = [] } = await projectPython(dir)
+  const isDefault = (await defaultEnvironment(dir, env, [python, others].flat())) !== undefined
+  const { findOffer } = await import('../../../lease/environment/project/local/offer.ts')
+  const offer = await findOffer({ ...project, command, env, environment, isDefault, isCpuOnly: isNoGpu(gpus) })
+  if (offer === undefined) return []
+  const overridden = offer.lock ?? CONDA_FILES.find((name) => existsSync(join(dir, name)))
+  const details = `${count(offer.count, 'package')}${overridden === undefined ? '' : `, instead of ${plain(overridden)}`}`
+  const label = `your environment (${details})`
+  return [{ kind: 'environment', name: environment.prefix, label, fields: { requirements: ['local'] } }]
+}

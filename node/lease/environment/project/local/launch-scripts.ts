@@ -1,0 +1,72 @@
+/** Finds the environments that a command, its shell scripts and its Makefile name, as in `source .venv/bin/activate`. */
+import { existsSync, statSync } from 'node:fs'
+import { basename, isAbsolute, join, normalize, resolve } from 'node:path'
+import { peekText } from '../../../../core/disk/text-file.ts'
+import { homeFolder } from '../../../../core/disk/user-folders.ts'
+import type { EnvironmentAliases } from '../../aliases.ts'
+
+const MAX_SCRIPTS = 20
+const MAX_SCRIPT_BYTES = 64 * 1024
+const SCRIPT = /\.(sh|bash|slurm|sbatch|sub|job)$|^\.\/[^.]+$/
+const CREATES_VENV = /-m\s*venv\b|\bvirtualenv\s|\b(uv|poetry|pdm)\s+(venv|sync|run|install)\b/
+
+export class LaunchScripts {
+  /** The user's variables, with the virtualenv that the scripts use as the active one. */
+  readonly env: NodeJS.ProcessEnv
+  readonly #texts: string[]
+  readonly #makefile: string = ''
+  /** That virtualenv's path, as the scripts write it. */
+  readonly #venv: string | undefined
+
+  constructor(dir: string, command: readonly string[], env: NodeJS.ProcessEnv) {
+    this.#texts = [command.join(' ')]
+    const words = new Set(wordsOf(command.join(' ')))
+    // Each script adds its words during the loop.
+    for (const word of words) {
+      if (this.#texts.length > MAX_SCRIPTS || (word !== 'make' && !SCRIPT.test(word))) continue
+      const text = scriptText(join(dir, word === 'make' ? 'Makefile' : word))
+      if (word === 'make') this.#makefile = text
+      else this.#texts.push(text)
+      for (const each of wordsOf(text)) words.add(each)
+    }
+    const locate = (path: string): string => resolve(dir, path.replace(/^~/, homeFolder(env)))
+    // The path may be in a variable, as in `$(VENV)/bin/python`.
+    const hasVariable = /\$[({]?\w+[)}"]*\/bin\//.test(this.#text)
+    const paths = [...words].flatMap((word) => /^(.+)\/bin\/[^/]+$/.exec(word)?.[1] ?? (hasVariable ? word : []))
+    const venvs = paths.filter((path) => existsSync(join(locate(path), 'pyvenv.cfg')))
+    // A job has one environment, which cannot stand for two.
+    const isUsable = new Set(venvs.map(locate)).size === 1 && !CREATES_VENV.test(this.#texts.join('\n'))
+    this.#venv = isUsable ? venvs[0] : undefined
+    this.env = this.#venv === undefined ? env : { ...env, VIRTUAL_ENV: locate(this.#venv) }
+  }
+
+  /** @param isAllLocal whether the job gets the whole local environment */
+  aliases(isAllLocal: boolean): EnvironmentAliases | undefined {
+    if (this.#venv !== undefined) {
+      const isLinked = !isAbsolute(this.#venv) && (isAllLocal || !CREATES_VENV.test(this.#makefile))
+      return isLinked ? { path: normalize(this.#venv) } : undefined
+    }
+    const names = new Set(this.#text.match(/(?<=\b(?:conda|mamba) (?:activate|run -n) +["']?)[\w.-]+/g))
+    const conda = basename(this.env['CONDA_DEFAULT_ENV'] ?? '')
+    if (!isAllLocal || this.env['VIRTUAL_ENV'] || names.size !== 1 || !names.has(conda)) return undefined
+    const [path] = wordsOf(this.#text).flatMap((word) => /^(~\/.+)\/etc\/profile\.d\/conda\.sh$/.exec(word)?.[1] ?? [])
+    return { conda, path }
+  }
+
+  get #text(): string {
+    return [...this.#texts, this.#makefile].join('\n')
+  }
+}
+
+/** A variable at the start of a path, as in `$PWD/.venv`, is taken for the working directory. */
+function wordsOf(text: string): string[] {
+  const expanded = text
+    .replaceAll(/\$[({]?HOME[)}"]*\//g, '~/')
+    .replaceAll(/(\$\{?\w+\}?|\))"?\/|(?<!\S)\/work\//g, ' ./')
+  return expanded.match(/[\w.~/+-]+/g) ?? []
+}
+
+function scriptText(path: string): string {
+  const info = existsSync(path) ? statSync(path) : undefined
+  return info?.isFile() === true && info.size <= MAX_SCRIPT_BYTES ? peekText(path).replaceAll(/^[ \t]*#.*/gm, '') : ''
+}
