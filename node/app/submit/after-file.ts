@@ -1,11 +1,12 @@
 /** Parses the flags after a job or service file, since commander stops looking for flags at the first argument. */
+import { existsSync } from 'node:fs'
 import { Command } from 'commander'
 import { withCommonFlags } from '../command/command.ts'
 import type { RunFlags } from './job/submission.ts'
 
-/** Whether the first argument of `swarm run` or `swarm serve` is a YAML file rather than a program. */
+/** Whether the first argument of `swarm run` or `swarm serve` is a YAML file rather than a program or a shell line. */
 export function isYamlFile(argument = ''): boolean {
-  return /\.ya?ml$/i.test(argument)
+  return /\.ya?ml$/i.test(argument) && (!/\s/.test(argument) || existsSync(argument))
 }
 
 /**

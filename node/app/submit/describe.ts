@@ -81,7 +81,7 @@ function withConvertedFrom(job: Submission, { convertedFrom }: JobOptions): Subm
 
 /**
  * Warns if the job's default name shadows a job that it reads from. A shell command is named after its last path, which
- * can be `$SWARM_DATA/train`, the dataset from `job:train`.
+ * can be `out/train`.
  */
 function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission): string[] {
   if (fields.name !== undefined || command[1] !== '-c' || !data.some(({ path }) => path === jobAddress(name))) return []

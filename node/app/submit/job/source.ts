@@ -17,6 +17,8 @@ const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
  */
 const PYTHON_OPTIONS = { elsewhere: /^-[^-WX]*[cm]/, withValue: /^(-[^-cm]*[WX]|--check-hash-based-pycs)$/ }
 const SHELL_OPTIONS = { elsewhere: /^-[^-]*c/, withValue: /^([-+][^-]*[oO]|--rcfile|--init-file)$/ }
+/** The last argument of a shell line, if it is a path in `$SWARM_DATA` or in a directory named `data`, but no script. */
+const FINAL_DATA_PATH = /\s+(?:\S*[/="'])?(?:\$\{?SWARM_DATA\}?"?|data)\/\S*(?<!\.py|\.sh)\s*$/
 
 /** The absolute path of the working directory. @throws UsageError if it is not a folder */
 export function workingFolder(pathArgument: string | undefined, flag = '--working-dir'): string {
@@ -83,6 +85,10 @@ function scriptOperand([interpreter = '', ...args]: readonly string[]): string |
 
 /** The default name of a job. Numeric arguments are ignored, so `sleep 600` is named `sleep`. */
 export function jobName(command: readonly string[], entry: string): string {
+  const [shell = '', option, line = ''] = command
+  // `$SWARM_DATA/train` is often the result of `job:train`, whose name this job must not take.
+  if (/^(ba)?sh$/.test(shell) && option === '-c' && FINAL_DATA_PATH.test(line))
+    return workloadName([line.replace(FINAL_DATA_PATH, '').replaceAll('/', '-')], '')
   const name = workloadName(command, entry)
   const isNumber = entry === '' && !isMpiLauncher(command) && NUMERIC_ARGUMENT.test(name)
   return isNumber ? workloadName(command.slice(0, 1), '') : name
