@@ -1,13 +1,9 @@
 /** One index or `find-links` location of the owner's pip settings, on the web or on this disk. */
-import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { unescape as unescapeUrl } from 'node:querystring'
-import { createSecureContext, type SecureContext } from 'node:tls'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
-import { ownWebOptions } from '../../../files/web/own-options.ts'
 import {
   contentOf,
   type WebResponse,
@@ -15,6 +11,7 @@ import {
   type WebOptions,
   type WebRequest
 } from '../../../files/web/web-client.ts'
+import { parseLocation, type PipVariables, splitOnSpaces, webOptions } from '../packages/pip-web.ts'
 import { PUBLIC_INDEX, uvFlags } from '../packages/uv.ts'
 import { isFileOf, SIMPLE_JSON_TYPE, type ListedFile, linkedFile, readHtmlPage, readJsonPage } from './pages.ts'
 
@@ -22,8 +19,6 @@ const MAX_PAGE_BYTES = 32 * 2 ** 20
 const PAGE_TIMEOUT_MS = 100_000
 /** The statuses that mean a missing project. Indexes on object stores, such as PyTorch's, use 403. */
 const MISSING_STATUSES = [403, 404, 410]
-
-type PipVariables = Readonly<Record<string, string>>
 
 /** Returns the locations that pip searches with these settings. Close each after use. */
 export function upstreamsOf(pip: PipVariables): Upstream[] {
@@ -43,10 +38,9 @@ export class Upstream {
   readonly #client: WebClient
 
   constructor(location: string, kind: 'index' | 'links', web: WebOptions) {
-    const url = URL.parse(location) ?? pathToFileURL(location)
-    const login = unescapeUrl(`${url.username}:${url.password}`)
-    this.#authorization = login === ':' ? undefined : `Basic ${Buffer.from(login).toString('base64')}`
-    this.#url = Object.assign(url, { username: '', password: '' })
+    const { url, authorization } = parseLocation(location)
+    this.#authorization = authorization
+    this.#url = url
     this.#kind = kind
     this.#client = new WebClient('the package index', { ...web, chosen: url.host })
   }
@@ -107,37 +101,4 @@ async function readLocal(path: string): Promise<ListedFile[]> {
   const files = (await readdir(path)).map((name) => join(path, name))
   const pages = await Promise.all(files.filter((file) => /\.html?$/.test(file)).map(readPage))
   return [...pages.flat(), ...files.map((file) => linkedFile(pathToFileURL(file)))]
-}
-
-function webOptions(pip: PipVariables): WebOptions {
-  const { PIP_PROXY: pipProxy, PIP_CERT: bundle, PIP_CLIENT_CERT: clientCert } = pip
-  const proxyFor = (scheme: string): string => {
-    const names = [`${scheme}_proxy`, 'all_proxy'].flatMap((name) => [name, name.toUpperCase()])
-    const proxy = pipProxy || (names.map((name) => pip[name]).find(Boolean) ?? '')
-    return proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`
-  }
-  const { ca, ...proxy } = ownWebOptions({ ...pip, http_proxy: proxyFor('http'), https_proxy: proxyFor('https') })
-  const trusted = splitOnSpaces(pip['PIP_TRUSTED_HOST'])
-  let secureContext: SecureContext | undefined
-  return {
-    ...proxy,
-    tls({ host, hostname, port }) {
-      secureContext ??= createSecureContext({
-        ca: bundle ? certificates(bundle) : ca,
-        ...(clientCert ? { cert: readFileSync(clientCert), key: readFileSync(clientCert) } : {})
-      })
-      const isTrusted = trusted.includes(hostname) || trusted.includes(port === '' ? `${host}:443` : host)
-      return { secureContext, rejectUnauthorized: !isTrusted }
-    }
-  }
-}
-
-/** Like pip, accepts a certificate bundle, or a directory prepared by `openssl rehash`. */
-function certificates(path: string): Buffer[] {
-  if (!statSync(path).isDirectory()) return [readFileSync(path)]
-  return readdirSync(path).flatMap((name) => (/\.\d+$/.test(name) ? [readFileSync(join(path, name))] : []))
-}
-
-function splitOnSpaces(text = ''): string[] {
-  return text.split(' ').filter((word) => word !== '')
 }

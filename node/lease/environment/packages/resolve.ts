@@ -4,7 +4,6 @@
  */
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { searchableText } from '../../../core/disk/text-file.ts'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { type DeclaredRay, isSupportedRay } from './ray/declared-ray.ts'
@@ -25,6 +24,7 @@ import {
   type Requirement
 } from './requirements.ts'
 import { throwIfIndexUnreachable, reasonOf, type UvOutcome, uvFlags, whyNoUv, withUv } from './uv.ts'
+import { readConstraints } from './pip-web.ts'
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { ONLY_WHEELS, REPORT_FILE, rayConflict, resolveWheels, NO_WHEEL_LIST_FILE } from './uv-resolve.ts'
@@ -280,9 +280,9 @@ class Resolver {
     if (builder === undefined) return await this.#compileWheels(requirements, query)
     const indexPinnedOutcome = await this.#resolveIndexPinned(requirements, query)
     if ('output' in indexPinnedOutcome) return indexPinnedOutcome
-    const { constraints = [] } = await this.#host.settings()
+    const { constraints = [], env } = await this.#host.settings()
     const ownerConstraints = await Promise.all(
-      constraints.map(async (file) => constraintsIn(searchableText(await readFile(file))))
+      constraints.map(async (file) => constraintsIn(await readConstraints(file, env, this.#options.signal)))
     )
     const pins = `${ownerConstraints.join('')}${query.pins}${pinsOf(indexPinnedOutcome.result)}`
     const files = this.#filesFor(requirements, pins, query.withoutRay)
