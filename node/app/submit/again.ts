@@ -42,6 +42,9 @@ export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promi
   const { job, jobFile } = earlier
   const { flags, hasLostWebhook } = flagsAgain(earlier)
   const { flags: fields, label } = withFlags({ flags, label: (key) => `${flagLabel(key)} of ${job}` }, caller.typed)
+  // Variables add up, as those of `--env` do.
+  if (flags.shellEnv && caller.typed.shellEnv)
+    fields.shellEnv = [...new Set([...flags.shellEnv, ...caller.typed.shellEnv])]
   const variables = await earlierVariables(earlier, caller)
   const secretFiles = [...(await excludedPathsOf(stored)), ...variables.options.secretFiles]
   const isWebhookMissing = hasLostWebhook && caller.typed.notify === undefined

@@ -19,7 +19,7 @@ import { VERBATIM_FIELDS } from './job-file.ts'
 import { JobFileSchema } from './job-schema.ts'
 import { convert } from './task-files/convert.ts'
 import { toolOf } from './task-files/detect.ts'
-import { readEnvironment } from './job/environment.ts'
+import { readEnvironment, readShellEnv } from './job/environment.ts'
 import type { RunFlags } from './job/submission.ts'
 
 /** The front end that re-runs a job. */
@@ -69,7 +69,11 @@ export async function earlierVariables(
   const { job, jobFile } = earlier
   const variables = earlier.variables.filter((name) => !generated.includes(name))
   const canCompare = earlier.inputs !== undefined
-  const passed = readEnvironment(caller.typed.env ?? [], caller.typed.envFile ?? [], caller.own)
+  const { shellEnv = [] } = earlier.flags as RunFlags
+  const passed = {
+    ...shellValues(earlier, caller, caller.typed.shellEnv),
+    ...readEnvironment(caller.typed.env ?? [], caller.typed.envFile ?? [], caller.own)
+  }
   const isPassed = (name: string): boolean => Object.hasOwn(passed, name)
   const { sources, envFiles } = sourcesOf(earlier, caller)
   const candidates = variables.flatMap((name) =>
@@ -103,7 +107,7 @@ export async function earlierVariables(
       [`the values of these environment variables of ${job} are not stored: ${missing.join(', ')}`, ...reasons].join(
         '; '
       ),
-      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}${currentValuesHint(mismatchesBySource, envFiles)}`
+      `pass them again: ${caller.commandWith(missing.map((name) => `-e ${name}=…`).join(' '))}${currentValuesHint(mismatchesBySource, envFiles, shellEnv)}`
     )
   }
 
@@ -135,13 +139,22 @@ export async function earlierVariables(
 /** Suggests flags that use the current values, so that a rotated token need not be typed on a command line. */
 function currentValuesHint(
   mismatchesBySource: ReadonlyMap<string, Array<{ name: string }>>,
-  envFiles: readonly string[]
+  envFiles: readonly string[],
+  shellEnv: readonly string[]
 ): string {
   const flags = [...mismatchesBySource].flatMap(([label, rows]) => {
-    if (label === SHELL_LABEL) return rows.map(({ name }) => `-e ${name}`)
+    if (label === SHELL_LABEL)
+      return rows.map(({ name }) => `${shellEnv.includes(name) ? '--shell-env' : '-e'} ${name}`)
     return envFiles.includes(label) ? [`--env-file ${shellWord(label)}`] : []
   })
   return flags.length === 0 ? '' : `; or take the current values with ${flags.join(' ')}`
+}
+
+/** What `--shell-env` sends now for those of the variables that are set. */
+function shellValues(earlier: EarlierSubmission, { typed, own }: Caller, names: string[] = []): Record<string, string> {
+  const { workingDir = '', ...flags } = { ...(earlier.flags as RunFlags), ...typed }
+  const shellEnv = names.filter((name) => ownValue(own, name) !== undefined)
+  return readShellEnv({ ...flags, shellEnv }, existsSync(workingDir) ? resolve(workingDir) : '', own)
 }
 
 function fileProblem(file: string): string {
@@ -153,10 +166,8 @@ function fileProblem(file: string): string {
  * Lists the sources in `swarm run`'s order of precedence. If the job has no digests, the first source with a value
  * wins.
  */
-function sourcesOf(
-  earlier: EarlierSubmission,
-  { own: callerEnv, distrustsNode }: Caller
-): { sources: Source[]; envFiles: string[] } {
+function sourcesOf(earlier: EarlierSubmission, caller: Caller): { sources: Source[]; envFiles: string[] } {
+  const { own: callerEnv, distrustsNode } = caller
   const { jobFile, variables, inputs } = earlier
   const flags = earlier.flags as RunFlags
   // `-e KEY=$KEY` is not recorded in the flags, but its value can still be matched by digest.
@@ -164,6 +175,7 @@ function sourcesOf(
   const shell = new Map(
     fromShell.filter((name) => variables.includes(name)).map((name) => [name, ownValue(callerEnv, name)])
   )
+  for (const [name, value] of Object.entries(shellValues(earlier, caller, flags.shellEnv))) shell.set(name, value)
   const envFileSource = (file: string): Source => {
     const entries = ifReadable(file, () => parseEnvFile(readGivenText(file), file))
     return {

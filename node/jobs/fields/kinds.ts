@@ -459,6 +459,14 @@ export const variables = customKind<ValuesByName>(
     accepted: 'text or a number, or nothing to take the value from the shell that calls swarm run'
   }
 )
+const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
+export const variableNames: Kind<StringOrList, StringOrList> = {
+  accepted: 'the name of a variable without a value, like DATA_PATH',
+  placeholder: 'NAME',
+  repeat: 'adds',
+  written: { type: 'list', of: { type: 'text', pattern: VARIABLE_NAME }, least: 0 },
+  read: (written) => ([written].flat().every((name) => VARIABLE_NAME.test(name)) ? [written].flat() : undefined)
+}
 export const dataSets = customKind(
   'a map of names (1 to 32 letters, digits, dots, dashes or underscores) to paths',
   'NAME=PATH',

@@ -8,6 +8,7 @@ import { tryParseJson } from '../../core/text/json.ts'
 import { EnvironmentAliases } from '../environment/aliases.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
 import { CondaSpec } from '../environment/conda/spec.ts'
+import { WORK_PATHS } from '../sandbox/variable-paths.ts'
 import { MAX_SHARED_DIRS } from '../shared/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
 
@@ -24,6 +25,8 @@ export interface PrivateFields {
   volumes: JobVolume[]
   /** Directories below the working directory that all members share. `_swarm_slurm` reads them too. */
   shared: string[]
+  /** The variables of `--shell-env` whose values have paths into the upload. */
+  pathVariables: string[]
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   /** Providers up to version 0.6.0 ignore it. */
@@ -46,6 +49,7 @@ export const Reserved = {
   setupInputs: 'SWARM_SETUP_INPUTS',
   volumes: 'SWARM_VOLUMES',
   shared: 'SWARM_SHARED_PATHS',
+  pathVariables: 'SWARM_PATH_VARIABLES',
   conda: 'SWARM_CONDA',
   aliases: 'SWARM_ENV_ALIASES',
   project: 'SWARM_INSTALL_PROJECT',
@@ -73,6 +77,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
+    ...(fields.pathVariables?.length && { [Reserved.pathVariables]: fields.pathVariables.join() }),
     ...(shared.length > 0 && { [Reserved.shared]: JSON.stringify(shared) }),
     ...(volumes.length > 0 && { [Reserved.volumes]: JSON.stringify(volumes) })
   }
@@ -83,6 +88,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
   const { [Reserved.setup]: script = '', [Reserved.setupInputs]: inputs = '', [Reserved.project]: version } = env
   return {
     setup: { script, inputs: inputs.split('\n').filter((path) => path !== '') },
+    pathVariables: env[Reserved.pathVariables]?.split(',') ?? [],
     get volumes() {
       return Volumes.parse(JSON.parse(env[Reserved.volumes] ?? '[]'))
     },
@@ -103,6 +109,16 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     marksStderr: Reserved.marksStderr in env,
     readsLogGaps: env[Reserved.marksStderr] === '2'
   }
+}
+
+/** @param root the prefix of paths in a sandbox without a mount namespace */
+export function withRootedPaths(env: Variables, root: string): Variables {
+  const { pathVariables } = decodeFields(env)
+  const entries = Object.entries(withoutVariables(env, [Reserved.pathVariables])).map(
+    ([name, value]) =>
+      [name, pathVariables.includes(name) ? value.replaceAll(WORK_PATHS, (path) => root + path) : value] as const
+  )
+  return Object.fromEntries(entries)
 }
 
 export function withoutVariables(env: Variables, names: readonly string[]): Variables {

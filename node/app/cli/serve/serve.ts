@@ -77,7 +77,11 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
  * user's variables. Variables that Swarm sets for the engine are omitted.
  */
 function outgoingOf({ job, env, tuning }: ServiceBody, { flags, args }: Invocation<ServeFlags>): Outgoing[] {
-  const userVariables = [...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')), ...(flags.envFile ?? [])]
+  const userVariables = [
+    ...(flags.env ?? []).map((pair) => pair.replace(/=.*/s, '')),
+    ...(flags.shellEnv ?? []),
+    ...(flags.envFile ?? [])
+  ]
   const tuningVariables = withRuntimeLoraEnv({}, tuning)
   const variables = isHubAddress(args[0] ?? '')
     ? userVariables

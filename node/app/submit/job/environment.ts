@@ -1,6 +1,9 @@
 /** Reads the program's variables from `--env K=V`, `--env K` and `--env-file`. No message ever shows a value. */
 import { ownValue } from '../../../../protocol/own-value.ts'
 import { parseEnvFile } from '../../../core/disk/env-file.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
+import type { FieldFlags } from '../../../jobs/fields/parts.ts'
+import { pathBelow, pathsIn, withSandboxPaths } from '../../../lease/sandbox/variable-paths.ts'
 import { UsageError } from '../../command/errors.ts'
 import { readGivenText } from '../../command/given-file.ts'
 
@@ -32,6 +35,34 @@ export function readEnvironment(
     env[name] = value
   }
   return env
+}
+
+/**
+ * Reads the variables of `--shell-env`, and translates their paths into the upload.
+ * @param dir the working directory, or '' if nothing is uploaded
+ * @throws UsageError
+ */
+export function readShellEnv(
+  { shellEnv = [], repository }: Pick<FieldFlags, 'shellEnv' | 'repository'>,
+  dir: string,
+  callerEnv: NodeJS.ProcessEnv
+): Record<string, string> {
+  const valueOf = (name: string): string => {
+    if (name.includes('=')) throw new UsageError('--shell-env takes only a name', 'to give a value, use --env K=V')
+    const value = ownValue(callerEnv, checkName('--shell-env', name))
+    if (value === undefined)
+      throw new UsageError(`--shell-env ${name}: this environment variable is not set`, 'export it, or remove the flag')
+    if (dir === '') return value
+    const root = projectRoot(dir, callerEnv)
+    if (repository === true) return withSandboxPaths(value, root)
+    if (pathsIn(value, dir).some((path) => pathBelow(dir, path) === undefined && pathBelow(root, path) !== undefined))
+      throw new UsageError(
+        `--shell-env ${name}: its path is above the working directory, so it is not uploaded`,
+        'add --repository'
+      )
+    return withSandboxPaths(value, dir)
+  }
+  return Object.fromEntries(shellEnv.map((name) => [name, valueOf(name)]))
 }
 
 function readEnvFile(file: string, flag: string, callerEnv: NodeJS.ProcessEnv): Record<string, string> {

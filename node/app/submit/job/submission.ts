@@ -13,7 +13,7 @@ import { UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { sharedProblem } from '../../../lease/shared/spec.ts'
 import { parseVolumes, volumesProblem } from '../../../lease/volumes/spec.ts'
-import { readEnvironment } from './environment.ts'
+import { readEnvironment, readShellEnv } from './environment.ts'
 import { type Extras, readExtras } from './extras.ts'
 import { commandInImage, jobNameFromImage, rejectImageConflicts } from './image.ts'
 import { type LabelOf, flagLabel, MINIMA, readNeeds } from './needs.ts'
@@ -110,7 +110,8 @@ export function readSubmission(
     flags.name === undefined
       ? naming(image !== undefined && command.length === 0 ? [jobNameFromImage(image)] : command, entry)
       : readAs(JOB_FIELDS.name.kind, label('name'), flags.name)
-  const programEnv = { ...variables, ...readEnvironment(flags.env ?? [], flags.envFile ?? [], env) }
+  const passed = readEnvironment(flags.env ?? [], flags.envFile ?? [], env)
+  const programEnv = { ...variables, ...readShellEnv(flags, dir, { ...variables, ...env, ...passed }), ...passed }
   const volume = readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])
   const problem =
     rangeProblem({ needs, command, env: programEnv, image }) ??

@@ -68,13 +68,19 @@ export function jobWithoutUnset<Fields extends { envFile?: string | string[] | u
  */
 export function earlierWithoutUnset(earlier: EarlierSubmission, { unset = [] }: UnsetFlag): EarlierSubmission {
   if (unset.includes('env'))
-    return { ...earlier, flags: withoutUnset(earlier.flags, { unset: [...unset, 'envFile'] }), variables: [] }
+    return {
+      ...earlier,
+      flags: withoutUnset(earlier.flags, { unset: [...unset, 'envFile', 'shellEnv'] }),
+      variables: []
+    }
   if (unset.includes('envFile'))
     throw new UsageError(
       `--unset envFile: the variables of ${earlier.job} can be unset only together`,
       'use --unset env, and pass those to keep with -e'
     )
-  return { ...earlier, flags: withoutUnset(earlier.flags, { unset }) }
+  const dropped = unset.includes('shellEnv') ? [earlier.flags['shellEnv']].flat() : []
+  const variables = earlier.variables.filter((name) => !dropped.includes(name))
+  return { ...earlier, flags: withoutUnset(earlier.flags, { unset }), variables }
 }
 
 /**

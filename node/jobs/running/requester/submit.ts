@@ -42,7 +42,7 @@ import { packSource, type SourceOptions } from './source.ts'
 import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
 import { pendingUpload } from '../result-uploads.ts'
-import { isolationOf } from '../../fields/isolation.ts'
+import { isolationOf, pathVariablesOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
 import { rangeProblem, withRange } from '../../fields/range.ts'
@@ -253,6 +253,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       declared: image === undefined ? declarationsOf(submission) : undefined,
       shared: sharedDirs(submission.shared),
       marksStderr,
+      pathVariables: pathVariablesOf(submission),
       readsLogGaps: true
     }),
     ...(modulesIn.length === 0 ? {} : { PYTHONPATH: modules.join(':') })

@@ -32,7 +32,8 @@ import {
   type PrivateFields,
   Reserved,
   type Setup,
-  withoutVariables
+  withoutVariables,
+  withRootedPaths
 } from '../private-fields.ts'
 import { hostNames } from '../names.ts'
 import { rankVariables, syncVariables } from '../rank-variables.ts'
@@ -56,7 +57,7 @@ type Execution = Pick<StartProgram, 'command'> & { rank: number | undefined }
 export interface LeaseProgramOptions
   extends Pick<
     LeaseContext,
-    'self' | 'effect' | 'info' | 'isAheadOfRay' | 'jobIdEnv' | 'signal' | 'emit' | 'timeStep'
+    'self' | 'effect' | 'info' | 'isAheadOfRay' | 'jobIdEnv' | 'signal' | 'emit' | 'timeStep' | 'root'
   > {
   ray: Pick<RayNode, 'startDriver'>
   client: Pick<TransferClient, 'fetchEnv' | 'followLog'>
@@ -117,7 +118,7 @@ export class LeaseProgram {
 
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
-    return withoutVariables(await this.#fetchAll(), NODE_ONLY)
+    return withoutVariables(withRootedPaths(await this.#fetchAll(), this.#options.root), NODE_ONLY)
   }
 
   async volumes(): Promise<JobVolume[]> {
