@@ -105,9 +105,9 @@ function tableRow(...cells: string[]): string {
 
 /** Returns a page with its field tables regenerated. Each table follows a marker comment. */
 function withFieldTables(file: string): string {
-  const rowOf = ([name, { kind, meaning, inFiles = name, page }]: [string, Field]): string =>
+  const rowOf = ([name, { kind, meaning, inFiles = name, page, isFlagOnly }]: [string, Field]): string =>
     tableRow(
-      page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
+      isFlagOnly ? '(flag only)' : page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
       name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\``,
       name === 'command' || kind.written.type === 'switch' ? '' : kind.repeat,
       meaning

@@ -56,7 +56,7 @@ function typeOf(form: Form, placeholder = ''): string {
 
 /** The source of the generated Python module. */
 export function pythonFields(): string {
-  const fields = Object.entries<Field>(JOB_FIELDS).filter(([name]) => name !== 'command')
+  const fields = Object.entries<Field>(JOB_FIELDS).filter(([name, { isFlagOnly }]) => name !== 'command' && !isFlagOnly)
   const lines = fields.flatMap(([name, { kind, meaning, inFiles = name }]) => {
     const { written, placeholder } = kind as DescribedField['kind']
     return [...comment(meaning), `    ${pythonName(inFiles)}: ${typeOf(written, placeholder)}`]

@@ -25,7 +25,9 @@ import { createProgram } from './program.ts'
 
 const REFUSED = Symbol('refused')
 const LISTS =
-  'shared requirements with extra group setup setupInputs data volume env envFile after timeout notify'.split(' ')
+  'shared requirements with extra group setup setupInputs data volume include shellEnv env envFile after timeout notify'.split(
+    ' '
+  )
 
 /** What `--FLAG a --FLAG b` gives. */
 function expected(name: string): unknown {

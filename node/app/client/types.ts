@@ -221,6 +221,8 @@ export interface ProgramJob {
   setup?: string | undefined
   setupInputs?: string | Array<string> | undefined
   volume?: string | Array<string> | undefined
+  include?: string | Array<string> | undefined
+  shellEnv?: string | Array<string> | undefined
   prefer?: 'fast' | 'cheap' | undefined
   doneBy?: number | undefined
   family?: string | undefined

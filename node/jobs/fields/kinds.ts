@@ -459,6 +459,13 @@ export const variables = customKind<ValuesByName>(
     accepted: 'text or a number, or nothing to take the value from the shell that calls swarm run'
   }
 )
+export const includedPaths: Kind<StringOrList, StringOrList> = {
+  accepted: 'paths relative to the working directory, like data',
+  placeholder: 'PATH',
+  repeat: 'adds',
+  written: { type: 'list', of: TEXT, least: 0 },
+  read: (written) => ([written].flat().includes('') ? undefined : [written].flat())
+}
 const VARIABLE_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 export const variableNames: Kind<StringOrList, StringOrList> = {
   accepted: 'the name of a variable without a value, like DATA_PATH',

@@ -13,7 +13,11 @@ export const ALL_FIELDS = Object.entries(JOB_FIELDS) as ReadonlyArray<readonly [
 
 type Written<F> = F extends { kind: Kind<infer W, unknown> } ? W : never
 type Value<F> = F extends { kind: Kind<never, infer V> } ? V : never
-type NameInFiles<F, K> = F extends { inFiles: infer Name extends string } ? Name : K
+type NameInFiles<F, K> = F extends { isFlagOnly: true }
+  ? never
+  : F extends { inFiles: infer Name extends string }
+    ? Name
+    : K
 
 /** Fields as they appear in a file. */
 export type InFile<Fields> = { [K in keyof Fields as NameInFiles<Fields[K], K>]?: Written<Fields[K]> }

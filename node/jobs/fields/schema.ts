@@ -80,6 +80,7 @@ export function jobSchema(
   fileKind?: 'study' | 'service'
 ): z.ZodObject<ReturnType<typeof fileShape<typeof JOB_FIELDS>>> {
   const fields = Object.entries<Field>(JOB_FIELDS).flatMap(([name, field]): Array<[string, Field]> => {
+    if (field.isFlagOnly) return []
     if (fileKind === undefined) return [[name, field]]
     return field.not?.includes(fileKind) ? [] : [[name, { ...field, meaning: field.ignored ?? field.meaning }]]
   })

@@ -46,6 +46,8 @@ interface FieldOptions {
    * is the field's description there: it says so, and what to do instead.
    */
   ignored?: string
+  /** Set if it sends more of this machine, which neither a project's file nor an agent may ask for. */
+  isFlagOnly?: true
   /** The manual page with details. */
   page?: string
 }
@@ -219,6 +221,20 @@ export const PROGRAM_FIELDS = {
     'directory to upload to the providers, excluding files matched by .gitignore and .swarmignore; none uploads nothing (default: the current directory, or the one that contains the YAML file)',
     { topic: 'environment', short: '-C' }
   ),
+  repository: field(booleanFlag, 'upload the whole git repository, and start in the working directory', {
+    topic: 'environment',
+    isFlagOnly: true
+  }),
+  include: field(kinds.includedPaths, 'ignored file or directory to send too', {
+    topic: 'environment',
+    to: 'job.include',
+    isFlagOnly: true
+  }),
+  shellEnv: field(kinds.variableNames, 'variable to copy from this shell, with its paths into the upload translated', {
+    topic: 'environment',
+    to: 'job.shellEnv',
+    isFlagOnly: true
+  }),
   env: field(
     kinds.variables,
     'environment variable for the program; a name without a value copies it from this shell',

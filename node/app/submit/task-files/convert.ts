@@ -51,8 +51,9 @@ export function asPipeline<J extends { name?: unknown; output?: unknown }>(
 /** Builds the job file, with the command-line flags merged in. */
 export function jobFileOf({ job, map, typed }: Conversion): Document {
   const fields: Record<string, unknown> = {}
-  for (const [flag, { inFiles = flag }] of ALL_FIELDS) {
+  for (const [flag, { inFiles = flag, isFlagOnly }] of ALL_FIELDS) {
     const flagValue = typed.flags[flag]
+    if (isFlagOnly) continue
     const converted = job[inFiles as keyof typeof job]
     if (Array.isArray(flagValue) && ['env', 'data', 'timeout'].includes(flag)) {
       const pairs = flagValue.map((pair) => pair.split(/=(.*)/s)).map(([name, value = null]) => [name, value])
