@@ -136,6 +136,7 @@ export const JobSchema = z.object({
   image: z.string().optional().describe('its container image, with the digest'),
   apt: z.string().optional().describe('its Debian packages, with their versions'),
   preparing: z.string().optional().describe('what a provider is preparing, such as a model, until the program runs'),
+  commit: z.string().optional().describe('with `--repository`: the git commit, from which the files may differ'),
   typedCommand: z
     .array(z.string())
     .optional()

@@ -35,6 +35,7 @@ import type {
   TimelineSchema
 } from './job-schema.ts'
 import type { Split, Stage } from '../../protocol/fit/split.ts'
+import type { Repository } from '../files/archive/upload-root.ts'
 
 export { JobPhase } from './phase.ts'
 
@@ -91,6 +92,8 @@ export interface JobSubmission extends PartOf<'job'> {
   declared?: Declarations | undefined
   /** The user's own environment. `changes` go into the summary, but do not fail a strict job. */
   local?: { changes?: string[] | undefined; aliases?: EnvironmentAliases | undefined } | undefined
+  /** Uploads the repository around the working directory. */
+  repository?: Repository | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /**

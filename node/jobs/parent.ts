@@ -23,7 +23,7 @@ const PINS_PATH = /^([^/]+)\/([^/]+)\//
 const ARCHIVE_PATH = /\/([^/]+)\/([^/]+)\/(?:program|programs\/\w+)\.tar\.zst$/
 
 export function isMapWorker({ command }: { command: readonly string[] }): boolean {
-  return command.includes('_swarm_map.py')
+  return command.some((word) => /^(\.\.\/)*_swarm_map\.py$/.test(word))
 }
 
 /** Such as `map/render`. Workloads of different kinds can have the same name. */

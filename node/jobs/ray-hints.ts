@@ -17,7 +17,10 @@ const SCRIPT_PATH = /\b[\w./-]{1,200}\.(?:py|sh)\b/g
 /** As in `import a.b`, `from a.b import c`, `python -m a.b` and `serve run a.b:app`. */
 const MODULE_REFERENCE = /(?:\bimport|\bfrom|-m|\brun) +\.?(\w[\w.]{0,200})/g
 
-type Job = Pick<JobSubmission, 'command' | 'env' | 'source' | 'origin' | 'setup' | 'packages' | 'requirementsText'>
+type Job = Pick<
+  JobSubmission,
+  'command' | 'env' | 'source' | 'origin' | 'repository' | 'setup' | 'packages' | 'requirementsText'
+>
 
 /**
  * Whether Ray is mentioned in the job's command, environment variables or packages, or in the first files that the
@@ -27,13 +30,24 @@ export async function mentionsRay(job: Job): Promise<boolean> {
   return job.packages?.conda?.usesRay === true || (await mentions(job, RAY_MENTION))
 }
 
+/** The job's working directory on this machine, or ''. */
+export function localDirOf({
+  source,
+  origin,
+  repository
+}: Pick<JobSubmission, 'source' | 'origin' | 'repository'>): string {
+  if ('dir' in source) return source.dir
+  const root = origin?.dirs?.[0]
+  return root === undefined ? '' : join(root, repository?.subdir ?? '')
+}
+
 /** Like `mentionsRay`, for any pattern. */
 export async function mentions(job: Job, pattern: RegExp): Promise<boolean> {
-  const { command, env, source, origin, setup = '', packages, requirementsText } = job
+  const { command, env, setup = '', packages, requirementsText } = job
   const commands = `${command.join(' ')}\n${setup}`
   const texts = [commands, ...Object.keys(env), packages?.text, requirementsText]
   if (pattern.test(texts.join('\n'))) return true
-  const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
+  const dir = localDirOf(job)
   return dir !== '' && (await filesMention(pattern, dir, commands))
 }
 

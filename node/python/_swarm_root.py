@@ -9,6 +9,8 @@ import os
 _parent, _name = os.path.split(os.path.dirname(__file__))
 # This file's own place comes first, since programs clear their variables, or copy those of another member.
 ROOT = _parent.rstrip("/") if _name == "swarm" else os.environ.get("SWARM_ROOT", "")
+# With `--repository`, the job starts in this directory below `/work`.
+SUBDIR = os.environ.get("SWARM_SUBDIR", "")
 ANY_ROOT = r"(?:/[\w.-]+)+/swarm-[0-9a-f]{10}"
 FOLDERS = ("work", "sent", "changes", "ray", "env", "layer", "runtime", "data", "swarm", "tmp")
 

@@ -39,6 +39,8 @@ export const Feature = {
    * from its project's.
    */
   strict: 'strict',
+  /** The program starts in a subdirectory of the upload. */
+  subdir: 'subdir',
   sync: 'sync',
   urls: 'urls',
   volumes: 'volumes'

@@ -104,7 +104,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
   'node/core/offering': [...cli('provider/provider', 'provider/pause'), 'testnet/guarantees/waiting.system.test.ts'],
 
-  'node/files/archive': [...local('uploads'), differential('run')],
+  'node/files/archive': [...local('uploads'), differential('run'), 'testnet/guarantees/repository.system.test.ts'],
   'node/files/blob': local('data-files', 'uploads'),
   'node/files/buckets': cli('run/buckets', 'run/bucket-output'),
   'node/files/data': [...local('data-files', 'split-weights'), ...cli('run/buckets')],

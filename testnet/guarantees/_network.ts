@@ -158,12 +158,13 @@ export class Network {
 
   /** Starts a workload in `folderOf(work.name)`, which has its program. Returns the command's stderr. */
   async start(row: Placement, work: Work): Promise<string> {
-    const folder = this.folderOf(work.name)
+    const folder = join(this.folderOf(work.name), work.subdir ?? '')
     const place = { only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
     const { args, file } = WORKLOADS[row.workload].start({ ...work, fields: { ...NEEDS, ...place, ...work.fields } })
     if (file !== undefined) writeFileSync(join(folder, FILE), stringify(file))
     if (args.includes(EXAMPLES)) writeFileSync(join(folder, EXAMPLES), MANY_EXAMPLES)
     const [verb = '', ...rest] = args
+    if (work.subdir !== undefined) rest.unshift('--repository')
     // The other commands try again if a busy machine misses a timeout.
     const patience = ['run', 'finetune'].includes(verb) ? ['--timeout=bids=50s', '--timeout=start=200s'] : []
     const argv = ['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...rest]

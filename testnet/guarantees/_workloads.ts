@@ -1,6 +1,8 @@
 /** Every kind of workload, and how its user starts and stops it. Each guarantee is tested with all of them. */
 export interface Work {
   name: string
+  /** Starts it in this subdirectory, with `--repository`. */
+  subdir?: string
   /** One argument. Fine-tuning runs its own program instead. */
   command: string
   /** As in a job file. */

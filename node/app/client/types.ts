@@ -305,6 +305,19 @@ export interface ProgramJob {
         version?: string | undefined
       }
     | undefined
+  /** upload the git repository of which the working directory is `subdir`, with this commit object */
+  repository?:
+    | {
+        subdir: string
+        head?:
+          | {
+              commit: string
+              branch: string
+              object: string
+            }
+          | undefined
+      }
+    | undefined
   modulesIn?: Array<string> | undefined
   data?:
     | Array<{
@@ -660,6 +673,8 @@ export interface JobState {
   apt?: string | undefined
   /** what a provider is preparing, such as a model, until the program runs */
   preparing?: string | undefined
+  /** with `--repository`: the git commit, from which the files may differ */
+  commit?: string | undefined
   /** the command as typed, such as `uv run train.py`, if providers run a different one */
   typedCommand?: Array<string> | undefined
   /** how its environment differs from the project's, such as `python 3.11 instead of 3.12` */

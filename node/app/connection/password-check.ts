@@ -7,17 +7,25 @@ import { swarmVersion } from '../../core/installation.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
 import { passwordWarnings } from '../../files/archive/passwords.ts'
 import { selectEntries } from '../../files/archive/select.ts'
+import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
 const CleanFiles = z.array(z.tuple([z.string(), z.string()]))
 
-/** @param without paths below `dir` that are not uploaded with it */
+/** @param without paths that are not uploaded */
 export async function checkForPasswords(
-  dir: string,
+  workingDir: string,
   without: readonly string[],
-  { env = process.env, nowAt = Date.now() }: { env?: NodeJS.ProcessEnv; nowAt?: number } = {}
+  {
+    env = process.env,
+    nowAt = Date.now(),
+    repository
+  }: { repository?: Repository | undefined; env?: NodeJS.ProcessEnv; nowAt?: number } = {}
 ): Promise<string[]> {
+  const dir = uploadRoot(workingDir, { repository })
   // Ignore errors here: the node reports files that cannot be packed.
-  const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without }).catch(() => undefined)
+  const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, repository }).catch(
+    () => undefined
+  )
   // The version is part of the cache key, because another version may look for other secrets.
   const cache = new CacheEntry('password-checks', [resolve(dir), swarmVersion()], CleanFiles, env)
   const previouslyClean = (await cache.read()) ?? []

@@ -15,6 +15,7 @@ import { capitalised, plain } from '../format/text.ts'
 import { askAudience } from '../terminal/audience-question.ts'
 import { type Sink, warn } from '../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import type { Repository } from '../../files/archive/upload-root.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
 
@@ -24,6 +25,7 @@ export interface Outgoing {
     /** The providers that may see the job, such as `mine`, `friends` or `anyone`. */
     only?: string | undefined
     image?: string | undefined
+    repository?: Repository | undefined
     strict?: boolean | undefined
     needs?: { forget?: boolean | undefined }
     data?: Array<JobContents['data'][number] & { convertedFrom?: string | undefined }> | undefined
@@ -140,7 +142,8 @@ export async function confirmSecrets(
   const warnings = new Set(extraWarnings)
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const excludedPaths = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
-    for (const warning of await checkForPasswords(dir, excludedPaths)) warnings.add(warning)
+    for (const warning of await checkForPasswords(dir, excludedPaths, { repository: job.repository }))
+      warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {
     const { imageWarnings } = await import('../../files/images/file/build.ts')

@@ -9,6 +9,7 @@ import { VERSION_HEADER } from './version.ts'
 interface Submitted {
   shared?: string | string[]
   maxNodes?: number
+  repository?: object
   needs?: Submitted
   job?: Submitted
   steps?: Submitted[]
@@ -16,6 +17,7 @@ interface Submitted {
 
 const NEWER_FIELDS = [
   { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
+  { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },
   { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }
 ] as const
 

@@ -18,6 +18,8 @@ import { mismatchIn, restrictionOf } from '../../../protocol/older-texts.ts'
 /** Explanations of a missing feature, by what the provider has instead, or else by the feature. */
 const MISSING_FEATURES: Readonly<Record<string, string>> = {
   sync: 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`',
+  subdir:
+    'runs an older version of Swarm, which cannot start in a subdirectory of a --repository; submit from the root of the repository, or its owner can run `swarm update`',
   strict:
     'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`',
   volumes:

@@ -27,6 +27,7 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow, entryAt } from './entries.ts'
 import type { Entry, Snapshots } from './wire.ts'
+import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
 export interface Job {
   command: string[]
@@ -34,6 +35,7 @@ export interface Job {
   only?: string
   strict?: boolean
   image?: string
+  repository?: Repository
   requirements?: string
   packages?: { text: string }
   data?: Array<{ name: string; path?: string; convertedFrom?: string }>
@@ -118,7 +120,7 @@ export class Upload {
       if (!('source' in body)) {
         for (const note of await outputNote(dir, body.output)) this.leftOut.add(note)
       }
-      if (dir !== '') folder.dir = await this.#addProject(dir, [...(folder.without ?? []), ...excludedPaths])
+      if (dir !== '') folder.dir = await this.#addProject(dir, job, [...(folder.without ?? []), ...excludedPaths])
       folder.without = []
       if (folder.alsoFrom)
         folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addUnfilteredDir(one)))
@@ -131,15 +133,21 @@ export class Upload {
     }
   }
 
-  async #addProject(dir: string, without: string[]): Promise<string> {
-    const selection = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, signal: this.#signal })
+  async #addProject(workingDir: string, { repository }: Job, without: string[]): Promise<string> {
+    const dir = uploadRoot(workingDir, { repository })
+    const selection = await selectEntries(dir, {
+      maxEntries: ARCHIVE_LIMITS.maxEntries,
+      without,
+      repository,
+      signal: this.#signal
+    })
     for (const note of selection.leftOut) this.leftOut.add(note)
     for (const warning of selection.warnings) this.warnings.add(warning)
     const paths = selection.entries.map(({ path }) => join(dir, path))
     // Include `.swarmignore` files even if git ignores them, because the host needs their `!` patterns.
     const folders = ['', ...selection.entries.flatMap(({ type, path }) => (type === 'folder' ? path : []))]
     const ignoreFiles = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
-    return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), dir)
+    return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), workingDir)
   }
 
   async #addUnfilteredDir(dir: string): Promise<string> {

@@ -19,6 +19,7 @@ import { isUrl, MAX_URL_CHARS } from '../../files/buckets/address.ts'
 import { all, Count } from '../../core/schema.ts'
 import { Port, Rank } from './forward.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
+import { pathProblem } from '../../files/archive/names.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -103,6 +104,8 @@ const SplitSchema = z.object({
     .optional()
 })
 
+const InnerPath = z.string().refine((path) => path === '' || pathProblem(path) === undefined, 'must be a relative path')
+
 /**
  * The fields of a job submission. `modulesIn` lists subdirectories to add to Python's module search path. In
  * `packages`, `lostConda` means that they replace the project's conda environment. `raylessImports` is set if the
@@ -148,6 +151,15 @@ const SubmitFields = z.object({
         .optional()
     })
     .optional(),
+  repository: z
+    .object({
+      subdir: InnerPath,
+      head: z
+        .object({ commit: z.string().regex(/^([0-9a-f]{40}|[0-9a-f]{64})$/), branch: InnerPath, object: z.base64() })
+        .optional()
+    })
+    .optional()
+    .describe('upload the git repository of which the working directory is `subdir`, with this commit object'),
   modulesIn: z
     .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)

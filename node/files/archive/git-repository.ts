@@ -251,3 +251,11 @@ export async function git(cwd: string, args: string[], userEnv: NodeJS.ProcessEn
   const options = { cwd, env, encoding: 'buffer', timeout: TIMEOUT_MS, maxBuffer: MAX_LIST_BYTES } as const
   return (await promisify(execFile)('git', [...NO_MONITOR, ...args], options)).stdout
 }
+
+/** Asks git about a repository's objects or refs. Undefined if it fails. It blocks, so use it only in commands. */
+export function askGit(repoRoot: string, ...args: string[]): Buffer | undefined {
+  const flags = [...NO_MONITOR, '--no-replace-objects', ...explicitRepoFlags(repoRoot)]
+  const options = { cwd: repoRoot, env: { ...process.env, ...GIT_ENV_OVERRIDES }, timeout: TIMEOUT_MS }
+  const { status, stdout } = spawnSync('git', [...flags, ...args], options)
+  return status === 0 ? stdout : undefined
+}

@@ -21,6 +21,8 @@ import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
 import { passwordWarnings } from './passwords.ts'
+import { type Repository, uploadRoot } from './upload-root.ts'
+import { writeMinimalGit } from './git/minimal-git.ts'
 
 export interface PackedArchive {
   /** Absolute path, `<into>/<sha256>.tar.zst`. The file is not written if `parts` is set. */
@@ -53,6 +55,8 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
   without?: readonly string[]
   /** Additional folders, whose files are added at the root of the archive. */
   alsoFrom?: readonly string[] | undefined
+  /** Packs the repository around the folder instead, with a minimal `.git`. */
+  repository?: Repository | undefined
   /** Whether the user chose the folder, rather than the node creating it. See `SelectOptions`. */
   isOwn?: boolean
   /** Speeds up repacking the same folder. It does not affect the result. */
@@ -85,7 +89,7 @@ const MAX_TRIES = 3
 export async function packDirectory(dir: string, options: PackOptions): Promise<PackedArchive> {
   for (let tries = 1; ; tries++) {
     try {
-      return await packOnce(dir, options)
+      return await packOnce(uploadRoot(dir, options), options)
     } catch (error) {
       // A damaged cache is worth a retry, because the next attempt runs without the cached archive.
       const isDamaged = error instanceof ArchiveError && error.code === ArchiveErrorCode.damaged
@@ -99,6 +103,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     into,
     without,
     alsoFrom = [],
+    repository,
     isOwn,
     cache,
     signal,
@@ -108,17 +113,19 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   const { entries, leftOut, warnings }: Selection =
     dir === ''
       ? { entries: [], leftOut: [], warnings: [] }
-      : await selectEntries(dir, { maxEntries, without, isOwn, signal })
+      : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository })
   using earlier = cache?.take(dir)
   const clean = earlier?.clean ?? new Map<string, string>()
   const nowAt = cache?.now() ?? 0
   if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries, { clean, nowAt })))
   const partial = join(into, `.partial-${randomUUID()}`)
+  const gitParent = `${partial}-git`
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
   const packer = new GroupPacker(written, earlier, nowAt)
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
+      if (repository?.head) yield* packer.pack(gitParent, await writeMinimalGit(gitParent, repository.head))
       for (const folder of alsoFrom) {
         const { entries: extraEntries } = await selectEntries(folder, { maxEntries, isOwn: false })
         yield* packer.pack(folder, extraEntries)
@@ -143,7 +150,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   } catch (cause) {
     throw isDiskFull(cause) ? diskFullError(into, cause) : cause
   } finally {
-    for (const file of [partial, `${partial}-whole`]) await rm(file, { force: true })
+    for (const file of [partial, `${partial}-whole`, gitParent]) await rm(file, { recursive: true, force: true })
   }
 }
 

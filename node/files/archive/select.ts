@@ -15,6 +15,9 @@ import { VENV_MARKER_FILE, type GitRule, type IgnoreRules } from './ignore-rules
 import { pathProblem, targetProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_FOLDER_SKIP_REASON, nodeFolderProblem } from './node-folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
+import type { Repository } from './upload-root.ts'
+
+const LOCAL_VENV = 'a virtual environment only works on this machine'
 
 /** `entries` are relative to the folder, parents first. `leftOut` has messages about the skipped ones. */
 export interface Selection {
@@ -43,6 +46,8 @@ export interface SelectOptions {
    */
   isOwn?: boolean | undefined
   signal?: AbortSignal | undefined
+  /** Set if the folder is the root of the job's repository. */
+  repository?: Repository | undefined
 }
 
 /**
@@ -52,7 +57,7 @@ export interface SelectOptions {
  */
 export async function selectEntries(
   dir: string,
-  { maxEntries, without = [], isOwn = true, signal }: SelectOptions
+  { maxEntries, without = [], isOwn = true, signal, repository }: SelectOptions
 ): Promise<Selection> {
   if (isOwn) checkGranted(dir)
   const info = await stat(dir).catch((cause: unknown) => {
@@ -75,6 +80,8 @@ export async function selectEntries(
   const excludedPaths = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
   const ignored = new GitIgnored(rootDir, excludedPaths)
+  const subdir = repository?.subdir ?? ''
+  const isAbove = (path: string): boolean => subdir !== '' && !path.startsWith(`${subdir}/`)
   const pause = pacer()
   const tracked = new TrackedFiles(rootDir)
   const isExemptAsTracked = async (
@@ -118,6 +125,11 @@ export async function selectEntries(
         credentials.push(name)
         continue
       }
+      const flaw = isAbove(name) ? await whyOnlyLocal(dir, name, child) : undefined
+      if (flaw !== undefined) {
+        selection.leftOut.push(`${shownName(name)}: ${flaw}`)
+        continue
+      }
       const previousCount = selection.entries.length
       const wasAdded = await addEntry(dir, name, child.entry, selection)
       if (selection.entries.length > maxEntries) throw tooManyEntriesError(dir, maxEntries, selection)
@@ -130,11 +142,16 @@ export async function selectEntries(
         if (!isUnsafe(error) || !(await isVirtualEnvironment(join(dir, name)))) throw error
         // A virtual environment has links to this machine's Python.
         selection.entries.length = previousCount
-        selection.leftOut.push(`${shownName(name)}: a virtual environment only works on this machine`)
+        selection.leftOut.push(`${shownName(name)}: ${LOCAL_VENV}`)
       }
     }
   }
   await walk('', await readRules(dir, undefined, isOwn))
+  if (subdir !== '' && !selection.entries.some(({ path }) => path === subdir))
+    throw new ArchiveError(
+      ArchiveErrorCode.source,
+      `the working directory ${shownName(subdir)} is ignored in the repository '${dir}', or is the --output; remove --repository, or add !${shownName(subdir)} to the repository's .swarmignore`
+    )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   if (tracked.unchecked.length > 0)
     selection.leftOut.push(
@@ -207,6 +224,12 @@ export function unreadableFileError(dir: string, path: string, cause: unknown): 
     `'${shownName(join(dir, path))}' cannot be read (${code}); make it readable, or list it in .swarmignore`,
     { cause }
   )
+}
+
+/** Outside the working directory, such an entry is no reason to refuse the job. */
+async function whyOnlyLocal(dir: string, path: string, { entry }: Child): Promise<string | undefined> {
+  if (entry.isSymbolicLink() && (await linkEscapes(dir, path))) return 'a link that leads out of the repository'
+  return entry.isDirectory() && (await isVirtualEnvironment(join(dir, path))) ? LOCAL_VENV : undefined
 }
 
 async function linkEscapes(dir: string, link: string): Promise<boolean> {

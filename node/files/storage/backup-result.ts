@@ -25,11 +25,13 @@ const IndexSchema = z.object({
   files: FilesSchema,
   experiments: FilesSchema.default({})
 })
+/** Files above the working directory keep this prefix in the result. */
+const ABOVE_PREFIX = 'repository/'
 /**
  * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
  * $SWARM_OUTPUT overrides one with the same path in the working directory.
  */
-const SOURCE_PREFIXES = ['work/', 'output/']
+const SOURCE_PREFIXES = [ABOVE_PREFIX, 'work/', 'output/']
 const ENDED_REASON = 'the job ended before it could restart'
 
 /**
@@ -85,7 +87,7 @@ async function listFiles(store: DiskStore, maxBytes: number): Promise<Map<string
   const filesByPath = new Map<string, StorageEntry>()
   for (const prefix of SOURCE_PREFIXES)
     for (const [savedPath, { key }] of Object.entries(files)) {
-      const path = savedPath.slice(prefix.length)
+      const path = prefix === ABOVE_PREFIX ? savedPath : savedPath.slice(prefix.length)
       if (!savedPath.startsWith(prefix) || key === undefined || pathProblem(path) !== undefined) continue
       const entry = store.get(key)
       if (entry === undefined) throw new Error('it is incomplete')

@@ -109,6 +109,8 @@ export interface JobRecord {
   variables?: string[]
   /** Providers are asked to install its working directory as a package. */
   installsProject?: true
+  /** With `--repository`: the git commit. */
+  commit?: string
   /** Set if the job was submitted with wheels in place of its conda environment. */
   lostConda?: true
   /** Set if providers were sent the requirements that the project declares. */

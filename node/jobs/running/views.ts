@@ -74,6 +74,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),
       unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
+      commit: record?.commit,
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)

@@ -13,6 +13,7 @@ import { shutDown, type StartHelper } from './shutdown.ts'
 import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
 import { keepTrimmed } from './log-trim.ts'
+import { startDir } from '../sandbox/start-dir.ts'
 
 /** How to start a program. */
 export interface DriverOptions {
@@ -35,7 +36,7 @@ export interface DriverOptions {
    * to `logFile`.
    */
   stderrFile?: string
-  /** The working directory below the sandbox's root, by default `/work`. */
+  /** The working directory below the sandbox's root, by default the job's. */
   cwd?: string
   /** Metadata shown in Ray's job list. It adds no startup time. */
   metadata?: Record<string, string>
@@ -166,7 +167,7 @@ export function driverSpec(
   }
   return {
     argv: options.held === true ? ['python', root + HELD_SCRIPT, ...argv] : argv,
-    cwd: root + (options.cwd ?? SandboxPaths.work),
+    cwd: root + (options.cwd ?? startDir(options.env)),
     stdout: options.logFile,
     ...(options.stderrFile === undefined ? {} : { stderr: options.stderrFile }),
     env: {

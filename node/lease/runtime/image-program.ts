@@ -6,6 +6,7 @@ import type { ImageSettings } from '../image/settings.ts'
 import { SandboxPaths, serviceVariables } from '../sandbox/spec.ts'
 import type { DriverOptions } from './driver.ts'
 import { unlessImageHasHub } from '../sandbox/hub-variables.ts'
+import { startDir } from '../sandbox/start-dir.ts'
 
 /** The default PATH, for an image that sets none. */
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -32,7 +33,7 @@ function buildImageEnvironment(
     ...jobEnv
   }
   // Requesters set the job's PYTHONPATH to the project's `src`. That must not replace the image's own PYTHONPATH.
-  const isSrc = env['PYTHONPATH'] === `${SandboxPaths.work}/src`
+  const isSrc = env['PYTHONPATH'] === `${startDir(env)}/src`
   const pythonPathSuffix = [isSrc ? variables['PYTHONPATH'] : '', SandboxPaths.swarm, HOOKS_DIR]
     .filter(Boolean)
     .join(':')
@@ -69,7 +70,7 @@ export function imageProgram(
   return {
     argv: start.argv,
     env: { ...buildImageEnvironment(image, options, hasGpus), ...start.env },
-    cwd: cwd ?? image.folder,
+    cwd: cwd ?? startDir(options.env, image.folder),
     inImage: true,
     stdout: logFile,
     ...(stderrFile === undefined ? {} : { stderr: stderrFile })

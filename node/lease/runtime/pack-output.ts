@@ -46,6 +46,8 @@ const PACK_MS = 30 * 60_000
 export interface ResultFolders {
   /** The WORKDIR of the job's image. */
   workdir?: string | undefined
+  /** The directory below `/work` to which result paths are relative. */
+  subdir?: string | undefined
   /** Where `ray_results` lies, if the job or its image has another home directory than the sandbox. */
   home?: string | undefined
 }
@@ -83,6 +85,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     layer,
     workdir,
     home,
+    subdir: options.subdir,
     withoutWork,
     keepsFiles: options.keepsFiles,
     maxBytes,

@@ -26,6 +26,8 @@ from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E4
 ROOT, WORK = os.path.realpath(given["output"]), given["work"]
 # The WORKDIR of the job's image. Empty for a job without one.
 WORKDIR = given.get("workdir", "")
+# With `--repository`, the program starts below WORK. What it writes elsewhere in WORK goes into the folder ABOVE.
+SUBDIR, ABOVE = given.get("subdir", ""), "repository"
 # Nobody misses these, so no note names them.
 UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
 notes = Notes()
@@ -185,12 +187,24 @@ def find_work():
         return [], given["withoutWork"]
     try:
         tops = find_changes(WORK, lambda **handlers: changes.changed(WORK, given["sent"], given["layer"], **handlers))
+        in_work = split_at_subdir(tops) if SUBDIR else [(WORK, "work", tops)]
         for path in changes.deleted(WORK, given["sent"]):
-            notes.add(DELETED, shown(path))
+            notes.add(DELETED, shown(os.path.relpath(path, SUBDIR or ".")))
         in_image = [find_in_image()] if WORKDIR else []
-        return [(WORK, "work", tops), *in_image, *find_strays(), *find_in_ray_copies()], ""
+        return [*in_work, *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:
         return [], str(error) or repr(error)
+
+
+def split_at_subdir(tops):
+    inside, above = {}, {}
+    for time, path, size in (entry for found in tops.values() for entry in found):
+        if path.startswith(SUBDIR + "/"):
+            name = path[len(SUBDIR) + 1 :]
+            inside.setdefault(name.split("/", 1)[0], []).append((time, name, size))
+        else:
+            above.setdefault(path.split("/", 1)[0], []).append((time, path, size))
+    return [(os.path.join(WORK, SUBDIR), "work", inside), (WORK, ABOVE, above)]
 
 
 def find_strays():
@@ -270,7 +284,8 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
     is_folder = stat.S_ISDIR(info.st_mode)
     parents = [path[:at] for at, letter in enumerate(path + "/" * is_folder) if letter == "/"]
     name, folders = own_name(path), {own_name(parent): parent for parent in parents}
-    if (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders):
+    is_above = SUBDIR and folder == WORK
+    if is_above or (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders):
         name, folders = f"{aside}/{path}", {aside: "", **{f"{aside}/{parent}": parent for parent in parents}}
     for parent, place in folders.items():
         if parent not in out.names:

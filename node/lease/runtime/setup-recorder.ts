@@ -36,7 +36,11 @@ export class SetupRecorder {
    * Records the state before the script runs. Returns the digest of the script's input files, and the inputs that match
    * no file.
    */
-  async begin(setup: { script: string; inputs: string[] }): Promise<{ digest: string; missing: string[] }> {
+  async begin(setup: {
+    script: string
+    inputs: string[]
+    subdir?: string
+  }): Promise<{ digest: string; missing: string[] }> {
     return await this.#request(setup, z.object({ digest: z.string(), missing: z.array(z.string()) }))
   }
 

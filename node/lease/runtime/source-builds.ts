@@ -30,12 +30,19 @@ export class LeaseSourceBuilds {
   doing: string | undefined
   readonly #inputsReady = Promise.withResolvers<unknown>()
 
-  constructor(preparation: Preparation, cache: WheelCache, signal: AbortSignal, root = '') {
+  constructor(
+    preparation: Preparation,
+    cache: WheelCache,
+    signal: AbortSignal,
+    root = '',
+    subdir?: () => Promise<string>
+  ) {
     this.#inputsReady.promise.catch(() => {})
     signal.addEventListener('abort', () => this.#inputsReady.reject(signal.reason), { once: true })
     this.builder = new SourceBuilder({
       root,
       workDir: root + SandboxPaths.work,
+      subdir,
       // On disk, since /tmp is a small part of the job's memory.
       scratchDir: `${root}${SandboxPaths.ray}/.swarm-builds`,
       cache,

@@ -33,7 +33,7 @@ export interface LeaseSharedOptions {
   info: () => { driver: PeerId | undefined; features?: string[] | undefined } | undefined
   privileged: Privileged
   network: { readonly isAlone: boolean; readonly members: ReadonlyArray<{ peer: PeerId; address: string }> }
-  program: { fields(): Promise<{ shared: string[] }> }
+  program: { fields(): Promise<{ shared: string[]; subdir?: string }> }
   image: { readonly workdir: string | undefined; settings(): Promise<{ folder: string } | undefined> }
   files: { readonly rayLog: string }
   jobApi: { readonly headers: Record<string, string>; closedAt(address: string, signal: AbortSignal): Promise<void> }
@@ -68,9 +68,9 @@ export class LeaseShared {
    */
   async open(): Promise<void> {
     const { self, name, info, network, program, privileged, signal } = this.#options
-    const { shared: dirs } = await program.fields()
+    const { shared: dirs, subdir = '' } = await program.fields()
     if (dirs.length === 0) return
-    const base = await this.#workingDirectory()
+    const base = posix.join(await this.#workingDirectory(), subdir)
     const paths = dirs.map((dir) => posix.join(base, dir))
     if (network.isAlone) return await this.#create(paths)
     // The owner's rule for shared directories was checked against the offer.
@@ -114,7 +114,7 @@ export class LeaseShared {
     await settleWithin(KILL_TIMEOUT_MS, this.#helper.exited)
   }
 
-  /** The directory in which the program starts, as programs outside its image see it. */
+  /** The upload, or else the image's WORKDIR, as programs outside its image see it. */
   async #workingDirectory(): Promise<string> {
     const { image, root } = this.#options
     const folder = (await image.settings())?.folder

@@ -11,6 +11,7 @@ import { CondaSpec } from '../environment/conda/spec.ts'
 import { WORK_PATHS } from '../sandbox/variable-paths.ts'
 import { MAX_SHARED_DIRS } from '../shared/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
+import { SUBDIR_VARIABLE, subdirOf } from '../sandbox/start-dir.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -27,6 +28,8 @@ export interface PrivateFields {
   shared: string[]
   /** The variables of `--shell-env` whose values have paths into the upload. */
   pathVariables: string[]
+  /** The directory below `/work` in which the job's processes start, or ''. Its Python modules read it too. */
+  subdir: string
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   /** Providers up to version 0.6.0 ignore it. */
@@ -50,6 +53,7 @@ export const Reserved = {
   volumes: 'SWARM_VOLUMES',
   shared: 'SWARM_SHARED_PATHS',
   pathVariables: 'SWARM_PATH_VARIABLES',
+  subdir: SUBDIR_VARIABLE,
   conda: 'SWARM_CONDA',
   aliases: 'SWARM_ENV_ALIASES',
   project: 'SWARM_INSTALL_PROJECT',
@@ -74,6 +78,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(declared && { [Reserved.declared]: encodeDeclarations(declared) }),
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
+    ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
@@ -95,6 +100,7 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     get shared() {
       return SharedDirs.parse(JSON.parse(env[Reserved.shared] ?? '[]'))
     },
+    subdir: subdirOf(env),
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
     },

@@ -94,7 +94,11 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onPairs: publishPaths,
     onFailed: (error) => reports.fail(EndCause.preparing, error)
   })
-  const resultFolders = (): ResultFolders => ({ workdir: image.workdir, home: program.home ?? image.home })
+  const resultFolders = (): ResultFolders => ({
+    workdir: image.workdir,
+    home: program.home ?? image.home,
+    ...(program.subdir !== '' && { subdir: program.subdir })
+  })
   const saving = new LeaseSaving({
     ...context,
     resultFolders,
@@ -182,7 +186,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   jobApi.own.add(stepTimes.route)
   jobApi.mesh.add(stepTimes.meshRoute)
   const buildCache = new BuildCache({ ...context, program })
-  const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root)
+  const subdir = async (): Promise<string> => (await program.fields()).subdir
+  const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root, subdir)
   addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))

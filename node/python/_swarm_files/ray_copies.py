@@ -6,7 +6,7 @@ import json
 import os
 
 from _swarm_files import changes
-from _swarm_root import ROOT
+from _swarm_root import ROOT, SUBDIR
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -51,12 +51,12 @@ def _link_shared(folder: str, name: str) -> None:
     """Makes a directory of `--shared` the same in a copy. Files that only the copy brings are moved there."""
     import shutil
 
-    own, shared = os.path.join(folder, name), os.path.join(changes.WORK, name)
+    own, shared = os.path.join(folder, name), os.path.join(changes.WORK, SUBDIR, name)
     if os.path.islink(own) or os.path.isfile(own) or not os.path.isdir(shared):
         return
     for path, _ in changes.changed(own, "", ""):
         target = os.path.join(shared, path)
-        if not os.path.lexists(os.path.join(changes.SENT, name, path)) and not os.path.lexists(target):
+        if not os.path.lexists(os.path.join(changes.SENT, SUBDIR, name, path)) and not os.path.lexists(target):
             os.makedirs(os.path.dirname(target), exist_ok=True)
             # Other members do the same at the same time.
             os.replace(shutil.copy(os.path.join(own, path), os.path.join(shared, f".{os.urandom(8).hex()}")), target)

@@ -62,7 +62,7 @@ def mark_of(info):
 def shown(path):
     """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
     area, _, rest = path.partition("/")
-    return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}"}.get(area, rest)
+    return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}", "repository": path}.get(area, rest)
 
 
 def describe(files):

@@ -45,7 +45,7 @@ class Saver:
 
     def __init__(
         self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False,
-        home="", has_older_members=False
+        home="", subdir="", has_older_members=False
     ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
@@ -55,7 +55,7 @@ class Saver:
         self.resilient = resilient
         # They would not take back the room of experiments when they need it.
         self.has_older_members = has_older_members
-        self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir)
+        self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir, subdir)
         # What is saved, by path, and how these files looked on this disk when they were copied.
         self.saved, self.marks = {}, {}
         # Groups that could not be saved, as they looked then, and when they are tried again.

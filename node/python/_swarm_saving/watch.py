@@ -30,13 +30,16 @@ _WRITES = os.O_WRONLY | os.O_RDWR
 class Watch:
     """`places` has the folders by the names that they have in the storage. `sent` and `layer`: see `changed`.
 
-    `workdir` is the WORKDIR of the job's image, if it has one.
+    `workdir` is the WORKDIR of the job's image, if it has one. With a `subdir`, that is `work`, and the rest is `repository`.
     """
 
-    def __init__(self, places, sent, layer, workdir=""):
+    def __init__(self, places, sent, layer, workdir="", subdir=""):
         self.places, self.sent, self.layer, self.workdir = places, sent, layer, workdir
         if workdir:
             self.places = {**places, "image": os.path.normpath(image.ROOT + workdir)}
+        self._subdir = subdir
+        if subdir:
+            self.places = {**self.places, "work": os.path.join(places["work"], subdir), "repository": places["work"]}
         # Groups that are ready only for a snapshot.
         self.restless = set()
         # Small files that their writers do not close.
@@ -228,6 +231,10 @@ class Watch:
     def _written(self, area, place):
         if area == "image":
             return image.changed(self.workdir)
+        if self._subdir and area in ("work", "repository"):
+            prefix, is_work = self._subdir + "/", area == "work"
+            found = changed(self.places["repository"], self.sent, self.layer)
+            return ((path.removeprefix(prefix), info) for path, info in found if path.startswith(prefix) == is_work)
         return changed(place, self.sent, self.layer) if area == "work" else _all_below(place)
 
     def _since(self, group, now):

@@ -13,12 +13,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from _swarm_root import ROOT
+from _swarm_root import ROOT, SUBDIR
 
 from .events import EventFile, scalars_in
 from .sender import Sender
 
-_WORK = f"{ROOT}/work/"
+_WORK = os.path.join(f"{ROOT}/work", SUBDIR, "")
 _sender = Sender()
 _thread = threading.local()
 

@@ -14,16 +14,17 @@ from _swarm_root import ROOT
 from _swarm_setup.state import Mark
 
 
-def matches(pattern: str) -> list[str]:
-    path = os.path.join(SENT, pattern)
+def matches(pattern: str, subdir: str) -> list[str]:
+    path = os.path.join(SENT, subdir, pattern)
     return [path] if os.path.lexists(path) else glob.glob(path, recursive=True, include_hidden=True)
 
 
-def digest(script: str, inputs: list[str], marks: dict[str, Mark]) -> str:
+def digest(script: str, inputs: list[str], marks: dict[str, Mark], subdir: str = "") -> str:
     if inputs:
         words = re.findall(r"[\w./+-]+", script)
         named = [os.path.normpath(f"{SENT}/{word.removeprefix(WORK + '/')}") for word in words]
-        tops = [path for pattern in inputs for path in matches(pattern)] + list(filter(os.path.isfile, named))
+        named += [os.path.normpath(f"{SENT}/{subdir}/{word}") for word in words if subdir]
+        tops = [path for pattern in inputs for path in matches(pattern, subdir)] + list(filter(os.path.isfile, named))
     else:
         tops = [SENT]
     # make decides by times.

@@ -20,8 +20,9 @@ def main() -> None:
     orders = sys.stdin.buffer
     setup = json.loads(orders.readline())
     before, orphans, drivers = state.scan(), state.orphans(), state.ray_drivers()
-    missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern)]
-    answer(digest=inputs.digest(setup["script"], setup["inputs"], before), missing=missing)
+    subdir = setup.get("subdir", "")
+    missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern, subdir)]
+    answer(digest=inputs.digest(setup["script"], setup["inputs"], before, subdir), missing=missing)
     while json.loads(orders.readline()) == "restore":
         answer(isRestored=snapshot.restore(orders))
 

@@ -6,6 +6,7 @@ import { ANYONE, isWithin } from '../../core/text/only.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { ProgramJob } from './program-job.ts'
 import { WorkloadError, type WorkloadKind } from './errors.ts'
+import { uploadRoot } from '../../files/archive/upload-root.ts'
 
 export type RulesNode = Pick<SwarmNode, 'datasetRules'>
 
@@ -16,7 +17,7 @@ export type RulesNode = Pick<SwarmNode, 'datasetRules'>
 export function withOrigin<Job extends ProgramJob>(node: RulesNode, job: Job, dir: string): Job {
   // A map that runs as a pipeline step inherits the pipeline's setting.
   const setting = job.origin?.setting ?? node.datasetRules.settingFor(job)
-  return { ...job, origin: { ...job.origin, setting, ...(dir === '' ? {} : { dirs: [dir] }) } }
+  return { ...job, origin: { ...job.origin, setting, ...(dir === '' ? {} : { dirs: [uploadRoot(dir, job)] }) } }
 }
 
 /** Builds the `restrictedBy` field of a submission's response. */

@@ -32,6 +32,7 @@ import {
 } from '../base/privacy.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { MapState } from './state.ts'
+import { uploadRoot } from '../../files/archive/upload-root.ts'
 
 /**
  * The worker scripts that run pieces on providers, and `swarm.pieces`. They are uploaded with the program, so that the
@@ -131,6 +132,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         (await findSources(plan.inputs, { ...patternContext, warn, chunk: plan.chunk, header: plan.header }))
       warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(requestedJob.command))
       const packOptions = {
+        repository: requestedJob.repository,
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#copyWorkerFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.
@@ -145,10 +147,22 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
         const texts = [...Object.values(env), ...plan.inputs]
-        const { command, project } = requestedJob
-        const program = { dir, command, setup: requestedJob.setup, project, given: texts, inputs: inputFiles(sources) }
+        const { command, project, repository } = requestedJob
+        const program = {
+          dir,
+          command,
+          setup: requestedJob.setup,
+          project,
+          repository,
+          given: texts,
+          inputs: inputFiles(sources)
+        }
         const code = step?.code ?? (await digestOfCode(program, archive, packOptions.without))
-        const isNumbered = await readsPieceNumber(command, [dir, ...alsoFrom], packOptions.without)
+        const isNumbered = await readsPieceNumber(
+          command,
+          [uploadRoot(dir, requestedJob), ...alsoFrom],
+          packOptions.without
+        )
         const pinned = await pinJob(node, requestedJob)
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }

@@ -109,18 +109,24 @@ async function packProgram(
   const { packDirectory } = await import('../../files/archive/pack.ts')
   const { env, map } = step
   const job = await withRequirementsText(step.job)
-  const { command, setup, project } = job
+  const { command, setup, project, repository } = job
   const warnings: string[] = []
   const sources = await sourcesOf(step, resultPaths(output, steps), (warning) => warnings.push(warning))
   // Each provider gets only the files of its own pieces.
   const without = [...secrets, ...(await separatelyUploadedPaths(job)), output, ...filesOfPieces(sources, command, env)]
-  const { file, sha256: archive, leftOut, uploadWarnings = [] } = await packDirectory(dir, { maxBytes, without, into })
+  const {
+    file,
+    sha256: archive,
+    leftOut,
+    uploadWarnings = []
+  } = await packDirectory(dir, { repository, maxBytes, without, into })
   await programs.addArchive(file, archive)
   const program = {
     dir,
     command,
     setup,
     project,
+    repository,
     pipelineFile,
     given: [...Object.values(env), ...(map?.inputs ?? [])],
     inputs: inputFiles(sources),

@@ -155,6 +155,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     if (plan.tuning !== undefined) this.#options.node.datasetRules.settingFor(plan.tuning.job)
     const folder = this.folder(name)
     const packOptions = {
+      repository: requestedPlan.job.repository,
       maxBytes: this.#options.maxArchiveBytes(),
       without: [...without, ...(await separatelyUploadedPaths(requestedPlan.job))]
     }

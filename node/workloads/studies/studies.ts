@@ -79,6 +79,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         throw this.error('DIFFERS', `the study ${name} is running with another --only or --forget: ${hint}`)
       }
       const packOptions = {
+        repository: job.repository,
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await separatelyUploadedPaths(job)), output, existing?.output ?? output]
       }

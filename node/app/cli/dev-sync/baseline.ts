@@ -44,7 +44,9 @@ export class Baseline {
    * lack the latest edits and has no deletions.
    */
   async connect(remote: RemoteTree, attempt: number): Promise<void> {
-    this.#uploaded ??= new Map((await remote.request('uploaded')).filter(([path]) => !isTemporary(path)))
+    this.#uploaded ??= new Map(
+      (await remote.request('uploaded')).filter(([path]) => !isTemporary(path) && path.split('/')[0] !== '.git')
+    )
     if (attempt === this.#attempt) return
     const versions = await remote.request('versions', [...this.#edited.keys()])
     for (const [index, [path, edited]] of [...this.#edited].entries()) {

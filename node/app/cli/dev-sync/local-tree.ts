@@ -13,6 +13,7 @@ import { isGone, selectEntries, unreadableFileError } from '../../../files/archi
 import { ABSENT_VERSION, blocksOf, DIRECTORY_VERSION, lstatIfExists, versionOf } from './version.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { passwordWarnings } from '../../../files/archive/passwords.ts'
+import type { Repository } from '../../../files/archive/upload-root.ts'
 
 /** Temporary files of Vim, Emacs, JetBrains, Kate, GNOME, Chrome, Jupyter, macOS, Python and Swarm. */
 const TEMP_FILE_PATTERN =
@@ -49,6 +50,7 @@ export class LocalTree {
   watchProblem: string | undefined
   needsScan = true
   readonly #excludedPaths: readonly string[]
+  readonly #repository: Repository | undefined
   readonly #onChange: () => void
   readonly #watchers = new Map<string, FSWatcher>()
   readonly #rules = new Map<string, IgnoreRules>()
@@ -56,7 +58,8 @@ export class LocalTree {
   readonly #changed = new Map<string, { path: string; sizeBytes: number }>()
 
   /** @param dir a path with symlinks resolved, like those in `excludedPaths` */
-  constructor(dir: string, excludedPaths: readonly string[], onChange: () => void) {
+  constructor(dir: string, excludedPaths: readonly string[], onChange: () => void, repository?: Repository) {
+    this.#repository = repository
     this.dir = dir
     this.#excludedPaths = excludedPaths
     this.#onChange = onChange
@@ -143,7 +146,11 @@ export class LocalTree {
     if (!IS_RECURSIVE) this.#unwatch('')
     this.#watch('')
     const { maxEntries, maxUnpackedBytes } = ARCHIVE_LIMITS
-    const { entries, leftOut, warnings } = await selectEntries(this.dir, { maxEntries, without: this.#excludedPaths })
+    const { entries, leftOut, warnings } = await selectEntries(this.dir, {
+      maxEntries,
+      without: this.#excludedPaths,
+      repository: this.#repository
+    })
     if (entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > maxUnpackedBytes)
       throw new Error(`${this.dir} has more than ${formatMib(maxUnpackedBytes)}; list large files in .swarmignore`)
     this.leftOut = leftOut

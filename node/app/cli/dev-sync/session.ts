@@ -9,6 +9,7 @@ import { SandboxPaths, RUNTIME_PYTHON } from '../../../lease/sandbox/spec.ts'
 import { responseJson, type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
 import { cliFilePath } from '../../../core/config/root-settings.ts'
+import type { Repository } from '../../../files/archive/upload-root.ts'
 
 export type NodePaths = Pick<NodeLocation, 'dataDir' | 'socket'>
 
@@ -17,6 +18,8 @@ export interface Session {
   name: string
   /** The real path of the working directory. */
   dir: string
+  /** Set if the whole repository is synced. */
+  repository?: Repository
   /** The paths excluded from the upload by the job's flags. */
   without: string[]
   hasImage: boolean

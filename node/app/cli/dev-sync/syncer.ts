@@ -26,6 +26,7 @@ import {
 } from './session.ts'
 import { readStartLog } from './start-log.ts'
 import { NOTICES_FILE, type SyncStatus } from './sync-client.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 
 /**
  * The debounce delay. Saving a file takes several operations, such as truncate and write, which should be sent
@@ -72,7 +73,12 @@ export class Syncer {
     this.#nodePaths = nodePaths
     this.#session = session
     this.#client = apiClient(nodePaths.socket)
-    this.#tree = new LocalTree(session.dir, session.without, () => this.#schedule())
+    this.#tree = new LocalTree(
+      uploadRoot(session.dir, session),
+      session.without,
+      () => this.#schedule(),
+      session.repository
+    )
     this.#baseline = new Baseline(join(sessionFolder(nodePaths, session.job), 'baseline.json'))
   }
 

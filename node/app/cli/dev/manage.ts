@@ -28,6 +28,7 @@ import {
 import { type DevFlags, directoryOf, findSession } from './start.ts'
 import { flush, printNotices, requestPull, syncError, type SyncStatus, waitForSync } from '../dev-sync/sync-client.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 
 /** Finds the session. `place` holds the local node's data directory and API socket. */
 async function connectToSession(invocation: Invocation<DevFlags>): Promise<{ place: NodePaths; session: Session }> {
@@ -68,7 +69,8 @@ export async function pullChanges(invocation: Invocation<DevFlags>): Promise<num
   const { flags, args, output } = invocation
   const { out, err } = output
   const { place, session } = await connectToSession(invocation)
-  const { job, dir, name } = session
+  const { job, name } = session
+  const dir = uploadRoot(session.dir, session)
   const paths = args.map((path) => relative(dir, resolve(directoryOf(flags), path)))
   const outside = args.find((_, index) => `${paths[index]}/`.startsWith('../'))
   if (outside !== undefined) throw new UsageError(`${outside} is outside ${dir}`, `use swarm job cp ${name}:PATH .`)
@@ -152,7 +154,10 @@ export async function printSession(
   if (state === 'ended') return sink.line(sessionEndedText(view))
   const row = (label: string, text: string): void => sink.line(`  ${sink.colors.dim(label.padEnd(8))} ${plain(text)}`)
   sink.line(`session ${sink.colors.bold(name)}${provider === undefined ? '' : ` on ${plain(provider)}`} (${job})`)
-  row('sync', `${dir} → ${work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`)
+  row(
+    'sync',
+    `${uploadRoot(dir, session)} → ${work}: ${state === 'synced' ? 'all edits have arrived' : `${state}: ${detail}`}`
+  )
   if (programs.length > 0) row('running', formatPathList(programs))
   row('ssh', `${ssh}   (once before: swarm ssh-config${nodeSelectionFlags(flags)} >> ~/.ssh/config)`)
   row('VS Code', vscode)

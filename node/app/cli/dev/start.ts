@@ -1,6 +1,6 @@
 /** Finds a directory's dev session (the job behind `swarm dev`), or submits the job for a new one. */
 import { realpathSync, rmSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { basename, join, resolve, relative } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { DEV_MODULE } from '../../../../protocol/fit/features.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
@@ -33,6 +33,7 @@ import {
 } from '../dev-sync/session.ts'
 import { ensureSync, printNotices } from '../dev-sync/sync-client.ts'
 import { lstatIfExists } from '../dev-sync/version.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
 
 export interface DevFlags extends RunFlags {
   idle?: string
@@ -175,7 +176,17 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     const without = await Promise.all(
       excludedPaths.flatMap((path) => (path && isLocalDataPath(path) ? [realPathOf(path)] : []))
     )
-    const session = { job, name, dir, without, hasImage: image !== undefined, flags: flagDigests(invocation), inputs }
+    const repository = flags.repository === true && { repository: { subdir: relative(projectRoot(dir), dir) } }
+    const session = {
+      job,
+      name,
+      dir,
+      ...repository,
+      without,
+      hasImage: image !== undefined,
+      flags: flagDigests(invocation),
+      inputs
+    }
     saveSession(nodePaths, session)
     await ensureSync(nodePaths, job)
     const jobStarted = new AbortController()

@@ -121,6 +121,7 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
     demand: othersWaitingText(view.othersWaiting),
     sandbox: held.join('\n'),
     command: (view.typedCommand ?? view.command).map(plain).join(' '),
+    commit: view.commit ?? '',
     image: plain(view.image ?? ''),
     packages: plain(view.apt ?? ''),
     differences: view.packageChanges?.map(plain).join('\n') ?? '',

@@ -23,6 +23,7 @@ import { StudySubmitSchema } from '../../schema/studies.ts'
 import { check } from '../validate.ts'
 import { INSTALLED_IN } from '../../../core/installation.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 
 /** How long grants outlast a job. Its results are listed, copied and used by other jobs long after it ends. */
 export const GRANT_RETENTION_MS = 30 * 86_400_000
@@ -40,7 +41,7 @@ export interface GrantNeeds {
 }
 
 type DataPaths = Pick<Program['data'][number], 'path' | 'convertedFrom'>
-type Program = Pick<z.output<typeof SubmitSchema>, 'data' | 'image' | 'requirements' | 'packages'>
+type Program = Pick<z.output<typeof SubmitSchema>, 'data' | 'image' | 'requirements' | 'packages' | 'repository'>
 
 const OWNER_KINDS = { maps: 'map', studies: 'study', steps: 'pipeline', services: 'service', data: 'dataset' }
 const CODE_DIRS = ['dist', 'node', 'node_modules', 'proto', 'protocol', 'scripts']
@@ -54,7 +55,9 @@ export const GRANTS_BY_ROUTE: Readonly<Record<string, (body: unknown) => Promise
   'POST /v1/jobs': route(SubmitSchema, async (job) => {
     const { source, output, needs } = job
     const sourceGrants =
-      'dir' in source ? await folderGrants(source.dir, ...source.alsoFrom) : forRequestOnly(readGrants(source.archive))
+      'dir' in source
+        ? await folderGrants(uploadRoot(source.dir, job), ...source.alsoFrom)
+        : forRequestOnly(readGrants(source.archive))
     const wanted = [...sourceGrants, ...forRequestOnly(await environmentGrants(job)), ...dataGrants(job)]
     if (job.dryRun) return { wanted }
     wanted.push(job.reserveOutput === true ? { path: dirname(output), access: 'write' } : writeGrant(output))
@@ -109,7 +112,11 @@ export async function folderGrants(...folders: string[]): Promise<RequestedGrant
 }
 
 async function workloadGrants({ job, dir, alsoFrom = [] }: { job: Program; dir: string; alsoFrom?: string[] }) {
-  return [...(await folderGrants(dir, ...alsoFrom)), ...(await environmentGrants(job)), ...dataGrants(job)]
+  return [
+    ...(await folderGrants(uploadRoot(dir, job), ...alsoFrom)),
+    ...(await environmentGrants(job)),
+    ...dataGrants(job)
+  ]
 }
 
 async function environmentGrants({ requirements, packages }: Program): Promise<RequestedGrant[]> {

@@ -8,6 +8,7 @@ import { isMpiLauncher } from '../../../lease/mpi/command.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
 
 /** Interpreters that are usually given a file of the working directory. */
 const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
@@ -35,23 +36,33 @@ export function workingFolder(pathArgument: string | undefined, flag = '--workin
 /**
  * The file that a command runs, relative to the working directory. Empty if there is none, as in `python -m x`.
  * @param hasImage whether the program runs in a container image, which has files of its own
- * @throws UsageError if it is not in the working directory, since only that is sent to the providers
+ * @param root the uploaded directory
+ * @throws UsageError if it is not in that directory, since only that is sent to the providers
  */
-export function entryPoint(command: readonly string[], folder: string, hasImage = false, hasSetup = false): string {
+export function entryPoint(
+  command: readonly string[],
+  folder: string,
+  hasImage = false,
+  hasSetup = false,
+  root = folder
+): string {
   const [program = ''] = command
   const isFile = program.includes('/') || extname(program) === '.py'
   const scriptArgument = isFile ? program : INTERPRETERS.test(program) ? scriptOperand(command) : undefined
   if (scriptArgument === undefined) return ''
   const file = scriptArgument.startsWith(`${SandboxPaths.work}/`)
-    ? relative(SandboxPaths.work, scriptArgument)
+    ? relative(join(SandboxPaths.work, relative(root, folder)), scriptArgument)
     : scriptArgument
   // A setup script may create the file.
   if ((hasImage || hasSetup) && isAbsolute(file)) return ''
   const relativePath = relative(folder, resolve(folder, file))
-  if (isAbsolute(file) || relativePath.startsWith('..')) {
+  if (isAbsolute(file) || relative(root, resolve(folder, file)).startsWith('..')) {
+    const isInRepository = resolve(folder, file).startsWith(`${projectRoot(folder)}/`) && relativePath.startsWith('..')
     throw new UsageError(
       `${file} is outside the working directory ${folder}, so it is not uploaded to the providers`,
-      `use a path relative to that directory, or choose another with --working-dir`
+      isInRepository
+        ? 'add --repository to upload the whole repository'
+        : `use a path relative to that directory, or choose another with --working-dir`
     )
   }
   if (!hasSetup && !existsSync(join(folder, relativePath))) {

@@ -1,5 +1,5 @@
 /** Reads the flags of `swarm run` into a submission for the node. */
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type * as z from 'zod'
 import type { SubmitSchema } from '../../schema/jobs.ts'
@@ -25,6 +25,8 @@ import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
 import { rangeProblem } from '../../../jobs/fields/range.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
+import { readRepository } from '../repository.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags, UnsetFlag {
@@ -100,12 +102,15 @@ export function readSubmission(
     )
   // A job that runs an image's entry point uploads files only with an explicit `--working-dir`.
   const hasNoWorkingDir = flags.workingDir === undefined ? userCommand.length === 0 : isNone(flags.workingDir)
-  const dir = hasNoWorkingDir ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
+  const namedDir = hasNoWorkingDir ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
+  const dir = flags.repository === true && namedDir !== '' ? realpathSync(namedDir) : namedDir
+  const repository = flags.repository === true ? readRepository(dir, env) : undefined
+  const root = uploadRoot(dir, { repository })
   const command =
     image === undefined
-      ? toProviderCommand(userCommand, dir, flags.egress === 'internet')
-      : commandInImage(userCommand, dir)
-  const entry = hasNoWorkingDir ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined)
+      ? toProviderCommand(userCommand, dir, flags.egress === 'internet', root)
+      : commandInImage(userCommand, root)
+  const entry = hasNoWorkingDir ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined, root)
   const name =
     flags.name === undefined
       ? naming(image !== undefined && command.length === 0 ? [jobNameFromImage(image)] : command, entry)
@@ -129,6 +134,7 @@ export function readSubmission(
     ...jobOutput(flags.output, name, label('output'), directory),
     dryRun: flags.dryRun === true,
     confirm: needsConfirmation,
+    ...(repository && { repository }),
     ...(split && { split }),
     ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

@@ -25,12 +25,18 @@ const INLINE_METADATA = /^# \/\/\/ script\s*$/m
  * requested packages on the provider. Wraps a shell line that was passed as one argument in `bash -c`. Maps absolute
  * paths inside the working directory to their sandbox paths.
  * @param hasInternet whether the program can reach the internet
+ * @param root the uploaded directory
  * @throws UsageError for a runner's tasks, and for runner options that apply only to this machine
  */
-export function toProviderCommand(command: readonly string[], folder: string, hasInternet = false): string[] {
+export function toProviderCommand(
+  command: readonly string[],
+  folder: string,
+  hasInternet = false,
+  root = folder
+): string[] {
   const [line = '', ...others] = command
   if (others.length === 0 && /\s/.test(line.trim()) && !existsSync(resolve(folder, line))) return ['bash', '-c', line]
-  return withoutRunner(command, folder, hasInternet).map((word) => toSandboxPath(word, folder))
+  return withoutRunner(command, folder, hasInternet).map((word) => toSandboxPath(word, root))
 }
 
 /** Whether a runner chooses the command's environment, also at the start of a shell line. */

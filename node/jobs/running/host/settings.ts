@@ -98,6 +98,7 @@ export function hostSettings(
         Feature.slurmSignal,
         Feature.split,
         Feature.strict,
+        Feature.subdir,
         Feature.sync,
         Feature.urls,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),

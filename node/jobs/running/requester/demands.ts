@@ -41,6 +41,7 @@ import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
 import { mostNodes } from '../../../../protocol/messages/roster.ts'
+import { localDirOf } from '../../ray-hints.ts'
 
 interface PackedRequirements {
   file: string
@@ -146,8 +147,8 @@ export interface PackedParts {
  * Requires MPI support if the job runs MPI on several providers. On an older provider, `mpirun` would silently run on
  * that provider alone.
  */
-function withMpi({ needs, command, env, source, origin }: JobSubmission): JobSubmission['needs'] {
-  const dir = 'dir' in source ? source.dir : (origin?.dirs?.[0] ?? '')
+function withMpi({ needs, command, env, ...job }: JobSubmission): JobSubmission['needs'] {
+  const dir = localDirOf(job)
   const spansProviders = needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir).length > 0
   return spansProviders ? withFeature(needs, Feature.mpi) : needs
 }
@@ -159,6 +160,11 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
 /** One provider needs no mount. */
 function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmission): JobSubmission['needs'] {
   return mostNodes(needs) > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
+}
+
+/** An older provider would start the program at the root of the repository. */
+function withSubdir(needs: JobSubmission['needs'], { repository }: JobSubmission): JobSubmission['needs'] {
+  return repository?.subdir ? withFeature(needs, Feature.subdir) : needs
 }
 
 function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
@@ -186,7 +192,10 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needs = withShared(withVolumeFeature(withUrls(withMpi(submission), data), submission), submission)
+  const needs = withShared(
+    withVolumeFeature(withUrls(withSubdir(withMpi(submission), submission), data), submission),
+    submission
+  )
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
     ...needs,

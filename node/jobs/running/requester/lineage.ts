@@ -20,6 +20,7 @@ import { withDatasets } from '../../audit/entry.ts'
 import { dataFlows, derivedFrom, downloadsOf } from '../../audit/named-later.ts'
 import type { JobSubmission } from '../../job.ts'
 import type { NodeParts } from '../parts.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 
 /** The inputs that a job sends to its providers. */
 export interface SentInputs {
@@ -187,7 +188,12 @@ export class Lineage {
 
 /** Merges the origin that a workload has set with the paths in the submission. */
 export async function originOf(
-  { origin: baseOrigin = {}, source, packages }: Pick<JobSubmission, 'origin' | 'source' | 'packages'>,
+  {
+    origin: baseOrigin = {},
+    source,
+    packages,
+    repository
+  }: Pick<JobSubmission, 'origin' | 'repository' | 'source' | 'packages'>,
   data: NonNullable<SentInputs['data']>
 ): Promise<JobOrigin> {
   // Resolve symlinks now: their targets may change before a dataset is named.
@@ -196,7 +202,7 @@ export async function originOf(
   targets.push(...takeSendLines(packages?.text).sent.flatMap(({ copyOf }) => copyOf ?? []))
   const origin = targets.length === 0 ? baseOrigin : { ...baseOrigin, paths: [...(baseOrigin.paths ?? []), ...targets] }
   if ('archive' in source) return { ...origin, archive: source.archive }
-  return { ...origin, dirs: source.dir === '' ? [] : [source.dir] }
+  return { ...origin, dirs: source.dir === '' ? [] : [uploadRoot(source.dir, { repository })] }
 }
 
 function digestIn(image: string): string {

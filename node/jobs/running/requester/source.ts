@@ -54,7 +54,7 @@ export async function packSource(
 }
 
 async function packFiles(
-  { source, output, image, data = [] }: JobSubmission,
+  { source, output, image, repository, data = [] }: JobSubmission,
   library: SourceOptions['library'],
   options: PackOptions & { maxBytes: number }
 ): Promise<SourceArchive> {
@@ -69,6 +69,7 @@ async function packFiles(
     const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...options,
       without,
+      repository,
       alsoFrom: source.alsoFrom
     })
     return { file, blob: { sha256, sizeBytes }, count: files, ...notes }

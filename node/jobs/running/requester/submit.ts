@@ -180,6 +180,7 @@ async function packAndStore(
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
       ...(submission.declared === undefined ? {} : { isDeclared: true as const }),
       ...omitUndefined({ packageChanges: submission.packages?.changes, localChanges: submission.local?.changes }),
+      ...omitUndefined({ commit: submission.repository?.head?.commit }),
       logAttempt: 0,
       unpacked: []
     }
@@ -241,7 +242,10 @@ function envOf(submission: JobSubmission): Record<string, string> {
     setup,
     setupInputs = []
   } = submission
-  const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => `${SandboxPaths.work}/${folder}`)].filter(Boolean)
+  const subdir = submission.repository?.subdir ?? ''
+  const modules = [env['PYTHONPATH'], ...modulesIn.map((folder) => join(SandboxPaths.work, subdir, folder))].filter(
+    Boolean
+  )
   return {
     ...omitUndefined({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
     ...env,
@@ -252,6 +256,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       project: project === undefined || image !== undefined ? undefined : { version: project.version ?? '' },
       declared: image === undefined ? declarationsOf(submission) : undefined,
       shared: sharedDirs(submission.shared),
+      subdir,
       marksStderr,
       pathVariables: pathVariablesOf(submission),
       readsLogGaps: true

@@ -42,6 +42,8 @@ export interface BuildSandbox {
   /** The prefix of all paths in a sandbox without mounts. It differs between members, so the lock omits it. */
   root: string
   workDir: string
+  /** The project's directory below `workDir`. */
+  subdir?: (() => Promise<string>) | undefined
   /** A directory for files that are not results of the job. */
   scratchDir: string
   /** Resolves once the sandbox can run commands. */
@@ -114,6 +116,7 @@ export class SourceBuilder {
   #overridesUrls = false
   /** Whether the project's build failed to detect its own version, and so needs a dummy one. */
   #lacksVersion = false
+  #subdir = ''
   #hasTriedSplit = false
   /** Requirements that override what packages declare for their dependencies. */
   readonly #overrides: string[] = []
@@ -125,6 +128,7 @@ export class SourceBuilder {
 
   /** Adds the packages that were uploaded with the job to every resolution. */
   async supply({ supplied = [], sdists = [] }: Terms): Promise<void> {
+    if (supplied.length > 0) this.#subdir = (await this.#sandbox.subdir?.()) ?? ''
     this.#sdists = sdists
     this.hasUsedJobFiles ||= supplied.length > 0
     for (const each of supplied) {
@@ -188,7 +192,7 @@ export class SourceBuilder {
     const project = this.#project
     if (project === undefined || !this.#maySplit) return undefined
     this.#hasTriedSplit = true
-    const script = metadataScript(this.#sandbox.workDir, project.extras ?? [])
+    const script = metadataScript(this.#projectDir, project.extras ?? [])
     const { code, output } = await this.#run("reading the project's dependencies", script, {})
     if (code !== 0) return []
     const { name, dependencies, unmetPython } = metadataIn(output)
@@ -387,9 +391,13 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     return { ...files, ...Object.fromEntries(joined) }
   }
 
+  get #projectDir(): string {
+    return posix.join(this.#sandbox.workDir, this.#subdir)
+  }
+
   #urlOf({ kind, path }: Supplied): string {
-    const { workDir, scratchDir } = this.#sandbox
-    const root = kind === 'project' || kind === 'editable' ? workDir : `${scratchDir}/sent`
+    const { scratchDir } = this.#sandbox
+    const root = kind === 'project' || kind === 'editable' ? this.#projectDir : `${scratchDir}/sent`
     return pathToFileURL(posix.resolve(root, path)).href
   }
 
@@ -408,7 +416,7 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     const relative = (directory ?? archive)?.path
     if (relative === undefined) throw failure(`${name} comes from a URL: add --with '${name} @ URL'`, '')
     const path = posix.resolve(this.#sandbox.scratchDir, relative)
-    if (path === this.#sandbox.workDir) return []
+    if (path === this.#projectDir) return []
     return [`${directory?.editable === true ? '-e' : `${name} @`} ${pathToFileURL(path).href}`]
   }
 

@@ -76,6 +76,8 @@ export class LeaseProgram {
   readonly watchdog = new Watchdog()
   /** The job's own HOME, once `variables` has resolved. */
   home: string | undefined
+  /** The working directory below `/work`, likewise. */
+  subdir = ''
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
   #extraEnv: Record<string, string> = {}
@@ -143,6 +145,7 @@ export class LeaseProgram {
   async variables(): Promise<Record<string, string>> {
     const env = await this.fetchEnv()
     this.home = env['HOME']
+    this.subdir = decodeFields(env).subdir
     const { network, effect } = this.#options
     // A proxy cannot reach the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])

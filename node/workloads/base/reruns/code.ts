@@ -8,6 +8,8 @@ import { pathIn } from '../../../files/archive/byte-names.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
+import { type Repository, uploadRoot } from '../../../files/archive/upload-root.ts'
+import { minimalGit } from '../../../files/archive/git/minimal-git.ts'
 
 const { maxEntries } = ARCHIVE_LIMITS
 /** Larger files are assumed to be data, and are not scanned. */
@@ -22,17 +24,21 @@ const USES_NUMBER_PATTERN = /\.number\b|['"]number['"]/
  * @param excludedPaths the absolute paths that were excluded from the archive
  */
 export async function digestOfCode(
-  program: Omit<Program, 'entries'>,
+  program: Omit<Program, 'entries'> & { repository?: Repository | undefined },
   archive: string,
   excludedPaths: readonly string[]
 ): Promise<string> {
-  const { dir } = program
+  const { repository } = program
+  const dir = uploadRoot(program.dir, program)
   const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
   if (dir === '') return await digestOfContent(archive)
-  const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths })
-  const unused = new Set((await unusedFiles({ ...program, entries })).map((path) => relative(dir, path)))
+  const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths, repository })
+  const unused = new Set(
+    (await unusedFiles({ ...program, dir, entries, subdir: repository?.subdir })).map((path) => relative(dir, path))
+  )
   // A directory is listed before its entries, so one pass marks everything inside an unused directory.
   for (const { path } of entries) if (unused.has(dirname(path))) unused.add(path)
+  if (repository?.head) for (const path of minimalGit(repository.head).keys()) unused.add(path)
   return await digestOfContent(archive, unused)
 }
 

@@ -54,7 +54,9 @@ export function identityOf({ job, env, code }: RunParts, ...extraParts: unknown[
   // identities contain it.
   const maxPriceMicroPerGpuHour = limitCurrency(job.needs) === undefined ? job.needs.maxPriceMicroPerGpuHour : 0
   const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
-  const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs }))).filter(
+  // A new commit of the same files repeats nothing.
+  const repository = job.repository?.subdir ? { subdir: job.repository.subdir } : undefined
+  const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs, repository }))).filter(
     ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro'].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))

@@ -11,6 +11,8 @@ import { KNOWN_MODULES } from '../../../lease/environment/project/program/python
 
 export interface Program {
   dir: string
+  /** Where in `dir` the program starts. */
+  subdir?: string | undefined
   /** The entries of the directory that are uploaded. */
   entries: readonly SelectedEntry[]
   command: readonly string[]
@@ -176,14 +178,20 @@ class ReachabilitySearch {
     const stem = basename(path, '.py')
     const isModule = (word: string): boolean =>
       hasWords(this.#importedWords, word) || hasWords(this.#mentionedWords, word)
+    const isTopLevel = ['.', this.#program.subdir].includes(dirname(path))
     // A top-level file that shadows a standard module could be imported by a library.
-    if (isModule(stem) || IMPLICIT_MODULES.has(stem) || (KNOWN_MODULES.has(stem) && dirname(path) === '.')) return true
+    if (isModule(stem) || IMPLICIT_MODULES.has(stem) || (KNOWN_MODULES.has(stem) && isTopLevel)) return true
     const folders = path.split('/').slice(0, -1)
     if (/^__(init|main)__$/.test(stem) && isModule(folders.at(-1) ?? '')) return true
     const isNamedFolder = (folder: string): boolean =>
       PLAIN_FOLDER.test(folder) ? this.#mentionedWords.has(`${folder}/`) : hasWords(this.#mentionedWords, folder)
     if (folders.some(isNamedFolder)) return true
-    if ([...this.#globs].some((glob) => matchesGlob(path, glob) || matchesGlob(name, glob))) return true
+    if (
+      [...this.#globs].some(
+        (glob) => matchesGlob(relative(`/${this.#program.subdir ?? ''}`, `/${path}`), glob) || matchesGlob(name, glob)
+      )
+    )
+      return true
     // Another step's script runs as `__main__`, so no pickle refers to it.
     return this.#unpickles && !this.#program.otherCommands?.some((command) => command.includes(path))
   }

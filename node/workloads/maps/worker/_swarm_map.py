@@ -19,7 +19,7 @@ import os
 import sys
 
 # The program's own `tokenize.py` or `inspect.py` lies beside this file, and must not replace the standard library's.
-sys.path.sort(key=lambda path: os.path.realpath(path) == os.getcwd())
+sys.path.sort(key=lambda path: os.path.realpath(path) in (os.getcwd(), os.path.dirname(os.path.realpath(__file__))))
 
 import filecmp
 import json
@@ -33,7 +33,7 @@ from urllib.parse import parse_qs, urlsplit
 from _swarm_map_files import Workspace
 from _swarm_map_runner import Runner
 
-# The working directory of the job, and the same as it was sent.
+# The working directory of the job, and the upload as it was sent.
 WORK, SENT = os.getcwd(), os.environ.get("SWARM_ROOT", "") + "/sent"
 # Everything of pieces that is not a result yet. The sign of a cache keeps it out of the results of the job.
 ROOT = os.path.join(WORK, ".swarm-map")
@@ -184,7 +184,7 @@ def make_runner():
     env.setdefault("SWARM_DEBUG_WAIT", "0")
     output = env.setdefault("SWARM_OUTPUT", os.path.join(ROOT, "output"))
     os.makedirs(output, exist_ok=True)
-    return Runner(WORK, Workspace(WORK, SENT, output), env, f"http://127.0.0.1:{PORT}/next")
+    return Runner(WORK, Workspace(WORK, SENT, output, env.get("SWARM_SUBDIR", "")), env, f"http://127.0.0.1:{PORT}/next")
 
 
 class Door(BaseHTTPRequestHandler):

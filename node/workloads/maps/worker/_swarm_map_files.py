@@ -43,8 +43,10 @@ class Written(NamedTuple):
 class Workspace:
     """The working directory and `$SWARM_OUTPUT`."""
 
-    def __init__(self, work: str, sent: str, output: str) -> None:
-        self._work, self._sent, self._output = work, sent, os.path.realpath(output)
+    def __init__(self, work: str, sent: str, output: str, subdir: str = "") -> None:
+        # With `--repository`, the program starts in a subdirectory of the upload.
+        self._start, self._work = work, work[: -len(subdir) - 1] if subdir else work
+        self._sent, self._output = sent, os.path.realpath(output)
         self._inputs: dict[str, os.stat_result] = {}
         # The log files that stay open between pieces: their inode, and how many bytes earlier pieces have taken.
         self._taken: dict[str, tuple[int, int]] = {}
@@ -66,7 +68,7 @@ class Workspace:
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
         # Changes are found under their real paths, so an input in a linked folder would pass for a result.
-        folder, base = os.path.split(os.path.join(self._work, name))
+        folder, base = os.path.split(os.path.join(self._start, name))
         target = os.path.join(os.path.realpath(folder), base)
         os.makedirs(os.path.dirname(target), exist_ok=True)
         self._folders.add(os.path.dirname(target))
@@ -92,6 +94,7 @@ class Workspace:
             path = os.path.join(self._work, name)
             if self._is_input(path) or self._prepared.get(path) == info.st_ctime_ns:
                 continue
+            name = path[len(self._start) + 1 :] if path.startswith(f"{self._start}/") else f"repository/{name}"
             while name in names:
                 name = f"work/{name}"
             names.add(name)
@@ -148,7 +151,7 @@ class Workspace:
         names = {file.path: file.name for file in self.written()}
         for path in inside:
             if open_files[path] and os.path.isfile(self._as_sent(path)):
-                names.setdefault(path, os.path.relpath(path, self._work))
+                names.setdefault(path, os.path.relpath(path, self._start))
         return [names[path] for path in inside if path in names]
 
     def collect(self, folder: str, open_logs: Collection[str], warnings: list[str]) -> list[dict[str, Any]]:

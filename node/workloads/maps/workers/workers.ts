@@ -1,5 +1,5 @@
 /** The jobs that run a map's pieces. They are managed as a replica set, like a service's replicas. */
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { Yielding } from '../../../../protocol/map/yielding.ts'
 import type { Dispatcher } from '../../../../protocol/map/dispatcher.ts'
@@ -21,6 +21,7 @@ import { type DownloadedResult, WorkerLink, type WorkerLinkOptions } from './wor
 import { ReplicaState } from '../../base/replicas/state.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
+import type { JobSubmission } from '../../../jobs/job.ts'
 
 /** The worker's port inside the sandbox. Other programs rarely use it. */
 const PORT = 20_070
@@ -30,7 +31,12 @@ const CRASHED_JOB_REASON = 'it crashed the worker job that ran it, perhaps becau
 const WRONG_RESULTS_REASON = 'its results were wrong'
 /** The map fails after this many consecutive workers were dropped. */
 const MAX_DROPPED_WORKERS = 3
-const COMMAND = ['python3', '_swarm_map.py']
+
+/** The worker's files lie at the root of the upload. */
+function workerCommand({ image, repository }: Pick<JobSubmission, 'image' | 'repository'>): string[] {
+  const command = ['python3', posix.relative(`/${repository?.subdir ?? ''}`, '/_swarm_map.py')]
+  return image === undefined ? command : markedAsWorker(command)
+}
 
 /** The properties of a provider that matter for result checks. */
 export interface Origin {
@@ -383,7 +389,7 @@ function asReplicaSet({ setup, folder, resultPaths }: WorkersOptions): ReplicaSe
       needs: { ...withSlurm(needs, job.command), divisible: true },
       hasWorkloadLimit: maxCostMicro !== undefined,
       origin,
-      command: job.image === undefined ? COMMAND : markedAsWorker(COMMAND),
+      command: workerCommand(job),
       volume: withoutDefaultVolume(job),
       notify: []
     },

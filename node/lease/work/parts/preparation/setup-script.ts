@@ -11,6 +11,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
 import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
+import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
 
 /**
  * The script's `$TMPDIR`, where pip and uv unpack. It is on disk, since /tmp is limited to a small share of the job's
@@ -59,12 +60,12 @@ export class SetupScript {
     const { privileged, name, root, signal, jobApi, emit } = this.#options
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
-    const { digest, missing } = await recorder.begin(this.#setup)
+    const command = await this.#command()
+    const { digest, missing } = await recorder.begin({ ...this.#setup, subdir: subdirOf(command.env) })
     if (missing.length > 0) {
       const summary = `no uploaded file matches --setup-inputs ${missing.join(', ')}; check the path and .gitignore`
       return { code: 1, summary, lastLines: [], oomKilled: false }
     }
-    const command = await this.#command()
     const cache = this.#cache()
     const key = await this.#key(command, digest)
     const isReused = typeof cache !== 'string' && (await restore(recorder, cache, key))
@@ -96,7 +97,7 @@ export class SetupScript {
     )
     return {
       argv: ['/bin/sh', '-c', shellScript(root), 'setup', script],
-      cwd: SandboxPaths.work,
+      cwd: startDir(env),
       logFile,
       headAddress,
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !omittedVariables.includes(name))),

@@ -13,6 +13,7 @@ import { cacheVariables } from '../../../volumes/variables.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
+import { startDir } from '../../../sandbox/start-dir.ts'
 
 const MIB = 2 ** 20
 /** How long the end of a job waits for its volumes to be measured. */
@@ -137,7 +138,7 @@ export class LeaseVolumes {
   async #layout(): Promise<{ env: Record<string, string>; resolve: (path: string) => string }> {
     const { image, env: jobEnv } = await this.#options.program.surroundings()
     const env = { ...image?.variables, ...jobEnv }
-    return { env, resolve: (path) => mountPath(path, env['HOME'] ?? image?.user.home, image?.folder) }
+    return { env, resolve: (path) => mountPath(path, env['HOME'] ?? image?.user.home, startDir(jobEnv, image?.folder)) }
   }
 
   async #mount(volumeName: string, path: string): Promise<void> {

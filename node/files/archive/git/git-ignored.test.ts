@@ -3,10 +3,10 @@ import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { canSwitchUser } from '../../machine/privileged/host/_other-user.ts'
-import { selectEntries } from './select.ts'
-import { asCaller } from '../../core/caller-env.ts'
-import { packDirectory } from './pack.ts'
+import { canSwitchUser } from '../../../machine/privileged/host/_other-user.ts'
+import { selectEntries } from '../select.ts'
+import { asCaller } from '../../../core/caller-env.ts'
+import { packDirectory } from '../pack.ts'
 
 function folder(t: ExecutionContext, files: Record<string, string>): string {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-ignored-'))

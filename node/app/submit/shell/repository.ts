@@ -1,0 +1,57 @@
+/** Finds whether a job would lack its repository: the files above the working directory, or the commit. */
+import { readdir, realpath } from 'node:fs/promises'
+import { join, relative } from 'node:path'
+import { CODE_FOLDER, INSTALLED_IN } from '../../../core/installation.ts'
+import { someNames } from '../../../core/text/some-names.ts'
+import { shownName } from '../../../files/archive/byte-names.ts'
+import { askGit, git, isRepository } from '../../../files/archive/git-repository.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import type { Missing, ShellProject } from './missing.ts'
+
+const MAX_NAMES = 3
+/** Valid both in JavaScript and as an extended regular expression. */
+const ASKS_FOR_COMMIT = `rev-parse|git["', ]+(describe|log|show)|head\\.(object|commit)|\\.git/HEAD`
+const CODE_FILES = ['*.py', '*.sh', '*.sbatch', '*.slurm', 'Makefile']
+/** These ask git when a project is built or documented, not when it runs. */
+const TOOLING = ['setup.py', 'versioneer.py', '*/_version.py', 'doc/', 'docs/', '.*']
+
+export async function missingRepository(project: ShellProject): Promise<Missing[]> {
+  if (project.fields.repository !== undefined || !isRepository(project.root)) return []
+  const dir = await realpath(project.dir)
+  const root = await realpath(project.root)
+  if ([INSTALLED_IN, CODE_FOLDER].some((own) => `${dir}/`.startsWith(`${own}/`))) return []
+  const above = await namesAbove(root, dir)
+  if (above === undefined || (above.length === 0 && !(await asksForCommit(root, project.command)))) return []
+  const label = above.length === 0 ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES)})`
+  // Consent to the commit is no consent to the other directories.
+  return [{ kind: 'repository', name: above.length === 0 ? '.git' : '.', label, fields: { repository: true } }]
+}
+
+/** What lies beside the way from the root to `dir`, directories first. Undefined if the repository ignores `dir`. */
+async function namesAbove(root: string, dir: string): Promise<string[] | undefined> {
+  if (root === dir) return []
+  const names: string[] = []
+  let folder = root
+  let rules = await readRules(root)
+  for (const name of relative(root, dir).split('/')) {
+    if (rules.ignores(name, true)) return undefined
+    for (const entry of await readdir(folder, { withFileTypes: true })) {
+      const isOther = entry.name !== name && entry.name !== 'swarm-results' && !entry.name.startsWith('.')
+      if (isOther && !rules.ignores(entry.name, entry.isDirectory()))
+        names.push(shownName(relative(dir, join(folder, entry.name))) + (entry.isDirectory() ? '/' : ''))
+    }
+    folder = join(folder, name)
+    rules = await readRules(folder, { rules, name })
+  }
+  // A rule such as `scratch/*` does not apply to a working directory, but it would to the repository.
+  if ((await readRules(dir)).warnings.length > (await readRules(root)).warnings.length) return undefined
+  return names.toSorted((a, b) => Number(b.endsWith('/')) - Number(a.endsWith('/')))
+}
+
+async function asksForCommit(root: string, command: readonly string[]): Promise<boolean> {
+  const paths = [...CODE_FILES, ...TOOLING.map((pattern) => `:!${pattern}`)]
+  const isAsked =
+    new RegExp(ASKS_FOR_COMMIT).test(command.join(' ')) ||
+    (await git(root, ['grep', '-qIE', '--untracked', ASKS_FOR_COMMIT, '--', ...paths]).then(Boolean, () => false))
+  return isAsked && askGit(root, 'rev-parse', '--verify', 'HEAD') !== undefined
+}
