@@ -1,10 +1,9 @@
-import { truncateSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { selectEntries } from '../../files/archive/select.ts'
 import { projectFolder } from '../../lease/environment/project/_project.ts'
 import { venvFiles } from '../../lease/environment/project/local/_environment.ts'
-import { localAdvice } from './local-advice.ts'
+import { localAdvice, type LocalRun } from './local-advice.ts'
 
 function desk(t: ExecutionContext, files: Record<string, string>) {
   const root = projectFolder(t, { 'p/a.py': '', ...files })
@@ -19,36 +18,47 @@ function desk(t: ExecutionContext, files: Record<string, string>) {
     hasImage: false,
     env: {}
   }
-  return { root, dir, advice: async (error: string) => (await localAdvice(error, local)) ?? '' }
+  return {
+    root,
+    dir,
+    advice: async (error: string, more: Partial<LocalRun> = {}) =>
+      (await localAdvice(error, { ...local, ...more })) ?? ''
+  }
 }
 
 const notFound = (path: string) => `FileNotFoundError: [Errno 2] No such file or directory: '${path}'`
 
-test('the lines suggested for .swarmignore get an ignored file and its siblings uploaded', async (t) => {
-  for (const ignored of ['*.bin\n*.pkl', 'data/', 'data/*', 'data\n*.pkl']) {
-    const files = { 'p/data/x/train.bin': '1', 'p/data/x/meta.pkl': '1', 'p/data/x/.env': 'KEY=1' }
-    const { dir, advice } = desk(t, { 'p/.gitignore': ignored, ...files })
-    writeFileSync(
-      join(dir, '.swarmignore'),
-      (await advice(notFound('/work/data/x/train.bin'))).match(/![^`]+/g)!.join('\n')
-    )
-    const { entries } = await selectEntries(dir, { maxEntries: 100 })
-    const sent = entries.map(({ path }) => path).filter((path) => path.startsWith('data/x/'))
-    t.deepEqual(sent, ['data/x/meta.pkl', 'data/x/train.bin'], ignored)
-    t.is(await advice(notFound('data/x/train.bin')), '')
+test('an ignored file is included with its siblings, unless .swarmignore names it', async (t) => {
+  const error = notFound('/work/data/x/train.bin')
+  for (const ignored of ['*.bin', 'data/', 'data/*']) {
+    const files = { 'p/.gitignore': ignored, 'p/data/x/train.bin': '1' }
+    const { advice } = desk(t, files)
+    t.regex(await advice(error), /add `--include data\/x`$/, ignored)
+    t.is(await advice(error, { included: ['data'] }), '')
+    t.regex(await desk(t, { ...files, 'p/.swarmignore': '*.bin' }).advice(error), /\.swarmignore excludes it: remove/)
   }
+})
+
+test('files, modules and variables above the working directory need --repository', async (t) => {
+  const { root, advice } = desk(t, { '.gitignore': 'data', 'data/a': '', 'table.csv': '', 'common.py': '' })
+  execFileSync('git', ['init', '-q', root])
+  for (const error of [notFound('../table.csv'), "No module named 'common'"])
+    t.regex(await advice(error), /add `--repository`$/)
+  t.regex(await advice(notFound('../data/a')), /add `--repository --include \.\.\/data`$/)
+  t.regex(await advice(notFound('/work/data/a'), { hasRepository: true }), /add `--include \.\.\/data`$/)
+  const variables = { shell: { LOGS: 'logs', DATA: join(root, 'data') }, unsent: ['LOGS', 'DATA'] }
+  t.regex(await advice("KeyError: 'LOGS'", variables), /`--shell-env LOGS --shell-env DATA --repository`/)
 })
 
 test('each way in which a job lacks a file or variable has its own fix', async (t) => {
   const files = { 'p/.gitignore': '*.pt', 'p/big.pt': '', 'table.csv': '', 'results/fox/out/ckpt.pt': '' }
   const { root, dir, advice } = desk(t, files)
-  truncateSync(join(dir, 'big.pt'), 2 ** 30)
-  t.regex(await advice(notFound('big.pt')), /too large.*--data input=/)
+  t.regex(await advice(notFound('big.pt')), /`--include big\.pt`/)
   t.true((await advice('cat: ../table.csv: No such file or directory')).includes(`--data input=${root}/table.csv`))
   t.regex(await advice(notFound('out/ckpt.pt')), /--data earlier=job:j-1 --setup 'cp .*earlier\/out \.'/)
   t.regex(await advice(notFound(join(dir, 'a.py'))), /a path of this machine.*use `a\.py`/)
   for (const path of ['/corpus/a.txt', '$SWARM_DATA/corpus']) t.regex(await advice(notFound(path)), /single quotes/)
-  t.regex(await advice("KeyError: 'API_KEY'"), /--env API_KEY/)
+  t.regex(await advice("KeyError: 'API_KEY'"), /--shell-env API_KEY/)
   for (const error of [notFound('typo.txt'), "KeyError: 'LOSS'", '/bin/sh: 1: x: not found'])
     t.is(await advice(error), '')
 })
@@ -92,7 +102,7 @@ test('a module of a dependency group, or of an older setuptools, gets its flag',
   t.regex(await advice("No module named 'pkg_resources'"), /`--with 'setuptools<81'`$/)
 })
 
-test('advice names the local environment first, and never leads to versions that the project excludes', async (t) => {
+test('advice names the local environment first, and no package that it lacks or that the project excludes', async (t) => {
   const venv = venvFiles('p/.venv', [{ name: 'gym', version: '1.4' }])
   const missing = "ModuleNotFoundError: No module named 'gym'"
   const cases: Array<[files: Record<string, string>, error: string, advice: RegExp]> = [
@@ -102,8 +112,8 @@ test('advice names the local environment first, and never leads to versions that
     [{ 'p/uv.lock': '' }, "AttributeError: module 'gym' has no attribute 'make_vec'", /^$/],
     [{}, "ImportError: Missing optional dependency 'gym'.", /--requirements local/],
     [{}, "ModuleNotFoundError: No module named 'other'", /^[^`]*add `--with other`/],
-    [{ 'p/requirements.txt': '-c limits.txt', 'p/limits.txt': 'gym<1.3' }, missing, /^(?!.*local)/],
-    [{ 'p/.python-version': '3.13' }, missing, /^(?!.*local)/],
+    [{ 'p/requirements.txt': '-c limits.txt', 'p/limits.txt': 'gym<1.3' }, missing, /--requirements local/],
+    [{ 'p/a.py': 'import gym' }, "No module named 'other'", /^(?!.*--with).*--requirements local/],
     [{ 'p/requirements.txt': 'numpy>=2' }, 'AttributeError: _ARRAY_API not found', /the project excludes/],
     [{ 'p/requirements.txt': 'setuptools>=82' }, "No module named 'pkg_resources'", /update the package/],
     [

@@ -4,6 +4,7 @@ import { dirname, join, relative } from 'node:path'
 import { EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { peekText, readTextFile } from '../../core/disk/text-file.ts'
 import { failureReasonIn } from '../../core/text/last-words.ts'
+import { projectRoot } from '../../files/archive/upload-root.ts'
 import { isLocal } from '../../jobs/fields/kinds.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { normalName } from '../../lease/environment/packages/requirements.ts'
@@ -16,6 +17,7 @@ import { listUploadedFiles } from '../../lease/environment/project/packages.ts'
 import { KNOWN_MODULES, packageOf, packageProvides } from '../../lease/environment/project/program/python-modules.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
+import { missingVariables } from '../submit/shell/variables.ts'
 import { lineEndingsAdvice } from './line-endings.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 import { NUMPY_1_BUILD } from './program-advice.ts'
@@ -40,6 +42,8 @@ export interface LocalRun extends LocalFiles {
   ignoresLocal?: boolean
   /** The values of `--with`. */
   added?: readonly unknown[]
+  /** This shell's variables. */
+  shell?: NodeJS.ProcessEnv
   /** This shell's environment. Undefined if the job already used `--requirements local`, or an image. */
   env?: NodeJS.ProcessEnv | undefined
 }
@@ -53,7 +57,7 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
   if (outcome?.cause === EndCause.environmentFailed) {
     // A missing compiler gets separate advice, and installing the local package versions would need it too.
     const lacksTool = outcome.lastLines.some((line) => line.includes('failed: No such file'))
-    return FAILED_PACKAGES.has(reasonCodeOf(outcome)) && !lacksTool ? await environmentAdvice(dir, [], env) : undefined
+    return FAILED_PACKAGES.has(reasonCodeOf(outcome)) && !lacksTool ? environmentAdvice(dir, [], env) : undefined
   }
   const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
   return await localAdvice(failureReasonIn(outcome?.lastLines ?? []) ?? '', {
@@ -64,6 +68,9 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
       (each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1 && each.dryRun !== true
     ),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
+    shell: process.env,
+    hasRepository: flags['repository'] === true,
+    included: [flags['include'] ?? []].flat().map(String),
     added: [flags['with']].flat(),
     ignoresLocal: flags['ignoreLocal'] === true || flags['requirements'] === 'none',
     hasImage: view.image !== undefined,
@@ -77,7 +84,7 @@ export async function localAdvice(error: string, local: LocalRun): Promise<strin
   if (lineEndingsHint !== undefined) return lineEndingsHint
   const imported = FAILED_IMPORT.exec(error)?.[1]
   const environmentHint =
-    imported && !isUploaded(imported, local) && (await environmentAdvice(local.dir, [imported], local.env))
+    imported && !isUploaded(imported, local) && environmentAdvice(local.dir, [imported], local.env)
   const hints = [environmentHint, OUTDATED_API.test(error) && staleEnvironmentAdvice(local)].filter(Boolean)
   if (hints.length > 0) return hints.join('; ')
   if (NUMPY_1_BUILD.test(error) && (await projectExcludes(local.dir, [{ name: 'numpy', version: '1.26.4' }])))
@@ -86,13 +93,22 @@ export async function localAdvice(error: string, local: LocalRun): Promise<strin
   if (module !== undefined) return await missingModuleAdvice(module, local)
   const variableNames = UNSET_VARIABLE_ERROR.test(error) ? error.match(/\b[A-Z][A-Z\d_]+\b/g) : undefined
   const variable = variableNames?.find((word) => local.unsent.includes(word) && !/^(PATH|HOME|USER)$/.test(word))
-  if (variable === undefined) return await missingFileAdvice(error, local)
-  return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`--env ${variable}\` if the provider may see it`
+  return variable === undefined ? await missingFileAdvice(error, local) : await variableAdvice(variable, local)
+}
+
+/** Also names the other variables that the program may need, so that one more run is enough. */
+async function variableAdvice(variable: string, local: LocalRun): Promise<string> {
+  const { dir, command, unsent, shell = {}, hasRepository = false } = local
+  const found = await missingVariables({ dir, root: projectRoot(dir), command, env: shell, fields: {} })
+  const missing = found.filter(({ name }) => unsent.includes(name))
+  const flags = [...new Set([variable, ...missing.map(({ name }) => name)])].map((name) => `--shell-env ${name}`)
+  if (!hasRepository && missing.some(({ fields }) => fields.repository)) flags.push('--repository')
+  return `${variable} is set in your shell, but jobs get only the variables that you pass: add \`${flags.join(' ')}\` if the provider may see the values`
 }
 
 /** @param modules the modules that the job failed to import */
-async function environmentAdvice(dir: string, modules: string[], env?: NodeJS.ProcessEnv): Promise<string | undefined> {
-  const label = env && (await fittingEnvironment(dir, modules, env))
+function environmentAdvice(dir: string, modules: string[], env?: NodeJS.ProcessEnv): string | undefined {
+  const label = env && fittingEnvironment(dir, modules, env)
   return label && `if the program runs in ${label}, add \`--requirements local\` to install the same packages`
 }
 
@@ -124,8 +140,21 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     localPath !== undefined &&
     (localPath.endsWith('.py') || readdirSync(join(dir, localPath)).some((name) => name.endsWith('.py')))
   )
-    return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`--env PYTHONPATH=/work\``
+    return leftOut ?? `\`${module}\` was uploaded, but is not on Python's path: add \`${pythonPathFlag(local)}\``
+  const parent = parentWith(dir, module)
+  if (parent !== undefined && local.hasRepository !== true && projectRoot(dir) !== dir) {
+    const flag = local.unsent.includes('PYTHONPATH') ? ' --shell-env PYTHONPATH' : ''
+    return `\`${module}\` is above the working directory, so it was not uploaded: add \`--repository${flag}\``
+  }
   if (hasImage) return undefined
+  const { firmImports } = await programNeeds(dir, command, async () => await listUploadedFiles(dir, []))
+  const otherImports = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
+  const { shell = {} } = local
+  const working = otherImports.length > 0 && fittingEnvironment(dir, otherImports, shell)
+  if (working && parent === undefined && !fittingEnvironment(dir, [module], shell)) {
+    const next = environmentAdvice(dir, [], local.env) ?? 'check that the command runs on this machine'
+    return `${working} has no \`${module}\` either: ${next}`
+  }
   if (module === 'pkg_resources') {
     const isExcluded = await projectExcludes(dir, [{ name: 'setuptools', version: '80.9.0' }])
     const fix = isExcluded ? 'update the package that imports it' : "add `--with 'setuptools<81'`"
@@ -141,8 +170,6 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     .find((path) => listsModule(readTextFile(join(dir, path)), module))
   if (file !== undefined)
     return `\`${module}\` is listed in ${file}, which was not installed: add \`${requirementsFlags(dir, file)}\``
-  const { firmImports } = await programNeeds(dir, command, async () => await listUploadedFiles(dir, []))
-  const otherImports = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
   const modules = [module, ...otherImports].map((name) => ({ name, root: parentWith(dir, name) }))
   for (const { name, root } of modules) {
     if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
@@ -155,6 +182,11 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     ? `the project's files do not list \`${module}\``
     : 'the working directory has no requirements file'
   return `${reason}: add \`--with ${packages}\` if these are the packages that the program imports`
+}
+
+function pythonPathFlag({ dir, unsent, hasRepository }: LocalRun): string {
+  if (unsent.includes('PYTHONPATH')) return '--shell-env PYTHONPATH'
+  return `--env ${shellWord(`PYTHONPATH=${join('/work', hasRepository ? relative(projectRoot(dir), dir) : '')}`)}`
 }
 
 /**

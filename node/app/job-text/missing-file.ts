@@ -5,7 +5,9 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../files/archive/credential-files.ts'
 import { TrackedFiles } from '../../files/archive/git-repository.ts'
 import { readRules, ruleText } from '../../files/archive/ignore-files.ts'
+import { projectRoot } from '../../files/archive/upload-root.ts'
 import { SandboxPaths } from '../../lease/sandbox/spec.ts'
+import { pathBelow } from '../../lease/sandbox/variable-paths.ts'
 import { shellWord } from '../format/text.ts'
 
 const MISSING_FILE_ERROR =
@@ -15,12 +17,13 @@ const PATHS = /(?<!\w)'([^']+)'|"([^"]+)"|([^\s'":,()=]*[/.][^\s'":,()]*[\w/])/g
 const SYSTEM_PATH = /^\/(?:usr|bin|sbin|lib|lib64|etc|proc|sys|dev)(?:\/|$)/
 /** Matches the root directory of a process sandbox, which prefixes the paths in a job's errors. See `rootOf`. */
 const SANDBOX_ROOT = /^[\w./-]*\/swarm-[0-9a-f]{10}(?=\/(?:work|ray)\/)/
-/** The default upload limit of providers. */
-const MAX_UPLOAD_BYTES = 512 * 2 ** 20
 
 export interface LocalFiles {
   /** The working directory. */
   dir: string
+  /** The job's `--repository` and `--include`. */
+  hasRepository?: boolean
+  included?: readonly string[]
   /** The names of the job's datasets. */
   datasets: readonly string[]
   /** Recent jobs that succeeded, the newest first. */
@@ -37,30 +40,33 @@ export async function missingFileAdvice(error: string, local: LocalFiles): Promi
   return undefined
 }
 
-async function adviceFor(errorPath: string, { dir, datasets, earlier }: LocalFiles): Promise<string | undefined> {
+async function adviceFor(errorPath: string, local: LocalFiles): Promise<string | undefined> {
+  const { dir, datasets, earlier, hasRepository } = local
   if (
     /\$\{?SWARM_/.test(errorPath) ||
     datasets.some((name) => `${errorPath}/`.startsWith(`/${name}/`) && !existsSync(errorPath))
   )
     return "only a shell in the job can expand $SWARM_DATA and $SWARM_OUTPUT: put the whole command in single quotes, as in `-- 'python train.py $SWARM_DATA/NAME'`"
-  const path = localPath(errorPath.replace(SANDBOX_ROOT, ''), dir)
+  const root = projectRoot(dir)
+  const path = localPath(errorPath.replace(SANDBOX_ROOT, ''), dir, hasRepository === true ? root : dir)
   const relativePath = relative(dir, path)
-  if (/^\.\.(\/|$)/.test(relativePath))
+  if (pathBelow(root, path) === undefined)
     return existsSync(path) && !SYSTEM_PATH.test(path)
       ? `${path} is outside the working directory, so it was not uploaded: ${datasetAdvice(path)}`
       : undefined
   if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
     return `${errorPath} is a path of this machine, and the job runs in ${SandboxPaths.work}: use \`${relativePath || '.'}\``
-  return existsSync(path) ? await ignoredFileAdvice(dir, relativePath) : earlierResultAdvice(relativePath, earlier)
+  if (existsSync(path)) return await unsentFileAdvice(path, root, local)
+  return pathBelow(dir, path) === undefined ? undefined : earlierResultAdvice(relativePath, earlier)
 }
 
 /**
- * Maps a path in the job's sandbox to its local equivalent. In the sandbox, `work` is the working directory and `ray`
+ * Maps a path in the job's sandbox to its local equivalent. In the sandbox, `work` is the uploaded directory and `ray`
  * is the home directory.
  */
-function localPath(errorPath: string, dir: string): string {
+function localPath(errorPath: string, dir: string, uploaded: string): string {
   if (errorPath.startsWith(`${dir}/`)) return resolve(errorPath)
-  if (errorPath.startsWith(`${SandboxPaths.work}/`)) return join(dir, errorPath.slice(SandboxPaths.work.length))
+  if (errorPath.startsWith(`${SandboxPaths.work}/`)) return join(uploaded, errorPath.slice(SandboxPaths.work.length))
   if (errorPath.startsWith(`${SandboxPaths.ray}/`)) return join(homedir(), errorPath.slice(SandboxPaths.ray.length))
   return resolve(dir, errorPath)
 }
@@ -69,38 +75,47 @@ function datasetAdvice(path: string): string {
   return `add \`--data ${shellWord(`input=${path}`)}\`, and read it from \`$SWARM_DATA/input\``
 }
 
-async function ignoredFileAdvice(dir: string, relativePath: string): Promise<string | undefined> {
-  const info = statSync(join(dir, relativePath))
-  if (info.isFile() && (await isCredentialFile(join(dir, relativePath))))
-    return `${relativePath} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${relativePath}\` to .swarmignore`
-  const tracked = new TrackedFiles(realpathSync(dir))
-  let source: string | undefined
-  const ignored: string[] = []
-  let rules = await readRules(dir)
-  let path = ''
-  for (const name of relativePath.split('/')) {
-    if (name === '' || name === '.git') return undefined
-    path = join(path, name)
-    const isFolder = path !== relativePath || info.isDirectory()
-    const rule = rules.gitRule(name, isFolder)
-    const isGitIgnored = rule !== undefined && !(info.isFile() && (await tracked.exempts(relativePath, rule)))
-    if (rules.ignores(name, isFolder, isGitIgnored)) {
-      ignored.push(path)
-      source ??= isGitIgnored && !rules.ignores(name, isFolder, false) ? ruleText(rule) : '.swarmignore'
-    }
-    rules = await readRules(join(dir, path), { rules, name })
-  }
-  if (ignored.length === 0) return undefined
-  const reason = `${relativePath} was not uploaded, because ${source} excludes it`
-  if (info.size > MAX_UPLOAD_BYTES)
-    return `${reason}, and it is too large for an upload: ${datasetAdvice(join(dir, relativePath))}`
+async function unsentFileAdvice(path: string, root: string, local: LocalFiles): Promise<string | undefined> {
+  const { dir, hasRepository = false, included = [] } = local
+  const shown = relative(dir, path)
+  const isAbove = pathBelow(dir, path) === undefined
+  const uploaded = hasRepository || isAbove ? root : dir
+  const inner = pathBelow(uploaded, path) ?? ''
+  const isFile = statSync(path).isFile()
+  if (isFile && (await isCredentialFile(path)))
+    return `${shown} holds credentials, so it was not uploaded: use \`--env-file\`, or add the line \`!/${inner}\` to .swarmignore`
+  if (inner.split('/').includes('.git')) return hasRepository ? undefined : 'the job has no `.git`: add `--repository`'
+  const exclusion = await exclusionOf(uploaded, inner, isFile)
+  const needsRepository = isAbove && !hasRepository
+  if (exclusion === undefined)
+    return needsRepository
+      ? `${shown} is above the working directory, so it was not uploaded: add \`--repository\``
+      : undefined
+  const reason = `${shown} was not uploaded, because ${exclusion.gitRule ?? '.swarmignore'} excludes it`
+  if (exclusion.gitRule === undefined) return `${reason}: remove that line, or ${datasetAdvice(path)}`
+  if (included.some((each) => pathBelow(resolve(dir, each), path) !== undefined)) return undefined
   // Suggest the whole directory: a program that needs train.bin may silently use a default if meta.pkl next to it is
   // missing.
-  const folder = info.isFile() ? dirname(relativePath) : relativePath
-  const patterns =
-    folder === '.' ? ignored : [...ignored.filter((each) => each.length <= folder.length), `${folder}/**`]
-  const lines = patterns.map((pattern) => `\`!/${pattern}\``).join(' and ')
-  return `${reason}: add ${lines} to .swarmignore. If other files were left out, check them too: a program may skip one without an error`
+  const wanted = isFile && pathBelow(dirname(path), dir) === undefined ? dirname(shown) : shown
+  return `${reason}: add \`${needsRepository ? '--repository ' : ''}--include ${shellWord(wanted)}\``
+}
+
+/** Undefined if the path is uploaded. Without `gitRule`, .swarmignore excludes it. */
+async function exclusionOf(dir: string, inner: string, isFile: boolean): Promise<{ gitRule?: string } | undefined> {
+  const tracked = new TrackedFiles(realpathSync(dir))
+  let exclusion: { gitRule: string } | undefined
+  let rules = await readRules(dir)
+  let path = ''
+  for (const name of inner === '.' ? [] : inner.split('/')) {
+    path = join(path, name)
+    const isFolder = path !== inner || !isFile
+    if (rules.ignores(name, isFolder, false)) return {}
+    const rule = rules.gitRule(name, isFolder)
+    const isGitIgnored = rule !== undefined && !(isFile && (await tracked.exempts(inner, rule)))
+    if (isGitIgnored && rules.ignores(name, isFolder, true)) exclusion ??= { gitRule: ruleText(rule) }
+    rules = await readRules(join(dir, path), { rules, name })
+  }
+  return exclusion
 }
 
 function earlierResultAdvice(relativePath: string, earlier: LocalFiles['earlier']): string | undefined {

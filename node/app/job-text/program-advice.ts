@@ -29,17 +29,17 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [
     /^ModuleNotFoundError: No module named '(\w+)/,
     (module) =>
-      `\`${module}\` is not installed on the providers: add \`--with ${packageOf(module)}\`. If it is one of your files, it was not uploaded: check \`.gitignore\` and \`--working-dir\``,
+      `\`${module}\` is not installed on the providers: add \`--with ${packageOf(module)}\`. If it is one of your files, it was not uploaded: see \`--include\` and \`--repository\``,
     (module) => `the image has no \`${module}\`: ${DOCKERFILE_ADVICE}`
   ],
   [
     /^FileNotFoundError: \[Errno 2\] No such file or directory: '([\w.+-]+)'$/,
     (name) =>
       packageWith(name) === undefined
-        ? `if \`${name}\` is a program, providers do not have it: ${installAdvice(name)}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
+        ? `if \`${name}\` is a program, providers do not have it: ${installAdvice(name)}. If it is a file, it was not uploaded: see \`--include\` and \`--repository\``
         : `providers have no \`${name}\`: ${installAdvice(name)}`,
     (name) =>
-      `if \`${name}\` is a program, the image lacks it: ${DOCKERFILE_ADVICE}. If it is a file, it was not uploaded: check \`.gitignore\` and \`--working-dir\``
+      `if \`${name}\` is a program, the image lacks it: ${DOCKERFILE_ADVICE}. If it is a file, it was not uploaded: see \`--include\` and \`--repository\``
   ],
   [
     /\b(conda|mamba|micromamba): (?:command )?not found$/,
@@ -103,7 +103,7 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [/Found no NVIDIA driver|No CUDA GPUs are available/, 'the program needs a GPU: add `--gpus 1`'],
   [
     /not a git repository|InvalidGitRepositoryError/,
-    '`.git` is never uploaded: pass what the program reads from it with `--env`, such as `--env COMMIT=$(git rev-parse HEAD)`'
+    'the job has no `.git`: add `--repository`, which sends the current commit without the history'
   ],
   [
     /\bBdbQuit\b.*no debugger attached/,
@@ -161,7 +161,11 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
  * @param hasImage whether the program ran in a container image
  */
 export function programAdvice(lastLines: readonly string[], hasImage = false): string | undefined {
-  for (const line of [failureReasonIn(lastLines) ?? '', ...lastLines.toReversed()])
+  const reason = failureReasonIn(lastLines) ?? ''
+  // A program that ended with another exception has handled its failed imports.
+  const hasHandledImports = /^[\w.]+Error\b/.test(reason) && !/import|module|install/i.test(reason)
+  const lines = lastLines.filter((line) => !hasHandledImports || !line.startsWith('ModuleNotFoundError:'))
+  for (const line of [reason, ...lines.toReversed()])
     for (const [error, text, inImage] of ADVICE) {
       const match = error.exec(line)
       if (match === null) continue

@@ -1,34 +1,27 @@
-/**
- * Checks that advice given after a failure, such as `--requirements local`, would produce an environment that the
- * project allows.
- */
+/** Checks advice after a failure against the local environment and the project's requirements. */
 import { collectPackages } from './collect.ts'
 import { rulesOut } from '../packages/version-ranges.ts'
 import { requirementName } from '../project/declared.ts'
-import { projectPython } from '../project/python-version.ts'
 import { distributionsProviding } from '../project/local/dependencies.ts'
 import { readDistributions } from '../project/local/distributions.ts'
 import { findEnvironment, isTooOld } from '../project/local/environment.ts'
 
 /**
- * Returns the label of the local Python environment if it is not empty, provides all of `modules`, and has no version
- * that the project excludes.
+ * Returns the label of the local Python environment if it is not empty and provides all of `modules`.
  * @param env the user's environment variables
  */
-export async function fittingEnvironment(
+export function fittingEnvironment(
   dir: string,
   modules: readonly string[],
   env: NodeJS.ProcessEnv
-): Promise<string | undefined> {
+): string | undefined {
   const environment = findEnvironment(dir, env)
   if (environment === undefined || isTooOld(environment)) return undefined
   const distributions = readDistributions(environment)
   const isEmpty = [...distributions.keys()].every((name) => /^(setuptools|wheel)$/.test(name))
   if (isEmpty || modules.some((module) => distributionsProviding(distributions, [module]).length === 0))
     return undefined
-  const { python, others = [] } = await projectPython(dir)
-  if (python !== undefined && ![python, ...others].includes(environment.python)) return undefined
-  return (await projectExcludes(dir, [...distributions.values()])) ? undefined : environment.label
+  return environment.label
 }
 
 /** Whether the project's requirement files exclude any of these package versions. */
