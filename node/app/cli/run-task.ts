@@ -9,6 +9,8 @@ import { taskParts, withFlags } from '../submit/job-file.ts'
 import { submitAndFollow } from './run/run.ts'
 import { readEnvironment } from '../submit/job/environment.ts'
 import { addRunFileFlags, type RunFileFlags } from '../submit/job/flags.ts'
+import { ALL_FIELDS } from '../../jobs/fields/parts.ts'
+import { flagLabel } from '../submit/job/needs.ts'
 import { readSubmission } from '../submit/job/submission.ts'
 import type { Conversion } from '../submit/task-files/conversion.ts'
 import { asPipeline, convert, jobFileOf } from '../submit/task-files/convert.ts'
@@ -70,6 +72,9 @@ function printJobFile(task: Conversion, output: Output): number {
   const parts = taskParts(task, Object.fromEntries(Object.keys(task.job.env ?? {}).map((name) => [name, ''])))
   const { flags, label } = withFlags(parts, task.typed.flags)
   readSubmission(flags, parts.command, task.typed.own, false, { label })
+  for (const [name, { isFlagOnly }] of ALL_FIELDS)
+    if (isFlagOnly && flags[name])
+      warn(output.err, `a job file cannot hold ${flagLabel(name)}: pass it when you run the file`)
   const document = jobFileOf(task)
   if (output.json) printJson(output, document.toJS())
   else output.out.line(document.toString({ lineWidth: 0, blockQuote: 'literal' }).replace(/\n$/, ''))
