@@ -16,6 +16,8 @@ export const Feature = {
   dev: 'dev',
   /** Workers can join and leave a running Ray job. */
   elasticRay: 'elastic-ray',
+  /** Datasets are placed in the working directory. */
+  include: 'include',
   /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
   leadFiles: 'lead-files',
   mpi: 'mpi',

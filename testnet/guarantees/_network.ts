@@ -157,7 +157,7 @@ export class Network {
   }
 
   /** Starts a workload in `folderOf(work.name)`, which has its program. Returns the command's stderr. */
-  async start(row: Placement, work: Work): Promise<string> {
+  async start(row: Placement, work: Work, flags: readonly string[] = []): Promise<string> {
     const folder = join(this.folderOf(work.name), work.subdir ?? '')
     const place = { only: providersOf(row).join(), ...(row.sandbox === 'image' && { image: this.#image }) }
     const { args, file } = WORKLOADS[row.workload].start({ ...work, fields: { ...NEEDS, ...place, ...work.fields } })
@@ -167,7 +167,7 @@ export class Network {
     if (work.subdir !== undefined) rest.unshift('--repository')
     // The other commands try again if a busy machine misses a timeout.
     const patience = ['run', 'finetune'].includes(verb) ? ['--timeout=bids=50s', '--timeout=start=200s'] : []
-    const argv = ['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...rest]
+    const argv = ['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...patience, ...flags, ...rest]
     const { code, stderr } = await run(this.requester.command(argv))
     if (code !== 0) throw new Error(`${argv.join(' ')} exited with ${code}:\n${stderr}`)
     return stderr

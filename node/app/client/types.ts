@@ -323,6 +323,10 @@ export interface ProgramJob {
     | Array<{
         name: string
         path?: string | undefined
+        /** for a large path of `include`: the directory of the upload that gets its files */
+        placeIn?: string | undefined
+        /** with `placeIn`: the paths in it that stay out */
+        except?: Array<string> | undefined
         /** the original of the file `path`, whose rules apply; the node keeps a copy of `path` until the job ends */
         convertedFrom?: string | undefined
         hub?: string | undefined

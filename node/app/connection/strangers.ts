@@ -3,6 +3,7 @@
  * Every command that starts jobs calls this before submitting.
  */
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
+import type { IncludingJob } from '../../files/include/included.ts'
 import { ANYONE, othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
@@ -134,15 +135,23 @@ export function warnOfUpload(err: Sink, warnings: readonly string[] = []): void 
  */
 export async function confirmSecrets(
   { flags, output }: Pick<Invocation<{ yes?: true; dryRun?: true }>, 'flags' | 'output'>,
-  uploads: ReadonlyArray<Pick<Outgoing, 'job'> & { dir: string; without?: readonly string[] | undefined }>,
+  uploads: ReadonlyArray<
+    Pick<Outgoing, 'job'> & { job: IncludingJob; dir: string; without?: readonly string[] | undefined }
+  >,
   extraWarnings: readonly string[] = []
 ): Promise<void> {
-  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, extraWarnings)
-  const { checkForPasswords } = await import('./password-check.ts')
   const warnings = new Set(extraWarnings)
+  for (const { dir, job } of uploads.filter((upload) => upload.job.include !== undefined))
+    for (const warning of await (await import('./password-check.ts')).checkLargePaths(dir, job)) warnings.add(warning)
+  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, [...warnings])
+  const { includedOf } = await import('../../files/include/included.ts')
+  const { checkForPasswords } = await import('./password-check.ts')
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const excludedPaths = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]
-    for (const warning of await checkForPasswords(dir, excludedPaths, { repository: job.repository }))
+    for (const warning of await checkForPasswords(dir, excludedPaths, {
+      repository: job.repository,
+      included: includedOf(dir, job)
+    }))
       warnings.add(warning)
   }
   for (const image of new Set(uploads.flatMap(({ job }) => job.image ?? []))) {

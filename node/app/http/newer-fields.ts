@@ -10,12 +10,14 @@ interface Submitted {
   shared?: string | string[]
   maxNodes?: number
   repository?: object
+  include?: string | string[]
   needs?: Submitted
   job?: Submitted
   steps?: Submitted[]
 }
 
 const NEWER_FIELDS = [
+  { key: 'include', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--include' },
   { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
   { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },
   { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative } from 'node:path'
 import { digestOfFile } from '../../core/disk/file-bytes.ts'
+import { type Included, includedOf, type Placement } from '../../files/include/included.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
@@ -38,7 +39,8 @@ export interface Job {
   repository?: Repository
   requirements?: string
   packages?: { text: string }
-  data?: Array<{ name: string; path?: string; convertedFrom?: string }>
+  include?: string[]
+  data?: Array<Placement & { name: string; path?: string; convertedFrom?: string }>
 }
 
 interface Folder {
@@ -114,13 +116,15 @@ export class Upload {
       const { dir } = folder
       if (isAbsolute(job.image ?? ''))
         throw unsupportedWithOnError(`the image ${job.image}`, 'push it to a registry, and pass its name')
+      const included = includedOf(dir, job)
       await this.#addPackages(job)
       const excludedPaths = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
       excludedPaths.push(body.output)
       if (!('source' in body)) {
         for (const note of await outputNote(dir, body.output)) this.leftOut.add(note)
       }
-      if (dir !== '') folder.dir = await this.#addProject(dir, job, [...(folder.without ?? []), ...excludedPaths])
+      if (dir !== '')
+        folder.dir = await this.#addProject(dir, job, [...(folder.without ?? []), ...excludedPaths], included)
       folder.without = []
       if (folder.alsoFrom)
         folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addUnfilteredDir(one)))
@@ -133,12 +137,13 @@ export class Upload {
     }
   }
 
-  async #addProject(workingDir: string, { repository }: Job, without: string[]): Promise<string> {
+  async #addProject(workingDir: string, { repository }: Job, without: string[], included: Included): Promise<string> {
     const dir = uploadRoot(workingDir, { repository })
     const selection = await selectEntries(dir, {
       maxEntries: ARCHIVE_LIMITS.maxEntries,
       without,
       repository,
+      included,
       signal: this.#signal
     })
     for (const note of selection.leftOut) this.leftOut.add(note)
@@ -186,11 +191,12 @@ export class Upload {
       if (dataset.convertedFrom !== undefined && isAbsolute(dataset.convertedFrom))
         this.files.add(dataset.convertedFrom)
       delete dataset.convertedFrom
-      const found = await scan(root)
+      const found = await scan(root, false, false, dataset.except)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
       dataset.path = join(await this.#snapshot([], files), root)
-      for (const note of await leftOutOfSet(root, isMounted(dataset.name, command)))
+      for (const note of await leftOutOfSet(root, isMounted(dataset.name, command), dataset.except))
         this.leftOut.add(`of the dataset ${dataset.name} (${root}): ${note}`)
+      if (dataset.except !== undefined) dataset.except = []
       roots.push(root)
     }
     return roots

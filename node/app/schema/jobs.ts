@@ -169,6 +169,12 @@ const SubmitFields = z.object({
       z.object({
         name: ProgramName,
         path: z.union([AbsolutePath, DataAddress]).optional(),
+        placeIn: z
+          .string()
+          .max(1024)
+          .optional()
+          .describe('for a large path of `include`: the directory of the upload that gets its files'),
+        except: z.array(z.string().max(4096)).optional().describe('with `placeIn`: the paths in it that stay out'),
         convertedFrom: z
           .union([AbsolutePath, DataAddress])
           .optional()

@@ -3,6 +3,7 @@
  * output themselves.
  */
 import { omitUndefined } from '../../core/given.ts'
+import type { IncludeFields } from './shell/include.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
@@ -64,8 +65,24 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
     ...mountWarnings(parsed),
     ...nameWarnings(fields, parsed)
   ]
-  const body = { ...job, ...program, recipe, ...(isDefaultOutput && { reserveOutput: true }) }
+  const excluded = [...(recipe.without ?? []), parsed.output]
+  const body = {
+    ...(await withIncluded(job, dir, excluded, env)),
+    ...program,
+    recipe,
+    ...(isDefaultOutput && { reserveOutput: true })
+  }
   return { body, project, notes, warnings }
+}
+
+async function withIncluded<Job extends IncludeFields>(
+  job: Job,
+  dir: string,
+  excluded: string[],
+  env: NodeJS.ProcessEnv
+): Promise<Job> {
+  if ((job.include ?? []).length === 0) return job
+  return await (await import('./shell/include.ts')).withIncluded(job, dir, excluded, env)
 }
 
 function withConvertedFrom(job: Submission, { convertedFrom }: JobOptions): Submission {
@@ -92,11 +109,20 @@ type Program = Pick<Submission, 'command' | 'needs'>
 
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
-  Body extends { job: ProjectFields & Program & Pick<Submission, 'data'>; dir: string; env: Submission['env'] }
+  Body extends {
+    job: ProjectFields & Program & IncludeFields
+    dir: string
+    without?: string[] | undefined
+    output?: string
+    env: Submission['env']
+  }
 >(parsed: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
   const { job, project, notes } = await withProject(parsed.job, parsed.dir, false, env)
   return {
-    body: { ...parsed, job },
+    body: {
+      ...parsed,
+      job: await withIncluded(job, parsed.dir, [parsed.without ?? [], parsed.output ?? []].flat(), env)
+    },
     project,
     notes,
     warnings: [...commandWarnings(parsed.job, parsed.dir, parsed.env), ...mountWarnings(parsed.job)]

@@ -72,7 +72,7 @@ export class GitIgnored {
       ruleText({ file, pattern: someNames([...new Set(group.map(({ rule }) => rule.pattern))], MAX_NAMES) })
     )
     return [
-      `${someNames(names, MAX_NAMES)}: listed in ${someNames(rules, MAX_NAMES)}; if the program needs one, add !NAME to .swarmignore, or use --data`
+      `${someNames(names, MAX_NAMES)}: listed in ${someNames(rules, MAX_NAMES)}; if the program needs one, use --include NAME, or add !NAME to .swarmignore`
     ]
   }
 

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto'
 import { link, mkdir, open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob } from '../../../protocol/messages/messages.ts'
+import type { Included } from '../include/included.ts'
 import { isDiskFull } from '../../core/disk/disk-space.ts'
 import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { digestOfGroups } from './patch/archive-digest.ts'
@@ -51,6 +52,7 @@ export interface PackedArchive {
 export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'maxEntries'>> {
   /** The output folder, created if needed. It may be inside the packed folder only if it is ignored there. */
   into: string
+  included?: Included
   /** Absolute paths that are never packed. */
   without?: readonly string[]
   /** Additional folders, whose files are added at the root of the archive. */
@@ -113,7 +115,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   const { entries, leftOut, warnings }: Selection =
     dir === ''
       ? { entries: [], leftOut: [], warnings: [] }
-      : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository })
+      : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository, included: options.included })
   using earlier = cache?.take(dir)
   const clean = earlier?.clean ?? new Map<string, string>()
   const nowAt = cache?.now() ?? 0

@@ -3,6 +3,8 @@ import { type Dirent, lstatSync, type Stats } from 'node:fs'
 import { readdir, readlink, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
+import { Inclusion } from '../include/inclusion.ts'
+import type { Included } from '../include/included.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { nameOf, pathIn, shownName } from './byte-names.ts'
 import { credentialNotes, isCredentialFile } from './credential-files.ts'
@@ -38,6 +40,7 @@ export interface SelectedEntry {
 
 export interface SelectOptions {
   maxEntries: number
+  included?: Included | undefined
   /** Absolute paths that are left out whatever the ignore files say, because they contain secrets. */
   without?: readonly string[] | undefined
   /**
@@ -57,7 +60,7 @@ export interface SelectOptions {
  */
 export async function selectEntries(
   dir: string,
-  { maxEntries, without = [], isOwn = true, signal, repository }: SelectOptions
+  { maxEntries, without = [], isOwn = true, signal, repository, included = { paths: [], large: [] } }: SelectOptions
 ): Promise<Selection> {
   if (isOwn) checkGranted(dir)
   const info = await stat(dir).catch((cause: unknown) => {
@@ -77,7 +80,9 @@ export async function selectEntries(
     throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${dataDirProblem}; use a directory outside it`)
   const selection: Selection = { entries: [], leftOut: [], warnings: [] }
   const rootDir = await realpath(dir)
-  const excludedPaths = new Set(await Promise.all(without.map(async (path) => await realpath(path).catch(() => path))))
+  const inclusion = new Inclusion(dir, included)
+  const unwanted = without.filter((path) => !included.large.includes(path))
+  const excludedPaths = new Set(await Promise.all(unwanted.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
   const ignored = new GitIgnored(rootDir, excludedPaths)
   const subdir = repository?.subdir ?? ''
@@ -117,8 +122,11 @@ export async function selectEntries(
       const matchedRule = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined
       // Prefer a rule inside the upload, because it exempts fewer tracked files.
       const rule = matchedRule?.isOuter === false ? matchedRule : (inherited ?? matchedRule)
-      if (isIgnored && !(await isExemptAsTracked(name, child, rules, rule))) {
-        if (isOwn && !isGenerated && rule !== undefined) await ignored.add(name, child.isFolder, rules, rule)
+      const isLeftOut = isIgnored && !(await isExemptAsTracked(name, child, rules, rule))
+      if (inclusion.isInDataset(name, child.entry, isLeftOut)) continue
+      if (isLeftOut && (rules.ignores(child.name, child.isFolder, false) || !inclusion.takes(name, child.isFolder))) {
+        if (isOwn && !isGenerated && rule !== undefined && !inclusion.covers(name))
+          await ignored.add(name, child.isFolder, rules, rule)
         continue
       }
       if (!child.isFolder && (await isCredentialFile(join(rootDir, name))) && !rules.namesCredential(child.name)) {
@@ -153,6 +161,7 @@ export async function selectEntries(
       `the working directory ${shownName(subdir)} is ignored in the repository '${dir}', or is the --output; remove --repository, or add !${shownName(subdir)} to the repository's .swarmignore`
     )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
+  selection.leftOut.push(...inclusion.notes())
   if (tracked.unchecked.length > 0)
     selection.leftOut.push(
       `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`

@@ -21,9 +21,14 @@ const USUAL_HOMES = /^\/(root|((var\/)?home|Users)(\/[^/]+)?)?$/
 export function projectRoot(dir: string, env: NodeJS.ProcessEnv = process.env): string {
   const realDir = realpathSync(dir)
   const root = repositoryOf(realDir)
-  if (root === undefined || root === realDir || USUAL_HOMES.test(root)) return dir
+  return root === undefined || root === realDir || containsHome(root, env) ? dir : root
+}
+
+/** Whether a real path is a home directory or above one. */
+export function containsHome(root: string, env: NodeJS.ProcessEnv): boolean {
+  if (USUAL_HOMES.test(root)) return true
   const homes = [env['HOME'] ?? '', env['SUDO_HOME'] ?? '', homedir()].filter((home) => existsSync(home))
-  return homes.some((home) => `${realpathSync(home)}/`.startsWith(`${root}/`)) ? dir : root
+  return homes.some((home) => `${realpathSync(home)}/`.startsWith(`${root}/`))
 }
 
 /** The directory that becomes `/work`, for a job with this working directory. */

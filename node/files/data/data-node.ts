@@ -71,9 +71,9 @@ export function createDataNode(
     }),
     add: async (name, path, only) => await viewOf(library, await library.add(name, path, clock.wallMs(), only)),
     remove: async (name) => await library.remove(name),
-    async pinFiles({ name, path = library.path(name), listing, isResult }) {
-      if (listing === undefined) return await withDatasetName(name, pinnedSets.pin(path, isResult))
-      await withDatasetName(name, pinnedSets.open(path, listing, isResult))
+    async pinFiles({ name, path = library.path(name), listing, isResult, except }) {
+      if (listing === undefined) return await withDatasetName(name, pinnedSets.pin(path, isResult, except))
+      await withDatasetName(name, pinnedSets.open(path, listing, isResult, except))
       return listing
     },
     leftOut: async (sets, command = []) => await exclusionNotes(library, sets, command),
@@ -98,9 +98,9 @@ async function exclusionNotes(
   command: readonly string[]
 ): Promise<string[]> {
   const notes: string[] = []
-  for (const { name, path = library.names().find((dataset) => dataset.name === name)?.path } of data)
+  for (const { name, except, path = library.names().find((dataset) => dataset.name === name)?.path } of data)
     if (path !== undefined && isLocalDataPath(path))
-      for (const note of await leftOutOfSet(path, isMounted(name, command)))
+      for (const note of await leftOutOfSet(path, isMounted(name, command), except))
         notes.push(`of the dataset ${name} (${path}): ${note}`)
   return notes
 }

@@ -131,10 +131,10 @@ export class DataLibrary {
    * @param isResult whether it is a job's result, see `scan`
    * @throws DataError
    */
-  async hash(root: string, isResult = false): Promise<InPlaceSet> {
+  async hash(root: string, isResult = false, except?: readonly string[]): Promise<InPlaceSet> {
     if (Buffer.byteLength(root) > MAX_ROOT_BYTES)
       throw new DataError(DataErrorCode.missing, `the path is longer than ${MAX_ROOT_BYTES} bytes: use a shorter one`)
-    const scannedFiles = await scan(root, false, isResult)
+    const scannedFiles = await scan(root, false, isResult, except)
     const chunkBytes = chunkBytesOf(root, scannedFiles)
     const files: Array<{ path: string; chunks: ManifestChunk[] }> = []
     for (const scanned of scannedFiles) {

@@ -3,6 +3,7 @@
  * ends.
  */
 import type { Blob, Dataset, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
+import type { Placement } from '../include/included.ts'
 import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'
@@ -21,7 +22,7 @@ import { checkPaths } from './scan.ts'
 import { omitUndefined } from '../../core/given.ts'
 
 /** A dataset as the user specifies it for a job. Without a path, `name` refers to a named dataset on this node. */
-export interface RequestedData {
+export interface RequestedData extends Placement {
   name: string
   /** A file or folder, a URL, or the address of a model on a hub. */
   path?: string | undefined
@@ -160,7 +161,7 @@ export class OwnSets {
   /** Hashes the files at a path, or requests a model's file list from the hub. */
   async #find(requested: RequestedData, path: string, command: readonly string[] = []): Promise<FoundSet> {
     const { library, models, pinnedSets } = this.#options
-    const { name, listing, isResult } = requested
+    const { name, listing, isResult, except } = requested
     const requestContext = { command, hub: requested.hub }
     if (isHubAddress(path) && models !== undefined) {
       // A commit is immutable, so reuse its saved manifest. This lets another replica of a service start while the hub
@@ -173,8 +174,8 @@ export class OwnSets {
       const hub = models.hubOf(requestContext.hub)
       return { root: address, sealed: manifest, holding: this.#hubSet(manifest, hub), hub }
     }
-    const pinned = listing === undefined ? undefined : pinnedSets?.open(path, listing, isResult)
-    const set = await withDatasetName(name, pinned ?? library.hash(path, isResult))
+    const pinned = listing === undefined ? undefined : pinnedSets?.open(path, listing, isResult, except)
+    const set = await withDatasetName(name, pinned ?? library.hash(path, isResult, except))
     return { root: path, sealed: set.sealed, holding: this.#watch(set) }
   }
 

@@ -21,14 +21,14 @@ export class PinnedSets {
    * @param isResult whether it is a job's result, see `scan`
    * @throws DataError
    */
-  async pin(root: string, isResult?: boolean): Promise<Digest> {
-    const { sealed } = await this.#library.hash(root, isResult)
+  async pin(root: string, isResult?: boolean, except?: readonly string[]): Promise<Digest> {
+    const { sealed } = await this.#library.hash(root, isResult, except)
     await this.#listings.add(sealed)
     return sealed.digest
   }
 
   /** Opens the pinned files, ignoring any added since. @throws DataError changed, which names the file */
-  async open(root: string, digest: Digest, isResult?: boolean): Promise<InPlaceSet> {
+  async open(root: string, digest: Digest, isResult?: boolean, except?: readonly string[]): Promise<InPlaceSet> {
     const pinned = await this.#listings.get(digest)
     if (pinned !== undefined) {
       const file = await this.#library.firstChanged(root, pinned)
@@ -36,7 +36,7 @@ export class PinnedSets {
       return await this.#library.openFromManifest(root, pinned)
     }
     // The manifest may be missing: 0.5.0 stored only the digest for maps and pipelines, and old manifests are evicted.
-    const set = await this.#library.hash(root, isResult)
+    const set = await this.#library.hash(root, isResult, except)
     if (set.sealed.digest !== digest) throw changedError(root)
     return set
   }

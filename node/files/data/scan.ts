@@ -53,9 +53,15 @@ export function sameStamp(a: FileStamp, b: FileStamp): boolean {
  * @param isNodeManaged whether the node itself put these files into its data directory. Any other files from there are
  * rejected
  * @param isResult whether a job wrote these files. A provider has already seen them, so none are excluded
+ * @param except relative paths to skip
  * @throws DataError: missing, empty, unreadable, too-large
  */
-export async function scan(root: string, isNodeManaged = false, isResult = isNodeManaged): Promise<FoundFile[]> {
+export async function scan(
+  root: string,
+  isNodeManaged = false,
+  isResult = isNodeManaged,
+  except: readonly string[] = []
+): Promise<FoundFile[]> {
   checkGranted(root)
   const stats = await statOf(root)
   if (stats === undefined)
@@ -66,7 +72,13 @@ export async function scan(root: string, isNodeManaged = false, isResult = isNod
   const filter = isResult || !stats.isDirectory() ? undefined : await CredentialFilter.of(root)
   if (stats.isFile()) files.push(foundFile(basename(root), root, stats))
   else if (stats.isDirectory())
-    await walk(root, '', { above: new Set([await realpath(root)]), files, refuse: checkPath, filter })
+    await walk(root, '', {
+      above: new Set([await realpath(root)]),
+      files,
+      refuse: checkPath,
+      filter,
+      skipped: new Set(except)
+    })
   else throw new DataError(DataErrorCode.unreadable, `${root} is neither a file nor a directory`)
   // An empty file is valid data, such as a marker or a search without matches.
   if (files.length === 0)
@@ -84,12 +96,13 @@ interface WalkContext {
   /** Throws if a path belongs to a node's data directory. */
   refuse: typeof rejectNodeData
   filter: CredentialFilter | undefined
+  skipped: ReadonlySet<string>
 }
 
 async function walk(
   folder: string,
   path: string,
-  { above: ancestors, files, refuse: checkPath, filter }: WalkContext
+  { above: ancestors, files, refuse: checkPath, filter, skipped }: WalkContext
 ): Promise<void> {
   const entries = await readdir(folder, { encoding: 'buffer', withFileTypes: true }).catch((cause: unknown) => {
     throw unreadableError(folder, cause)
@@ -98,6 +111,8 @@ async function walk(
   for (const entry of entries) {
     const name = nameOf(entry.name)
     const file = join(folder, name)
+    const relativePath = path === '' ? name : `${path}/${name}`
+    if (skipped.has(relativePath)) continue
     if (name === KEY_FILE) await checkPath(folder, 'move it out of the dataset')
     if (entry.isSymbolicLink()) await checkPath(file, 'remove this link from the dataset')
     // Manifests store paths as UTF-8.
@@ -106,7 +121,6 @@ async function walk(
         DataErrorCode.unreadable,
         `the name of ${shownName(file)} is not UTF-8: rename it, or remove it from the dataset`
       )
-    const relativePath = path === '' ? name : `${path}/${name}`
     const stats = await statOf(file)
     if (stats?.isDirectory() !== true && (await filter?.leavesOut(relativePath, await realPathOf(entry, realFolder))))
       continue
@@ -118,7 +132,13 @@ async function walk(
       const real = await realpath(file)
       if (ancestors.has(real))
         throw new DataError(DataErrorCode.unreadable, `${file} is a symlink to one of its parent directories`)
-      await walk(file, relativePath, { above: new Set([...ancestors, real]), files, refuse: checkPath, filter })
+      await walk(file, relativePath, {
+        above: new Set([...ancestors, real]),
+        files,
+        refuse: checkPath,
+        filter,
+        skipped
+      })
     } else
       throw new DataError(
         DataErrorCode.unreadable,
@@ -136,8 +156,12 @@ async function walk(
  * Describes what `scan` excludes: one warning for each credential file, and one for the empty directories. Much faster
  * than `scan`, and ignores errors, which `scan` reports.
  * @param isMount whether the dataset is a mount of a task file, whose command recreates the empty directories
+ * @param except what stays out, if the dataset carries an included path
  */
-export async function leftOutOfSet(root: string, isMount = false): Promise<string[]> {
+export async function leftOutOfSet(root: string, isMount = false, except?: readonly string[]): Promise<string[]> {
+  if (except?.length === 0) return []
+  if (except !== undefined)
+    return [`${someNames(except.map(shownName), 10)}: --include skips secrets, caches, results and excluded paths`]
   const filter = await CredentialFilter.of(root)
   const emptyDirs: string[] = []
   let fileCount = 0

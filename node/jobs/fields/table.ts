@@ -225,7 +225,7 @@ export const PROGRAM_FIELDS = {
     topic: 'environment',
     isFlagOnly: true
   }),
-  include: field(kinds.includedPaths, 'ignored file or directory to send too', {
+  include: field(kinds.includedPaths, 'file, directory or pattern to upload although git ignores it', {
     topic: 'environment',
     to: 'job.include',
     isFlagOnly: true

@@ -3,6 +3,8 @@
  * runs the program, and collects its output. The provider's state machine drives it through effects.
  */
 import { hasAbility } from '../../machine/privileged/abilities.ts'
+import { endCauseOfDataError } from './parts/data.ts'
+import { unlessAborted } from '../../core/shared-work.ts'
 import type { Effect, LeaseKey } from '../../../protocol/effects.ts'
 import { type Blob, EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import { SHORT_GRACE_MS } from '../runtime/driver.ts'
@@ -71,6 +73,7 @@ export class LeaseWork {
   #maxFlushMs = Infinity
   /** Set in every process of the job, to correlate its output with this run. */
   readonly #jobIdEnv: { SWARM_JOB: string; SWARM_TRACE: string }
+  readonly #dataBegun = Promise.withResolvers<void>()
 
   constructor(options: LeaseWorkOptions) {
     this.#options = options
@@ -159,6 +162,7 @@ export class LeaseWork {
     if (this.#stopping.signal.aborted) return
     const info = this.#options.info()
     this.parts.data?.begin(info?.data ?? [], info)
+    this.#dataBegun.resolve()
     const { image, environment, reports } = this.parts
     for (const work of [image.settings(), image.packages(), environment.begin()])
       work.catch((error: Error) => reports.fail(preparingCause(error), error))
@@ -181,9 +185,22 @@ export class LeaseWork {
 
   /** Mounts the working directory in the sandbox. Call it only once all files are unpacked. */
   async #attachWork(): Promise<void> {
+    if (this.parts.files.hasPlacedData) await this.#placeData()
     this.#stopping.signal.throwIfAborted()
     const { privileged, name } = this.#options
     await this.parts.reports.timeStep('folder', async () => await privileged.attachWork(name))
+  }
+
+  async #placeData(): Promise<void> {
+    const { data, files, program, reports } = this.parts
+    await unlessAborted(this.#dataBegun.promise, this.#stopping.signal)
+    const { placed } = await program.fields()
+    await data
+      ?.place(placed, files.workDir, (line) => reports.send({ type: 'preparing', line }))
+      .catch((error: Error) => {
+        reports.fail(endCauseOfDataError(error), error)
+        throw error
+      })
   }
 
   /** Call it before a program can use the GPUs. The previous limits are restored when the lease ends. */

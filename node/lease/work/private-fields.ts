@@ -23,6 +23,8 @@ export interface Setup {
 
 export interface PrivateFields {
   setup: Setup
+  /** The datasets whose files belong in a directory of the upload. */
+  placed: Array<{ name: string; placeIn: string }>
   volumes: JobVolume[]
   /** Directories below the working directory that all members share. `_swarm_slurm` reads them too. */
   shared: string[]
@@ -48,6 +50,7 @@ export interface PrivateFields {
 
 /** The names of the environment variables that carry the fields. */
 export const Reserved = {
+  placed: 'SWARM_PLACED',
   setup: 'SWARM_SETUP',
   setupInputs: 'SWARM_SETUP_INPUTS',
   volumes: 'SWARM_VOLUMES',
@@ -62,11 +65,19 @@ export const Reserved = {
 } as const
 
 /** Variables that only the node reads. Neither the preparation steps nor the program get them. */
-export const NODE_ONLY: readonly string[] = [Reserved.setup, Reserved.setupInputs, Reserved.volumes, Reserved.declared]
+export const NODE_ONLY: readonly string[] = [
+  Reserved.placed,
+  Reserved.setup,
+  Reserved.setupInputs,
+  Reserved.volumes,
+  Reserved.declared
+]
 
 const Volumes = z
   .array(z.object({ name: z.string().regex(VOLUME_NAME), path: z.string().max(2048), defaultFor: z.hex().optional() }))
   .max(MAX_JOB_VOLUMES + 1)
+
+const Placed = z.array(z.object({ name: z.string(), placeIn: z.string().max(1024) }))
 
 const SharedDirs = z
   .array(z.string().refine((dir) => dir.split('/').every((name) => !['', '.', '..'].includes(name))))
@@ -79,6 +90,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
+    ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
     ...(setup && { [Reserved.setup]: setup.script, [Reserved.setupInputs]: setup.inputs.join('\n') }),
@@ -94,6 +106,9 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
   return {
     setup: { script, inputs: inputs.split('\n').filter((path) => path !== '') },
     pathVariables: env[Reserved.pathVariables]?.split(',') ?? [],
+    get placed() {
+      return Placed.parse(JSON.parse(env[Reserved.placed] ?? '[]'))
+    },
     get volumes() {
       return Volumes.parse(JSON.parse(env[Reserved.volumes] ?? '[]'))
     },

@@ -3,6 +3,7 @@ import { copyFile, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { makeFolder, makeResultFolder } from '../../core/disk/folder.ts'
+import { includedOf } from '../../files/include/included.ts'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import { pinJob, type PinningNode, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
 import { isStopping } from '../base/errors.ts'
@@ -133,6 +134,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       warnings.push(...(await inputWarnings(sources, from)), ...commandWarnings(requestedJob.command))
       const packOptions = {
         repository: requestedJob.repository,
+        included: includedOf(dir, requestedJob),
         maxBytes: this.#options.maxArchiveBytes(),
         alsoFrom: [await this.#copyWorkerFiles(), ...alsoFrom],
         // Each provider gets only the files of its own pieces.

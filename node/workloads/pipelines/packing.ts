@@ -4,6 +4,7 @@
  */
 import { rm } from 'node:fs/promises'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { includedOf } from '../../files/include/included.ts'
 import { sortByDependencies } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'
@@ -119,7 +120,7 @@ async function packProgram(
     sha256: archive,
     leftOut,
     uploadWarnings = []
-  } = await packDirectory(dir, { repository, maxBytes, without, into })
+  } = await packDirectory(dir, { repository, maxBytes, without, included: includedOf(dir, job), into })
   await programs.addArchive(file, archive)
   const program = {
     dir,

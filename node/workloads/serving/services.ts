@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replicasDir } from '../../core/config/paths.ts'
+import { includedOf } from '../../files/include/included.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -156,6 +157,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const folder = this.folder(name)
     const packOptions = {
       repository: requestedPlan.job.repository,
+      included: includedOf(dir, requestedPlan.job),
       maxBytes: this.#options.maxArchiveBytes(),
       without: [...without, ...(await separatelyUploadedPaths(requestedPlan.job))]
     }

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { makeResultFolder } from '../../core/disk/folder.ts'
+import { includedOf } from '../../files/include/included.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
 import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'
@@ -80,6 +81,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       }
       const packOptions = {
         repository: job.repository,
+        included: includedOf(dir, job),
         maxBytes: this.#options.maxArchiveBytes(),
         without: [...without, ...(await separatelyUploadedPaths(job)), output, existing?.output ?? output]
       }

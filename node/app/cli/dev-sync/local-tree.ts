@@ -3,8 +3,9 @@
  * upload would include.
  */
 import { type FSWatcher, watch } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, matchesGlob } from 'node:path'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { isCredentialFile } from '../../../files/archive/credential-files.ts'
 import { IGNORE_FILES, type IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
@@ -36,6 +37,8 @@ export function isTemporary(path: string): boolean {
 }
 
 export class LocalTree {
+  /** The absolute paths and patterns of `--include`. */
+  included: readonly string[] = []
   readonly dir: string
   /**
    * Keyed by relative path. `stamp` is a fingerprint of the file's metadata, used to skip rehashing. An empty stamp
@@ -115,6 +118,15 @@ export class LocalTree {
     } catch {
       this.needsScan = true
     }
+  }
+
+  /** Whether the session got this path only through `--include`. It is not synced, and must not be deleted there. */
+  isOnlyIncluded(path: string): boolean {
+    const file = join(this.dir, path)
+    const covers = (each: string): boolean =>
+      isWithin(file, each) || isWithin(each, file) || matchesGlob(file, `${each}{,/**}`)
+    if (this.entries.has(path) || !this.included.some(covers)) return false
+    return lstatIfExists(pathIn(this.dir, path)) !== undefined
   }
 
   touch(path: string): void {

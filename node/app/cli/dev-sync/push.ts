@@ -33,7 +33,7 @@ export async function push(context: SyncContext): Promise<string[]> {
   for (let tries = 1; ; tries++) {
     await tree.refresh()
     const differing = [...tree.entries.keys(), ...baseline.paths()].filter(
-      (path) => !baseline.isAtVersion(path, tree.version(path))
+      (path) => !baseline.isAtVersion(path, tree.version(path)) && !tree.isOnlyIncluded(path)
     )
     if (differing.length === 0) return sent
     const paths = [...new Set(differing)].toSorted()

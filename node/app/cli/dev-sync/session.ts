@@ -22,6 +22,8 @@ export interface Session {
   repository?: Repository
   /** The paths excluded from the upload by the job's flags. */
   without: string[]
+  /** The absolute paths and patterns of `--include`. */
+  included?: string[]
   hasImage: boolean
   /** Digests of the flags' values, which may be secret. */
   flags: Record<string, string>

@@ -79,6 +79,7 @@ export class Syncer {
       () => this.#schedule(),
       session.repository
     )
+    this.#tree.included = session.included ?? []
     this.#baseline = new Baseline(join(sessionFolder(nodePaths, session.job), 'baseline.json'))
   }
 

@@ -177,12 +177,14 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
       excludedPaths.flatMap((path) => (path && isLocalDataPath(path) ? [realPathOf(path)] : []))
     )
     const repository = flags.repository === true && { repository: { subdir: relative(projectRoot(dir), dir) } }
+    const included = [flags.include ?? []].flat().map((path) => resolve(dir, path))
     const session = {
       job,
       name,
       dir,
       ...repository,
       without,
+      included,
       hasImage: image !== undefined,
       flags: flagDigests(invocation),
       inputs

@@ -101,6 +101,7 @@ export function hostSettings(
         Feature.subdir,
         Feature.sync,
         Feature.urls,
+        Feature.include,
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
         ...(config.volumeMib > 0 && canMount(host) ? [Feature.volumes] : []),
         ...(config.sharedDirs !== 'off' && canShare ? [Feature.shared] : []),

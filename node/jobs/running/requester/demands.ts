@@ -167,6 +167,10 @@ function withSubdir(needs: JobSubmission['needs'], { repository }: JobSubmission
   return repository?.subdir ? withFeature(needs, Feature.subdir) : needs
 }
 
+function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {
+  return data.some(({ placeIn }) => placeIn !== undefined) ? withFeature(needs, Feature.include) : needs
+}
+
 function withUrls(needs: JobSubmission['needs'], data: readonly JobData[]): JobSubmission['needs'] {
   return data.some(({ root }) => isUrl(root)) ? withFeature(needs, Feature.urls) : needs
 }
@@ -193,7 +197,7 @@ export function demandsOf(
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
   const needs = withShared(
-    withVolumeFeature(withUrls(withSubdir(withMpi(submission), submission), data), submission),
+    withVolumeFeature(withUrls(withSubdir(withPlaced(withMpi(submission), submission), submission), data), submission),
     submission
   )
   const commonNeeds = (requirements: Digest): Requirements => ({

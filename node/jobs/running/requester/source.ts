@@ -2,6 +2,7 @@
 import { copyFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { includedOf } from '../../../files/include/included.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
@@ -54,7 +55,7 @@ export async function packSource(
 }
 
 async function packFiles(
-  { source, output, image, repository, data = [] }: JobSubmission,
+  { source, output, image, repository, include, data = [] }: JobSubmission,
   library: SourceOptions['library'],
   options: PackOptions & { maxBytes: number }
 ): Promise<SourceArchive> {
@@ -68,6 +69,7 @@ async function packFiles(
     const without = [...(source.without ?? []), ...roots.filter(isLocalDataPath), ...(await imageFiles(image)), output]
     const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...options,
+      included: includedOf(source.dir, { include, data }),
       without,
       repository,
       alsoFrom: source.alsoFrom

@@ -250,6 +250,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
     ...omitUndefined({ SWARM_NOTE: note, TORCH_ELASTIC_SHUTDOWN_TIMEOUT: torchrunTimeout(submission) }),
     ...env,
     ...encodeFields({
+      placed: submission.data?.flatMap(({ name, placeIn }) => (placeIn === undefined ? [] : { name, placeIn })),
       setup: setup === undefined ? undefined : { script: setup, inputs: [setupInputs].flat() },
       conda: packages?.conda && withPython(packages.conda, needs.python),
       aliases: image === undefined ? submission.local?.aliases : undefined,

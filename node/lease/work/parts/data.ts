@@ -7,6 +7,8 @@ import { chmod, mkdir } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { type Dataset, type Digest, EndCause, type PeerId } from '../../../../protocol/messages/messages.ts'
+import type { PrivateFields } from '../private-fields.ts'
+import { placeFiles } from '../../../files/include/place.ts'
 import type { BlobSource, ServedBlob } from '../../../files/blob/source.ts'
 import { blobRoute } from '../../../files/blob/http-route.ts'
 import { HttpSource } from '../../../files/blob/http-source.ts'
@@ -261,6 +263,24 @@ export class LeaseData {
       await Promise.all(this.#partialSets.map(async (set) => await set.manifest()))
       await this.#refresh()
     })
+  }
+
+  /** Waits for the datasets of `--include`, and adds their files to the working directory. Call it after `begin`. */
+  async place(placed: PrivateFields['placed'], workDir: string, onProgress: (line: string) => void): Promise<void> {
+    for (const set of this.sets) {
+      const { name } = set.progress()
+      const placeIn = placed.find((each) => each.name === name)?.placeIn
+      if (placeIn === undefined) continue
+      await withProgress(
+        () => onProgress(downloadProgressText(set)),
+        async () => {
+          await set.whenComplete()
+          const placing = placeFiles(join(this.folder, name), workDir, placeIn, this.#stopping.signal)
+          this.#running.push(placing.catch(() => {}))
+          await placing
+        }
+      )
+    }
   }
 
   /** Refreshes `/data` in a sandbox without mounts, which may have only a copy of the directory. */

@@ -2,6 +2,7 @@
 import { appendFile, chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { beginScan } from '../../../files/archive/inspect.ts'
 import { limitsFor } from '../../../files/archive/limits.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
@@ -103,9 +104,15 @@ export class LeaseFiles {
     return this.#cacheWorkDir !== undefined
   }
 
+  /** Whether datasets add files to the working directory. */
+  get hasPlacedData(): boolean {
+    return this.#options.info()?.features?.includes(Feature.include) === true
+  }
+
   /** Undefined if the unpacked directory cannot be cached. */
   get #treeCache(): UploadCache | undefined {
     const { effect, uploadCache, privileged } = this.#options
+    if (this.hasPlacedData) return undefined
     // Without mounts, the sandbox makes hard links to the files, which count as changes.
     return uploadCache?.hasRoomFor(effect.archive) && hasAbility(privileged, 'mounts') ? uploadCache : undefined
   }

@@ -1,0 +1,133 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import { selectEntries } from '../../../files/archive/select.ts'
+import { scan } from '../../../files/data/scan.ts'
+import { includedOf } from '../../../files/include/included.ts'
+import { placeFiles } from '../../../files/include/place.ts'
+import { survey } from '../../../files/include/survey.ts'
+import type { FieldFlags } from '../../../jobs/fields/parts.ts'
+import { checkLargePaths } from '../../connection/password-check.ts'
+import { missingPaths } from './ignored.ts'
+import { type IncludeFields, withIncluded } from './include.ts'
+
+type Files = Record<string, string>
+
+const UNWANTED: Files = {
+  '.env': 'A=1',
+  '.aws/config': 'x',
+  'secrets.yaml': 'x',
+  'hf_token.txt': 'x',
+  'local.yaml': 'api_key: abcdef123456\n',
+  'env/pyvenv.cfg': '',
+  'conda/conda-meta/history': '',
+  '__pycache__/a.pyc': '',
+  'earlier/.gitignore': RESULT_MARK,
+  'earlier/model.pt': 'x',
+  'a.private': 'x'
+}
+
+function project(t: ExecutionContext, files: Files): string {
+  const root = join(realpathSync(mkdtempSync(join(tmpdir(), 'swarm-include-'))), 'project')
+  t.teardown(() => rmSync(dirname(root), { recursive: true }))
+  for (const [path, text] of Object.entries({ '.swarmignore': '*.private\n', ...files })) {
+    mkdirSync(dirname(join(root, path)), { recursive: true })
+    writeFileSync(join(root, path), text)
+  }
+  execFileSync('git', ['init', '-q', root])
+  return root
+}
+
+function numbered(count: number, pathOf: (at: number) => string): Files {
+  return Object.fromEntries(Array.from({ length: count }, (_, at) => [pathOf(at), 'x']))
+}
+
+async function offered(root: string, fields: FieldFlags = {}, dir = root): Promise<FieldFlags[]> {
+  return (await missingPaths({ dir, root, fields, command: [], env: {} })).map((item) => item.fields)
+}
+
+/** The files of the archive and of the datasets, without the ignore files. */
+async function sent(dir: string, ...include: string[]): Promise<{ job: IncludeFields; files: string[] }> {
+  const job = await withIncluded<IncludeFields>({ include }, dir, [], { HOME: join(dir, '../home') })
+  const included = includedOf(dir, job)
+  const { entries } = await selectEntries(dir, { maxEntries: 1000, included, without: included.large })
+  const files = entries.flatMap(({ type, path }) => (type === 'folder' || path.startsWith('.') ? [] : path))
+  for (const { path = '', placeIn = '', except } of job.data ?? [])
+    files.push(...(await scan(path, false, false, except)).map((file) => join(placeIn, file.path)))
+  return { job, files: files.sort() }
+}
+
+for (const kind of ['small', 'large', 'linked'])
+  test(`secrets, environments, caches and results stay out of a ${kind} directory`, async (t) => {
+    const folder = kind === 'linked' ? '../disk' : 'data'
+    const wanted = { 'a.bin': 'x', 'sub/.zarray': '', 'tokens.txt': 'https://anna:hunter22@example.com/' }
+    const files = Object.entries({ ...UNWANTED, ...wanted }).map(([path, text]) => [join(folder, path), text] as const)
+    const dir = project(t, { '.gitignore': 'data\n*.bin\n', 'b.bin': '', ...Object.fromEntries(files) })
+    if (kind === 'linked') symlinkSync(folder, join(dir, 'data'))
+    if (kind === 'large') truncateSync(join(dir, 'data/a.bin'), 600 << 20)
+    const { job, files: got } = await sent(dir, 'data')
+    t.deepEqual(got, ['data/a.bin', 'data/sub/.zarray', 'data/tokens.txt'])
+    t.is(job.data?.length, kind === 'small' ? 0 : 1)
+    if (kind !== 'small') t.regex(String(await checkLargePaths(dir, job)), /^data\/tokens.txt has a password/)
+  })
+
+test('a path in an ignored directory is sent alone, and a guessed secret only by its name', async (t) => {
+  const dir = project(t, { '.gitignore': 'd\n', 'd/a/x': '', 'd/b.txt': '', 'd/token.txt': '' })
+  t.deepEqual((await sent(dir, 'd/a/')).files, ['d/a/x'])
+  t.deepEqual((await sent(dir, 'd/*.txt')).files, ['d/b.txt'])
+  t.deepEqual((await sent(dir, 'd/token.txt')).files, ['d/token.txt'])
+})
+
+test('what cannot be included is refused, and no symlink leads to a home directory', async (t) => {
+  const dir = project(t, { ...UNWANTED, '.gitignore': '*\n', '../home/diary': '', 'd/x': '' })
+  for (const link of ['home', 'd/home']) symlinkSync(join(dir, '../home'), join(dir, link))
+  symlinkSync('../a.private', join(dir, 'd/y'))
+  const refusals = {
+    '.env': /secrets/,
+    env: /virtualenv/,
+    'a.private': /swarmignore/,
+    '.git/config': /never/,
+    '../home': /outside/,
+    home: /home directory/,
+    'home/diary': /behind a symlink/,
+    absent: /does not exist/
+  }
+  for (const [path, message] of Object.entries(refusals)) await t.throwsAsync(sent(dir, path), { message })
+  t.deepEqual((await sent(dir, 'd')).files, ['d/x'])
+})
+
+test('only data is offered, unless a flag already sends it', async (t) => {
+  const litter = { 'build/a': '', 'a.log': '', 'notes.txt': 'password: hunter22\n' }
+  const root = project(t, { ...UNWANTED, ...litter, '.gitignore': '*\n!src\n', 'data/a': 'x', 'src/w.pt': 'x' })
+  const above = { include: ['../data'], repository: true }
+  t.deepEqual(await offered(root, {}, join(root, 'src')), [above, { include: ['w.pt'] }])
+  t.deepEqual(await offered(root, { data: [`d=${root}/data`], include: ['src/*.pt'] }), [])
+})
+
+test('scattered files are offered as a pattern or as their directory', async (t) => {
+  const files = { ...numbered(9, (at) => `${at}.npy`), ...numbered(20, (at) => `runs/${at}/a.npy`) }
+  const root = project(t, { '.gitignore': '*.npy\n', ...files })
+  t.deepEqual(await offered(root), [{ include: ['*.npy'] }, { include: ['runs'] }])
+  t.deepEqual((await sent(root, '*.npy', 'runs')).files, Object.keys(files).sort())
+})
+
+test('a survey reads no more entries than its budget', async (t) => {
+  const root = project(
+    t,
+    numbered(200, (at) => `data/${at}`)
+  )
+  const options = { root, without: new Set<string>(), env: {}, budget: { entries: 50 } }
+  t.is((await survey(join(root, 'data'), await readRules(root), options)).files, 50)
+})
+
+test('a provider places files only in directories of the upload', async (t) => {
+  const root = project(t, { 'set/a': '', 'work/d/b': '' })
+  symlinkSync('d', join(root, 'work/link'))
+  const { signal } = new AbortController()
+  for (const path of ['..', 'd/../..', 'link', 'd/b'])
+    await t.throwsAsync(placeFiles(`${root}/set`, `${root}/work`, path, signal), { message: /cannot be placed/ })
+})

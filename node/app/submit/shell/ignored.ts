@@ -1,0 +1,131 @@
+/** Finds the paths of a repository that a job lacks because git ignores them. Every walk is bounded. */
+import { lstatSync, realpathSync, statSync } from 'node:fs'
+import { dirname, extname, join, matchesGlob, relative, resolve } from 'node:path'
+import { shownName } from '../../../files/archive/byte-names.ts'
+import { TrackedFiles } from '../../../files/archive/git-repository.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
+import { realPathOf } from '../../../files/data/disk-files.ts'
+import { isGenerated, looksSecret } from '../../../files/include/included.ts'
+import { someEntries, survey, type SurveyOptions } from '../../../files/include/survey.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { bytes } from '../../format/units.ts'
+import type { Missing, ShellProject } from './missing.ts'
+
+/** Hidden files, build products and logs. They are not offered, but `--include` takes them. */
+const LITTER =
+  /^\.|^(_?build|dist|target|htmlcov|wandb|mlruns|lightning_logs|nohup\.out|Thumbs\.db)$|\.(o|a|log|tmp|bak|swp|orig)$|~$/
+/** The most entries that are read: in the search, of one directory in it, and for all sizes. */
+const MAX_ENTRIES = { search: 10_000, folder: 1000, sizes: 6000 }
+/** More files of one type in a directory become a pattern. */
+const MAX_SIBLINGS = 3
+/** Beyond this, the items in a directory become that directory. */
+const MAX_ITEMS = 8
+
+interface Search extends SurveyOptions {
+  dir: string
+  rules: IgnoreRules
+}
+
+/** The absolute paths that each path or pattern stands for. */
+type Groups = Map<string, string[]>
+
+export async function missingPaths(project: ShellProject): Promise<Missing[]> {
+  const { fields, env } = project
+  const dir = realpathSync(project.dir)
+  const root = realpathSync(project.root)
+  const datasets = (fields.data ?? []).flatMap((pair) => /=(.+)/.exec(pair)?.[1] ?? [])
+  const excluded = [...datasets, ...(project.without ?? [])].map((path) => resolve(path))
+  const without = new Set([...excluded, ...(await Promise.all(excluded.map(realPathOf)))])
+  const search = { dir, root, env, without, rules: await readRules(root), budget: { entries: MAX_ENTRIES.search } }
+  const included = [fields.include ?? []].flat().map((word) => resolve(dir, word))
+  const isIncluded = (path: string): boolean =>
+    included.some((each) => isWithin(path, each) || (each.includes('*') && matchesGlob(path, each)))
+  const paths = (await ignoredPaths(search)).filter((path) => !isIncluded(path))
+  const groups = grouped(paths.sort(), dir)
+  const missing: Missing[] = []
+  for (const [key, members] of groups) {
+    const budget = { entries: Math.ceil(MAX_ENTRIES.sizes / groups.size) }
+    const size = await sizeOf(members, { ...search, budget }).catch(() => undefined)
+    if (size === undefined) continue
+    const name = relative(dir, key)
+    const slash = statSync(key, { throwIfNoEntry: false })?.isDirectory() === true ? '/' : ''
+    const target = lstatSync(key, { throwIfNoEntry: false })?.isSymbolicLink() ? ` -> ${realpathSync(key)}` : ''
+    missing.push({
+      kind: 'path',
+      // A link that leads elsewhere needs new consent.
+      name: relative(root, key) + target,
+      label: shownName(`${name}${target || slash} (${size})`),
+      fields: { include: [name], ...(!isWithin(key, dir) && { repository: true }) }
+    })
+  }
+  return missing
+}
+
+/** Searches breadth first, and the working directory before the rest. */
+async function ignoredPaths({ dir, root, rules: rootRules, without, budget }: Search): Promise<string[]> {
+  const tracked = new TrackedFiles(root)
+  const found: string[] = []
+  const near = [{ folder: root, read: async () => rootRules }]
+  const far: typeof near = []
+  for (let next = near.shift(); next !== undefined && budget.entries > 0; next = near.shift() ?? far.shift()) {
+    const { folder } = next
+    const rules = await next.read()
+    const entries = await someEntries(folder, budget, MAX_ENTRIES.folder).catch(() => [])
+    const ignored: string[] = []
+    for (const entry of entries) {
+      const { name } = entry
+      const path = join(folder, name)
+      const isFolder = entry.isDirectory()
+      const isOnTheWay = isFolder && isWithin(dir, path)
+      if (!isOnTheWay && (LITTER.test(name) || without.has(path) || isGenerated(path, isFolder))) continue
+      if (isOnTheWay || !rules.ignores(name, isFolder)) {
+        const queue = isOnTheWay || isWithin(path, dir) ? near : far
+        if (isFolder) queue.push({ folder: path, read: async () => await readRules(path, { rules, name }) })
+        continue
+      }
+      const rule = rules.gitRule(name, isFolder)
+      if (rule === undefined || rules.ignores(name, isFolder, false)) continue
+      if (!entry.isFile() || !(await tracked.exempts(relative(root, path), rule))) ignored.push(path)
+    }
+    const isPartial = entries.length === MAX_ENTRIES.folder && ignored.length > 0 && !isWithin(dir, folder)
+    found.push(...(isPartial ? [folder] : ignored))
+  }
+  return found
+}
+
+function grouped(paths: string[], dir: string): Groups {
+  const patternOf = (path: string): string =>
+    extname(path) === '' || /[*?[\]{}()\\]/.test(relative(dir, path)) ? path : join(dirname(path), `*${extname(path)}`)
+  const groups: Groups = new Map()
+  for (const [pattern, members] of Map.groupBy(paths, patternOf))
+    if (members.length > MAX_SIBLINGS) groups.set(pattern, members)
+    else for (const path of members) groups.set(path, [path])
+  for (let depth = Math.max(0, ...paths.map((path) => path.split('/').length)); depth > 1; depth--)
+    for (const [folder, keys] of Map.groupBy([...groups.keys()], (key) => key.split('/', depth).join('/'))) {
+      if (groups.size <= MAX_ITEMS || keys.length === 1 || isWithin(dir, folder)) continue
+      const members = keys.flatMap((key) => groups.get(key) ?? [])
+      // Inside a directory, only settings are searched for secrets.
+      if (members.slice(0, 200).some((path) => looksSecret(path, false, true))) continue
+      for (const key of keys) groups.delete(key)
+      groups.set(folder, members)
+    }
+  return groups
+}
+
+/** Undefined if nothing would be sent. */
+async function sizeOf(paths: readonly string[], search: Search): Promise<string | undefined> {
+  const { budget } = search
+  let files = 0
+  let sizeBytes = 0
+  for (const path of paths) {
+    if (looksSecret(path, lstatSync(path).isDirectory(), true)) continue
+    const found = await survey(path, search.rules, search)
+    files += found.files
+    sizeBytes += found.sizeBytes
+    // A survey of its own costs about as much as five entries.
+    if (path !== paths.at(-1)) budget.entries -= 5
+    if (budget.entries <= 0) return files === 0 ? 'many files' : `many files, over ${bytes(sizeBytes)}`
+  }
+  return files === 0 ? undefined : bytes(sizeBytes)
+}

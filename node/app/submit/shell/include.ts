@@ -1,0 +1,94 @@
+/** Checks the paths of `--include`, and turns the large ones into datasets. */
+import { existsSync, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
+import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
+import { readRules } from '../../../files/archive/ignore-files.ts'
+import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
+import { looksSecret } from '../../../files/include/included.ts'
+import { survey } from '../../../files/include/survey.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { UsageError } from '../../command/errors.ts'
+import type { Submission } from '../job/submission.ts'
+
+/** A dataset is hashed once and never packed, so a larger path is faster as one. */
+const MAX_PACKED_BYTES = 64 << 20
+/** What all included paths may add to the archive, which leaves room for the project. */
+const ARCHIVE_SHARE = { sizeBytes: 256 << 20, files: 20_000 }
+
+export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository'>
+
+/**
+ * @param excluded absolute paths that the job does not upload
+ * @throws UsageError
+ */
+export async function withIncluded<Job extends IncludeFields>(
+  job: Job,
+  dir: string,
+  excluded: readonly string[],
+  env: NodeJS.ProcessEnv
+): Promise<Job> {
+  if (dir === '') throw new UsageError('--include needs a working directory', 'add --working-dir, or use --data')
+  const root = uploadRoot(dir, job)
+  const rules = await readRules(root)
+  const data = [...(job.data ?? [])]
+  const without = new Set([...excluded, ...data.flatMap(({ path }) => path ?? [])])
+  const words = [job.include ?? []].flat()
+  const named = new Set(words.map((word) => resolve(dir, word)))
+  const room = { ...ARCHIVE_SHARE }
+  const include: string[] = []
+  for (const path of new Set(words.flatMap((word) => pathsOf(word, dir)).sort())) {
+    const name = relative(dir, path) || '.'
+    checkPlace(name, path, root)
+    const budget = { entries: ARCHIVE_LIMITS.maxEntries }
+    const found = await survey(path, rules, { root, without, env, budget }).catch((cause: Error) => {
+      throw new UsageError(`--include ${name}: ${cause.message}`, 'make it readable, or list it in .swarmignore')
+    })
+    const problem = found.except.get('')
+    if (problem !== undefined && !named.has(path)) continue
+    if (problem !== undefined)
+      throw new UsageError(`--include ${name}: ${problem}`, 'remove the flag; --data NAME=PATH sends any path')
+    if (budget.entries === 0)
+      throw new UsageError(
+        `--include ${name}: it has ${ARCHIVE_LIMITS.maxEntries} files or more`,
+        'include a part of it, or pack small files into archives'
+      )
+    include.push(name)
+    const fits = found.sizeBytes <= Math.min(MAX_PACKED_BYTES, room.sizeBytes) && found.files <= room.files
+    if (found.files === 0 || (fits && !found.hasOuterLinks)) {
+      room.sizeBytes -= found.sizeBytes
+      room.files -= found.files
+      continue
+    }
+    const placeIn = relative(root, statSync(path).isDirectory() ? path : dirname(path))
+    data.push({ name: `included-${data.length + 1}`, path, placeIn, except: [...found.except.keys()].sort() })
+  }
+  if (data.length > MAX_DATASETS)
+    throw new UsageError(
+      `--include: a job can have at most ${MAX_DATASETS} large paths, symlinks and datasets`,
+      'include a directory that contains several of them'
+    )
+  return { ...job, include, data }
+}
+
+/** A pattern does not name its matches, so it skips those that look like secrets. */
+function pathsOf(word: string, dir: string): string[] {
+  if (existsSync(resolve(dir, word))) return [resolve(dir, word)]
+  const matches = globSync(word, { cwd: dir }).map((path) => resolve(dir, path))
+  if (matches.length === 0)
+    throw new UsageError(`--include ${word}: it does not exist in ${dir}`, 'give a path relative to that directory')
+  return matches.filter((path) => !looksSecret(path, lstatSync(path).isDirectory(), true))
+}
+
+function checkPlace(name: string, path: string, root: string): void {
+  if (path === root) throw new UsageError(`--include ${name}: it is the whole upload`, 'name the paths in it')
+  if (!isWithin(path, root))
+    throw new UsageError(
+      `--include ${name}: it is outside ${root}`,
+      'add --repository for a path in the git repository, or else use --data NAME=PATH'
+    )
+  if (relative(root, path).split('/').includes('.git'))
+    throw new UsageError(`--include ${name}: .git is never uploaded`, '--repository gives the job the commit')
+  if (realpathSync(dirname(path)) !== join(realpathSync(root), relative(root, dirname(path))))
+    throw new UsageError(`--include ${name}: it is behind a symlink`, 'include the symlink itself')
+}

@@ -1,0 +1,67 @@
+/** `--include`: paths that a job gets although git ignores them, and what stays out even there. */
+import { existsSync, statSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { peekText } from '../../core/disk/text-file.ts'
+import { RESULT_MARK } from '../archive/git-ignored.ts'
+import { VENV_MARKER_FILE } from '../archive/ignore-rules.ts'
+
+/** The fields of a dataset that carries an included path. */
+export interface Placement {
+  /** The directory that gets its files, relative to the root of the upload. */
+  placeIn?: string | undefined
+  /** The paths in it that stay out. */
+  except?: string[] | undefined
+}
+
+export interface IncludingJob {
+  /** Relative to the working directory. */
+  include?: string | readonly string[] | undefined
+  data?: ReadonlyArray<Placement & { path?: string | undefined }> | undefined
+}
+
+/** Absolute paths. */
+export interface Included {
+  paths: string[]
+  /** Those that travel as datasets. The archive has only what a dataset loses: directories and executables. */
+  large: string[]
+}
+
+export function includedOf(dir: string, { include = [], data = [] }: IncludingJob): Included {
+  return {
+    paths: [include].flat().map((path) => resolve(dir, path)),
+    large: data.flatMap(({ path, placeIn }) => (placeIn === undefined ? [] : (path ?? [])))
+  }
+}
+
+const GENERATED =
+  /^(__pycache__|node_modules|swarm-results|\.(git|cache|\w+_cache|ipynb_checkpoints|tox|nox|pixi|DS_Store))$|\.(pyc|egg-info)$/
+const GENERATED_MARKERS = [VENV_MARKER_FILE, 'conda-meta', 'CACHEDIR.TAG']
+
+/** Whether it is a cache, a Python environment or the result of a job. */
+export function isGenerated(path: string, isFolder: boolean): boolean {
+  if (GENERATED.test(basename(path))) return true
+  if (!isFolder) return false
+  const isMarked = GENERATED_MARKERS.some((name) => existsSync(join(path, name)))
+  return isMarked || peekText(join(path, '.gitignore')) === RESULT_MARK
+}
+
+/** Not `tokens.txt` or `secret_garden.txt`, which are data. */
+const SECRET_NAME =
+  /(^|[._-])(secrets?|credentials?|creds|passw(or)?ds?|(api|access|private|secret|openai|wandb)[_-]?keys?|token)(\.(local|dev|prod))?(\.(txt|json|ya?ml|toml|ini|cfg|conf|py|sh))?$|\.(key|env|tfvars|tfstate)$/i
+const SETTINGS_NAME = /\.(ya?ml|toml|ini|cfg|conf|properties|sh|py)$|(config|settings|auth|keys?)[^/]*\.json$/i
+const SECRET_TEXT =
+  /(?:(?:api|access|secret|private|wandb)[_-]?key|(?:api|access|auth|hf|hub|bot|github|\b)[_-]?token|secret|passw(?:or)?d)["']? {0,8}[:=] {0,8}(?:["'][\w/+][^\s"']{5,999}["']|[\w/+][\w/+=!@#%-]{5,999}\r?$)|\b(?:hf_|ghp_|sk-(?:\w+-){0,2})[a-z0-9]{20}|PRIVATE KEY-----/im
+const MAX_SECRET_BYTES = 64 << 10
+
+/**
+ * A guess, for ignored files that the user has not named: secrets are a common reason to ignore a file.
+ * @param readsAny whether to read any small file, and not only settings. Data may quote a password
+ */
+export function looksSecret(path: string, isFolder: boolean, readsAny = false): boolean {
+  const name = basename(path)
+  if (isFolder) return /^\.?(secrets|credentials)$/i.test(name)
+  const isNamed = SECRET_NAME.test(name)
+  if (!isNamed && !readsAny && !SETTINGS_NAME.test(name)) return false
+  const info = existsSync(path) ? statSync(path) : undefined
+  return info?.isFile() === true && info.size <= MAX_SECRET_BYTES && (isNamed || SECRET_TEXT.test(peekText(path)))
+}
