@@ -94,6 +94,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     'testnet/examples',
     'node/app/client'
   ],
+  'node/app/submit/shell': ['node/app/connection/shell', 'testnet/guarantees/consent.system.test.ts'],
   'node/app/terminal': cli('strangers', 'network/questions'),
 
   'node/core': [...cli('node', 'commands', 'macos'), 'node/jobs/power-cut.system.test.ts', 'testnet/soak'],

@@ -24,6 +24,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'job again': [[`${ENDED_JOB} --name two --only nobody`, NO_FRIEND]],
   'job replace': [[`${ENDED_JOB} anna --now`, NOT_RUNNING]],
   'job copy': [[`${ENDED_JOB}:model.pt new/model.pt`, NOT_RUNNING]],
+  'consent forget': [['other', /no answers/]],
   'data add': [['fresh corpus --only nobody', NO_FRIEND]],
   'data login': [['s3://lab/corpus lab', /lab/]],
   'data forget': [['other', /other/]],
@@ -130,7 +131,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     map watch, tune list, tune show, tune watch, tune schema, pipeline list, pipeline show, pipeline watch, status,
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
-    queue, peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify`
+    queue, peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify, consent`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

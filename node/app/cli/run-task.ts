@@ -42,13 +42,15 @@ export async function runTask(tool: Tool, invocation: Invocation<RunFileFlags>):
     const value = asPipeline(task.job, task.map)
     // A Slurm job array runs as a pipeline. Give that a made-up file name, not the script's: a pipeline's own file is
     // not uploaded, and editing it reruns nothing, which would be wrong for the script.
-    const body = stepsBody(
-      { value, at: (path) => task.at(path.slice(2)) },
-      resolve(`${file.replaceAll('/', '-')}.array`),
-      userFlags,
-      shellEnv
+    return await startSteps({ ...invocation, flags: userFlags, output }, (amend) =>
+      stepsBody(
+        { value, at: (path) => task.at(path.slice(2)) },
+        resolve(`${file.replaceAll('/', '-')}.array`),
+        userFlags,
+        shellEnv,
+        amend
+      )
     )
-    return await startSteps({ ...invocation, flags: userFlags, output }, body)
   }
   const parts = taskParts(task, shellEnv)
   const { flags, label } = withFlags(parts, task.typed.flags)

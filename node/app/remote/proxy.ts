@@ -96,6 +96,10 @@ export class HostProxy {
     // The "Remember this for all jobs?" prompt changes a setting, and settings are stored locally.
     if (route === 'PUT /v1/privacy')
       return void response.end(JSON.stringify(await rules.saveOnly((body as { only: string }).only)))
+    if (route === 'GET /v1/privacy') {
+      const { only } = await link.call<{ only: string }>('GET', url)
+      return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
+    }
     const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
     const hostResponse = await link.send(
       method,

@@ -46,7 +46,7 @@ export function importRootSettings(dataDir: string, loaded: LoadedConfig): void 
 export function markConfined(dataDir: string): void {
   if (hasRootSettings(dataDir)) return
   makeFolderSync(join(dataDir, 'host'), 0o700)
-  copySetupRecord(dataDir, join(dataDir, 'host'))
+  copyCommandFiles(dataDir, join(dataDir, 'host'))
   saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
 }
 
@@ -57,7 +57,7 @@ export function markConfined(dataDir: string): void {
 export async function endConfinement(dataDir: string): Promise<void> {
   await excludeConfinedNode(dataDir)
   patchConfigFile(configFileOf(dataDir), { confine: undefined })
-  copySetupRecord(join(dataDir, 'host'), dataDir)
+  copyCommandFiles(join(dataDir, 'host'), dataDir)
   for (const name of ['dev-sync', 'slurm', 'restoring'])
     if (existsSync(join(dataDir, name)))
       renameSync(join(dataDir, name), join(dataDir, 'host', `untrusted-${name}-${Date.now()}`))
@@ -128,9 +128,11 @@ function identityOf(pid: number): string | undefined {
   return `${pid} ${running.startTime} ${readText('/proc/sys/kernel/random/boot_id')}`.trim()
 }
 
-function copySetupRecord(from: string, to: string): void {
-  const source = join(from, 'setup.json')
-  const target = join(to, 'setup.json')
-  rmSync(target, { force: true, recursive: true })
-  if (existsSync(source)) replaceFileSync(target, readFileSync(source))
+function copyCommandFiles(from: string, to: string): void {
+  for (const name of ['setup.json', 'consent.json']) {
+    const source = join(from, name)
+    const target = join(to, name)
+    rmSync(target, { force: true, recursive: true })
+    if (existsSync(source)) replaceFileSync(target, readFileSync(source))
+  }
 }

@@ -63,6 +63,8 @@ export const STATE: readonly StateRow[] = [
 
   // The owner did ask for a pause, so a damaged one lasts until she resumes.
   rows('pause.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.pause, replacement: {} }),
+  // A backup would bring back a yes that the user has withdrawn.
+  rows('consent.json', 'reset', ['private', 'early'], { schema: SCHEMAS.consent }),
   rows('hub-tokens.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.hubTokens }),
   rows('bucket-logins.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.bucketLogins }),
   rows('machines.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.machines }),

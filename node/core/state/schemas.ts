@@ -109,6 +109,19 @@ export const SCHEMAS = {
       roster: rosterSchema().optional()
     }),
   agents: () => z.object({ expenses: list({ name: z.string(), endsAt: z.number(), mostMicro: z.number() }) }),
+  consent: () =>
+    z.object({
+      answers: z.array(
+        z.object({
+          project: z.string(),
+          /** `host` is that of `--on`. `names` are friends, peer IDs or `anyone`; the user's machines are implied. */
+          audience: z.object({ host: z.string(), network: z.string(), names: strings() }),
+          kind: z.enum(['environment', 'repository', 'path', 'variable']),
+          name: z.string(),
+          isAllowed: z.boolean()
+        })
+      )
+    }),
   setup: () => z.object({ packages: strings() }),
   pause: () => z.object({ untilAt: z.number().optional() }),
   hubTokens: () => z.record(z.string(), z.string()),

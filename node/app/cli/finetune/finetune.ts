@@ -75,6 +75,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
       ...resumedRun?.options,
       variables,
       hasOwnVariables: true,
+      hasOwnProgram: true,
       ownFlags: omitUndefined({ export: userFlags.export, columns: userFlags.columns }),
       convertedFrom: Object.fromEntries(converted.map(({ name, source }) => [name, source])),
       onSubmitted: async () => scratch.remove(),

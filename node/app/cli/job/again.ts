@@ -20,6 +20,7 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     { ...invocation, flags: fields, args: program.length > 0 ? program : earlierSubmission.command },
     {
       ...options,
+      inherited: Object.fromEntries(Object.entries(fields).filter(([name]) => !Object.hasOwn(invocation.flags, name))),
       async onSubmitted(newJob) {
         const submitted = await responseJson(client.jobs[':job'].submission.$get({ param: { job: newJob } }))
         for (const difference of differences(submitted)) warn(invocation.output.err, plain(difference))

@@ -21,6 +21,7 @@ import { plain } from '../../format/text.ts'
 import { type MapFlags, parseMapArguments } from './flags.ts'
 import { progressText, summary } from './text.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
@@ -46,16 +47,28 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
     maxCost: flags.maxCost,
     ...readCheck(flags)
   }
-  const { body, project, warnings } = await describeMap({ fields: flags, command: program, env }, mapOptions)
-  const { job, dir, from } = body
-  if (dir === '') throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
-  for (const warning of warnings) warn(output.err, warning)
+  const { draft, settle } = await offerShell(invocation, (amend) =>
+    describeMap(
+      { fields: amend({ fields: flags, command: program, secretFiles: inputs }), command: program, env },
+      mapOptions
+    )
+  )
+  if (draft.body.dir === '')
+    throw new UsageError('a map needs a working directory', 'pass an empty one with --working-dir')
+  for (const warning of draft.warnings) warn(output.err, warning)
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
-  const outgoing = { job, variables: Object.keys(body.env), map: { inputs, from } }
+  const outgoing = {
+    job: draft.body.job,
+    variables: Object.keys(draft.body.env),
+    map: { inputs, from: draft.body.from }
+  }
+  const audience = await chooseAllowedProviders(client, invocation, [outgoing])
+  const { body, project } = await settle({ client, node, ...audience })
+  const { job, dir } = body
   await confirmSecrets(invocation, [body])
-  Object.assign(job, await chooseAllowedProviders(client, invocation, [outgoing]))
+  Object.assign(job, audience)
   printDeletionNotice(output.err, [job])
   const onRefused = await excludeFromUploads(body.output, dir)
   const submit = async (): Promise<MapView> => await responseJson(client.maps.$post({ json: body }))

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isLocal } from '../../../jobs/fields/kinds.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -46,25 +47,23 @@ export async function openNotebook(invocation: Invocation<NotebookFlags>): Promi
     const includes = requirementsFiles({ requirements, packages }).map((path) => `-r ${path}\n`)
     writeFileSync(file, `${JUPYTERLAB}\n${includes.join('')}`)
     const { idle: _, browser, detach, ...runFlags } = flags
-    const jupyterFlags =
-      packages?.local === 'all' ? { with: [flags.with ?? [], JUPYTERLAB].flat() } : { requirements: file }
+    const completeFields = (fields: RunFlags): RunFlags => {
+      // An image must provide its own JupyterLab.
+      if (fields.image !== undefined) return fields
+      if (isLocal(fields.requirements ?? [])) return { ...fields, with: [fields.with ?? [], JUPYTERLAB].flat() }
+      return { ...fields, requirements: file }
+    }
     return await submitAndFollow(
       {
         ...invocation,
         // With `minNodes` of 1, losing the only provider restarts the job elsewhere.
-        flags: {
-          name: 'notebook',
-          memory: NOTEBOOK_MEMORY,
-          ...runFlags,
-          minNodes: '1',
-          // An image must provide its own JupyterLab.
-          ...(flags.image === undefined ? jupyterFlags : {})
-        },
+        flags: { name: 'notebook', memory: NOTEBOOK_MEMORY, ...runFlags, minNodes: '1' },
         args: [flags.image === undefined ? 'python' : 'python3', '-m', 'swarm._notebook']
       },
       {
         isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined),
         variables: notebookVariables(idleMs),
+        completeFields,
         hasOwnVariables: true,
         follow: async (options) => await watchNotebook(options, { browser, leaves: detach === true || output.json })
       }

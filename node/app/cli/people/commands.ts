@@ -39,6 +39,7 @@ export function addPeopleCommands(program: Command): void {
     .argument(...CURRENCY_ARGUMENT)
     .option('--skip-benchmark', 'pay for its GPUs without measuring them')
   addPrivacyCommands(program)
+  addConsentCommands(program)
   addProjectCommands(program)
   addTokenCommands(program)
 }
@@ -76,6 +77,15 @@ function addPrivacyCommands(program: Command): void {
     .runs(load, 'removeOwn')
     .alias('rm')
     .argument(...whoArgument)
+}
+
+function addConsentCommands(program: Command): void {
+  const load = () => import('./consent.ts')
+  const consent = subcommandAdder(program)('consent', 'show or forget what jobs may take from your shell')
+  subcommandAdder(consent.runs(load, 'showConsent'))('forget', 'forget your answers for a project')
+    .runs(load, 'forgetConsent')
+    .argument('[dir]', 'a directory of the project (default: the current one)')
+    .option('--all', 'for all projects')
 }
 
 function addProjectCommands(program: Command): void {

@@ -32,6 +32,7 @@ import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { printJobDetached } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
+import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
@@ -55,6 +56,12 @@ export async function run(rawInvocation: Invocation<RunFlags>): Promise<number> 
 export interface SubmitOptions extends JobOptions {
   /** Whether `variables` are set by Swarm itself, and so need no warning about sending them to strangers. */
   hasOwnVariables?: boolean
+  /** Whether the program and its directory are Swarm's own, so that they need nothing from the user's shell. */
+  hasOwnProgram?: boolean
+  /** Adds the command's own fields, once the user's are final. */
+  completeFields?: (fields: RunFlags) => RunFlags
+  /** The fields that a re-run takes from the earlier job. */
+  inherited?: RunFlags
   /** Where prompts and warnings go when `--quiet` suppresses other output. */
   terminal?: Output
   /** Warnings about passwords in a task's mounts, which the node sees as ordinary datasets. */
@@ -100,13 +107,15 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const { flags, args, output, env } = invocation
   const shouldConfirm = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
-  const request = { ...options, fields: flags, command: args, env, confirm: shouldConfirm }
-  const { body: describedJob, project, notes, warnings } = await describeJob(request)
-  const dir = workingDirOf(describedJob)
+  const { draft, settle } = await offerShell(invocation, async (amend) => {
+    const amended = options.hasOwnProgram === true ? flags : amend({ ...options, fields: flags, command: args })
+    const fields = options.completeFields?.(amended) ?? amended
+    return await describeJob({ ...options, fields, command: args, env, confirm: shouldConfirm })
+  })
   const marks = options.stderr === undefined || flags.detach === true ? {} : { marksStderr: true }
   const node = await findNode(flags, env)
   const client = await ensureNode(node, invocation)
-  for (const warning of warnings) warn((options.terminal ?? output).err, warning)
+  for (const warning of draft.warnings) warn((options.terminal ?? output).err, warning)
   await waitForProviders(client, node, output.err)
   if (shouldConfirm) {
     const { askIfAlone } = await import('../network/questions.ts')
@@ -114,16 +123,19 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const swarmVariables = options.hasOwnVariables === true ? Object.keys(options.variables ?? {}) : []
   const outgoing = {
-    job: describedJob,
-    variables: Object.keys(describedJob.env).filter((name) => !swarmVariables.includes(name))
+    job: draft.body,
+    variables: Object.keys(draft.body.env).filter((name) => !swarmVariables.includes(name))
   }
+  const audience = await chooseAllowedProviders(client, { flags, output: options.terminal ?? output }, [outgoing])
+  const { terminal, inherited } = options
+  const { body: describedJob, project, notes } = await settle({ client, node, terminal, inherited, ...audience })
+  const dir = workingDirOf(describedJob)
   if ('dir' in describedJob.source)
     await confirmSecrets(
       { flags, output: options.terminal ?? output },
       [{ ...describedJob.source, job: describedJob }],
       options.passwordWarnings
     )
-  const audience = await chooseAllowedProviders(client, { flags, output: options.terminal ?? output }, [outgoing])
   const recipe = { ...describedJob.recipe, flags: { ...describedJob.recipe?.flags, ...audience } }
   let submission: Submission = { ...describedJob, ...marks, ...audience, recipe }
   const { out, err } = output

@@ -22,6 +22,7 @@ import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
@@ -35,21 +36,19 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const { flags, args, output, env } = invocation
   refuseMistyped(args, process.argv.includes('--'))
   const node = await findNode(flags, env)
-  const spec = readService(flags, args, env, await fetchModelMetadata(args, node.config, env, flags), (text) =>
-    warn(output.err, text)
-  )
-  const {
-    body: describedService,
-    project,
-    warnings
-  } = await describeService(spec, env, (text) => output.err.line(text))
-  for (const warning of warnings) warn(output.err, warning)
-  const { job } = describedService
-  const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
+  const model = await fetchModelMetadata(args, node.config, env, flags)
+  const { draft, settle } = await offerShell(invocation, async (amend, err) => {
+    const spec = readService(flags, args, env, model, (text) => warn(err, text), amend)
+    return await describeService(spec, env, (text) => err.line(text))
+  })
+  for (const warning of draft.warnings) warn(output.err, warning)
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
+  const audience = await chooseAllowedProviders(client, invocation, outgoingOf(draft.body, invocation))
+  const { body: describedService, project } = await settle({ client, node, ...audience })
+  const { job } = describedService
+  const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
   await confirmSecrets(invocation, [body])
-  const audience = await chooseAllowedProviders(client, invocation, outgoingOf(body, invocation))
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   if (body.tuning !== undefined) body.tuning.job = { ...audience, ...body.tuning.job }

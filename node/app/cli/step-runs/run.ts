@@ -23,6 +23,8 @@ import type { RunFlags } from '../../submit/job/submission.ts'
 import { readStepsFile, type StepsBody } from '../../submit/pipeline/steps-file.ts'
 import { changes, headline, stepTable, summary } from './text.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { offerShell } from '../../connection/shell/offer.ts'
+import type { Amend } from '../../submit/shell/missing.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
@@ -45,24 +47,26 @@ export async function runSteps(rawInvocation: Invocation<RunFlags>): Promise<num
       `--dry-run is for a single job, but ${file} is a pipeline`,
       'use it with the command of a single step'
     )
-  return await startSteps(invocation, readStepsFile(resolveShippedPath(file), flags, env))
+  return await startSteps(invocation, (amend) => readStepsFile(resolveShippedPath(file), flags, env, amend))
 }
 
-export async function startSteps(invocation: Invocation<RunFlags>, body: StepsBody): Promise<number> {
+export async function startSteps(invocation: Invocation<RunFlags>, read: (amend: Amend) => StepsBody): Promise<number> {
+  const { draft, settle } = await offerShell(invocation, read)
   const { flags, env, output } = invocation
   const nodeLocation = await findNode(flags, env)
   const client = await ensureNode(nodeLocation, invocation)
   await waitForProviders(client, nodeLocation, output.err)
   // Exclude the results of this pipeline's own steps, which do not exist yet. The node would resolve them to earlier
   // jobs with the same names.
-  const resultAddresses = body.steps.map(({ name }) => jobAddress(name))
-  const outgoing = body.steps.map((step) => ({
+  const resultAddresses = draft.steps.map(({ name }) => jobAddress(name))
+  const outgoing = draft.steps.map((step) => ({
     job: { ...step.job, data: step.job.data?.filter(({ path = '' }) => !resultAddresses.includes(path)) },
     map: step.map,
     variables: Object.keys(step.env)
   }))
-  await confirmSecrets(invocation, body.steps)
   const audience = await chooseAllowedProviders(client, invocation, outgoing)
+  const body = await settle({ client, node: nodeLocation, ...audience })
+  await confirmSecrets(invocation, body.steps)
   printDeletionNotice(
     output.err,
     body.steps.map(({ job }) => job)

@@ -5,6 +5,7 @@ import { subcommandAdder } from '../../command/command.ts'
 import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import { fieldsFor, unsetOption } from '../../submit/job/unset.ts'
 
+const SHELL_FIELDS = ['requirements', 'repository', 'include', 'shellEnv'] as const
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')
 
@@ -27,7 +28,10 @@ export function addTuneCommands(program: Command): void {
       kind: JOB_FIELDS.only.kind,
       meaning: "providers that may see the trials: mine, friends, friends' names, or anyone (overrides the file)"
     },
-    forget: { kind: JOB_FIELDS.forget.kind, meaning: JOB_FIELDS.forget.meaning }
+    forget: { kind: JOB_FIELDS.forget.kind, meaning: JOB_FIELDS.forget.meaning },
+    ...Object.fromEntries(
+      SHELL_FIELDS.map((name) => [name, { kind: JOB_FIELDS[name].kind, meaning: JOB_FIELDS[name].meaning }])
+    )
   })
     .option('--parallel <N>', 'maximum concurrent trials (default: as many as the providers can run)')
     .option('-o, --output <DIR>', 'directory for the trial table, plot and results (default: swarm-results/NAME-TIME)')

@@ -17,6 +17,7 @@ import { type Board, createBoard } from './board.ts'
 import { printStudy } from './manage.ts'
 import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
+import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
@@ -39,15 +40,19 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
       `'${file}' is neither a study file (*.yaml) nor a subcommand of swarm tune`,
       'see `swarm tune --help`'
     )
-  const studyFile = readStudyFile(resolveShippedPath(file), flags, env, (text) => warn(output.err, text))
-  const { body, project, warnings } = await describeWorkload(studyFile, env)
-  const { job } = body
-  for (const warning of warnings) warn(output.err, warning)
+  const { draft, settle } = await offerShell(invocation, async (amend, err) => {
+    const studyFile = readStudyFile(resolveShippedPath(file), flags, env, (text) => warn(err, text), amend)
+    return await describeWorkload(studyFile, env)
+  })
+  for (const warning of draft.warnings) warn(output.err, warning)
   const nodeLocation = await findNode(flags, env)
   const client = await ensureNode(nodeLocation, invocation)
   await waitForProviders(client, nodeLocation, output.err)
-  await confirmSecrets(invocation, [studyFile])
-  const audience = await chooseAllowedProviders(client, invocation, [{ job, variables: Object.keys(studyFile.env) }])
+  const outgoing = { job: draft.body.job, variables: Object.keys(draft.body.env) }
+  const audience = await chooseAllowedProviders(client, invocation, [outgoing])
+  const { body, project } = await settle({ client, node: nodeLocation, ...audience })
+  const { job } = body
+  await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...job, ...audience }
   const onRefused = await excludeFromUploads(body.output, body.dir)

@@ -13,6 +13,7 @@ import { isYamlFile } from '../../submit/after-file.ts'
 import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored, withFlags } from '../../submit/job-file.ts'
 import { flagLabel, type LabelOf, readPart, withBudgetUnit, refuseRange } from '../../submit/job/needs.ts'
 import { jobWithoutUnset, refuseUnset, withoutUnset } from '../../submit/job/unset.ts'
+import { AS_DECLARED } from '../../submit/shell/missing.ts'
 import { readAs } from '../../submit/job/values.ts'
 import { readSubmission, type Submission } from '../../submit/job/submission.ts'
 import { readYamlFile } from '../../command/yaml-file.ts'
@@ -65,7 +66,8 @@ export function readService(
   args: string[],
   env: NodeJS.ProcessEnv,
   model?: KnownModel,
-  warn?: Warn
+  warn?: Warn,
+  amend = AS_DECLARED
 ): ServiceBody {
   const [first = '', ...rest] = args
   if (cliFlags.adapter !== undefined && !isHubAddress(first)) throw adapterUnsupportedError()
@@ -88,7 +90,8 @@ export function readService(
       'no model or program specified',
       'specify a model: swarm serve hf:Qwen/Qwen3-0.6B --gpus 24GB..; or put a program after two dashes; or pass a service file'
     )
-  const flags = { ...input.flags }
+  // A model runs in Swarm's own engine, which is no project of the user's.
+  const flags = { ...(isHubAddress(first) ? input.flags : amend({ ...input, fields: input.flags })) }
   refuseRange(flags)
   // Most engines need no Ray on a single provider, and start sooner without it.
   if (Number(flags.nodes ?? 1) === 1) flags.ray ??= NO_RAY

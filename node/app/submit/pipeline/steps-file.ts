@@ -15,6 +15,7 @@ import { VERBATIM_FIELDS, jobParts, withFlags } from '../job-file.ts'
 import { outputFolder } from '../job/result-folder.ts'
 import { readSubmission, type RunFlags } from '../job/submission.ts'
 import { jobWithoutUnset, type UnreadFiles } from '../job/unset.ts'
+import { type Amend, AS_DECLARED } from '../shell/missing.ts'
 import { readAs } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { StepsFileSchema } from './steps-schema.ts'
@@ -35,7 +36,7 @@ export function hasSteps(file: string): boolean {
  * @param flags `name` and `output` apply to the whole pipeline. The others override the fields of each step
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStepsFile(file: string, flags: RunFlags, callerEnv: NodeJS.ProcessEnv): StepsBody {
+export function readStepsFile(file: string, flags: RunFlags, callerEnv: NodeJS.ProcessEnv, amend?: Amend): StepsBody {
   const names = stepNamesIn(file)
   const parsed = readYamlFile(file, StepsFileSchema, {
     asWritten: [
@@ -45,7 +46,7 @@ export function readStepsFile(file: string, flags: RunFlags, callerEnv: NodeJS.P
     secret: ['env', ...names.map((name) => `steps.${name}.env`)],
     example: '  steps:\n    prepare:\n      command: python prepare.py'
   })
-  return stepsBody(parsed, file, flags, callerEnv)
+  return stepsBody(parsed, file, flags, callerEnv, amend)
 }
 
 /** Builds the request from a parsed pipeline file. */
@@ -53,7 +54,8 @@ export function stepsBody(
   { value, at }: Pick<YamlFile<z.infer<typeof StepsFileSchema>>, 'value' | 'at'>,
   file: string,
   flags: RunFlags,
-  callerEnv: NodeJS.ProcessEnv
+  callerEnv: NodeJS.ProcessEnv,
+  amend = AS_DECLARED
 ): StepsBody {
   const { steps, name: nameField, output, ...shared } = jobWithoutUnset(value, flags)
   if ((flags.maxCost ?? (shared as JobFile).maxCost) !== undefined && Object.keys(steps).length > 1)
@@ -92,6 +94,7 @@ export function stepsBody(
       return readStep(step, mergedFields, {
         file: resolve(file),
         locate,
+        amend,
         callerEnv,
         cliFlags: withStricterOnly(cliFlags, stepFields.only, locate(['only']))
       })
@@ -135,12 +138,13 @@ interface StepContext {
   locate: (path: FieldPath) => string
   callerEnv: NodeJS.ProcessEnv
   cliFlags: RunFlags
+  amend: Amend
 }
 
 function readStep(
   name: string,
   { map, chunk, header, ...fields }: StepFields,
-  { file, locate, callerEnv, cliFlags }: StepContext
+  { file, locate, callerEnv, cliFlags, amend }: StepContext
 ): StepsBody['steps'][number] {
   if (map === undefined && chunk !== undefined)
     throw new UsageError(
@@ -156,7 +160,8 @@ function readStep(
   if (map !== undefined) refuseRange(flags, `set it only in steps without a map, not for ${name}`)
   // The pieces of a map need no Ray.
   const stepFlags = map === undefined ? flags : { ray: NO_RAY, ...flags }
-  const submission = readSubmission({ ...stepFlags, name }, command, callerEnv, false, {
+  const amended = amend({ fields: stepFlags, command, variables, secretFiles })
+  const submission = readSubmission({ ...amended, name }, command, callerEnv, false, {
     label,
     variables,
     secretFiles

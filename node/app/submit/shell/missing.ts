@@ -1,5 +1,5 @@
 /** What the user's shell has, and a job would lack. */
-import type { FieldFlags } from '../../../jobs/fields/table.ts'
+import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 
 export interface ShellProject {
   /** The job's working directory on this machine. */
@@ -10,6 +10,12 @@ export interface ShellProject {
   command: readonly string[]
   /** The shell's variables. */
   env: NodeJS.ProcessEnv
+  /** The names of the variables that the job gets from a job file or an earlier job. */
+  variables?: readonly string[]
+  /** Absolute paths that are never offered. */
+  without?: readonly string[]
+  /** Whether the job is interactive, like a notebook, and so has no program yet. */
+  isOpen?: boolean | undefined
 }
 
 export interface Missing {
@@ -20,4 +26,26 @@ export interface Missing {
   label: string
   /** The fields that send it. Lists add to those that the job has. */
   fields: FieldFlags
+}
+
+/** A job before its fields are read. */
+export interface ShellJob<Fields extends FieldFlags = FieldFlags & { unset?: string[] }> {
+  fields: Fields
+  command: readonly string[]
+  variables?: Record<string, string> | undefined
+  /** Files that are not uploaded with the code. */
+  secretFiles?: string[] | undefined
+  isOpen?: boolean | undefined
+}
+
+/** Returns a job's fields, with those that the user has consented to. */
+export type Amend = <Fields extends FieldFlags>(job: ShellJob<Fields>) => Fields
+
+export const AS_DECLARED: Amend = ({ fields }) => fields
+
+export function withMissing<Fields extends object>(fields: Fields, missing: readonly Missing[]): Fields {
+  const all = { ...fields } as Record<string, unknown>
+  for (const [name, value] of missing.flatMap((item) => Object.entries(item.fields)))
+    all[name] = Array.isArray(value) ? [...new Set([all[name] ?? [], value].flat())] : value
+  return all as Fields
 }

@@ -9,8 +9,9 @@ import { UsageError } from '../../command/errors.ts'
 import { VERBATIM_FIELDS, jobParts, type Warn, warnOfIgnored } from '../job-file.ts'
 import { type LabelOf, flagLabel } from '../job/needs.ts'
 import { outputFolder } from '../job/result-folder.ts'
-import { readSubmission } from '../job/submission.ts'
+import { readSubmission, type RunFlags } from '../job/submission.ts'
 import { jobWithoutUnset, type UnsetFlag, withoutUnset } from '../job/unset.ts'
+import { type Amend, AS_DECLARED } from '../shell/missing.ts'
 import { time, readInteger } from '../job/values.ts'
 import { readYamlFile, type YamlFile } from '../../command/yaml-file.ts'
 import { type StudyFileContent, StudyFileSchema } from '../../../jobs/fields/study-file.ts'
@@ -18,7 +19,7 @@ import { omitUndefined } from '../../../core/given.ts'
 import { inFolder } from '../../../jobs/fields/kinds.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
-export interface TuneFlags extends UnsetFlag {
+export interface TuneFlags extends UnsetFlag, Pick<RunFlags, 'requirements' | 'repository' | 'include' | 'shellEnv'> {
   maxTrials?: string
   maxPrice?: string
   parallel?: string
@@ -36,10 +37,16 @@ export type StudyBody = Omit<z.input<typeof StudySubmitSchema>, 'plan'> & { plan
  * Reads and checks a study file. Paths in it are relative to its folder.
  * @throws UsageError with the file, the line, the field and what is accepted
  */
-export function readStudyFile(file: string, flags: TuneFlags, callerEnv: NodeJS.ProcessEnv, warn?: Warn): StudyBody {
+export function readStudyFile(
+  file: string,
+  flags: TuneFlags,
+  callerEnv: NodeJS.ProcessEnv,
+  warn?: Warn,
+  amend?: Amend
+): StudyBody {
   const fields = VERBATIM_FIELDS.map((field) => `job.${field}`)
   const parsed = readYamlFile(file, StudyFileSchema, { asWritten: fields, secret: ['job.env'], intoAlternatives: true })
-  return studyBody(parsed, file, flags, callerEnv, warn)
+  return studyBody(parsed, file, flags, callerEnv, warn, amend)
 }
 
 /** Builds the request from a parsed study file. @throws UsageError */
@@ -48,7 +55,8 @@ export function studyBody(
   file: string,
   flags: TuneFlags,
   callerEnv: NodeJS.ProcessEnv,
-  warn?: Warn
+  warn?: Warn,
+  amend = AS_DECLARED
 ): StudyBody {
   const value = withoutUnset(fileContent, flags)
   const folder = dirname(resolve(file))
@@ -56,11 +64,12 @@ export function studyBody(
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
-  const cliFlags = omitUndefined({ maxPrice: flags.maxPrice, only: flags.only, forget: flags.forget })
-  const jobFlags = { ...parts.flags, ...cliFlags }
+  const { maxPrice, only, forget, requirements, repository, include, shellEnv, unset } = flags
+  const cliFlags = omitUndefined({ maxPrice, only, forget, requirements, repository, include, shellEnv, unset })
   const label: LabelOf = (key) => (Object.hasOwn(cliFlags, key) ? flagLabel(key) : parts.label(key))
   const output = flags.output ?? (value.output === undefined ? undefined : inFolder(value.output, folder))
   const origin = { label, variables: parts.env, secretFiles: parts.secretFiles }
+  const jobFlags = amend({ ...origin, fields: { ...parts.flags, ...cliFlags }, command: parts.command })
   const submission = readSubmission({ ...jobFlags, name: value.name }, parts.command, callerEnv, false, origin)
   const { env, source } = submission
   const job = withoutSingleJobFields(submission)

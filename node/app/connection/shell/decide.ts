@@ -1,0 +1,142 @@
+/** Decides what jobs take from the user's shell: by her earlier answers, and by one question about the rest. */
+import { resolve } from 'node:path'
+import { isLocal } from '../../../jobs/fields/kinds.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { capitalised, plain } from '../../format/text.ts'
+import type { ApiClient } from '../../http/client.ts'
+import { recipeText } from '../../submit/job/recipe.ts'
+import type { RunFlags } from '../../submit/job/submission.ts'
+import {
+  type Answer,
+  audienceText,
+  changeAnswers,
+  isAllowed,
+  readAnswers,
+  type Subject
+} from '../../submit/shell/consent.ts'
+import type { Finding } from '../../submit/shell/find.ts'
+import { type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
+import { withheldVariables } from '../../submit/shell/variables.ts'
+import { type Output, type Sink, warn } from '../../terminal/output.ts'
+import { canAsk } from '../../terminal/question.ts'
+import { askToSend } from '../../terminal/shell-question.ts'
+import type { NodeLocation } from '../connect.ts'
+import { type Recipients, recipientsOf } from './recipients.ts'
+
+export type ConsentFlags = Pick<RunFlags, 'yes' | 'dryRun'>
+
+export interface Destination {
+  client: ApiClient
+  node: NodeLocation
+  /** What the user has just chosen for jobs without a rule of their own. */
+  only?: string
+  /** Where the question goes under `--quiet`. */
+  terminal?: Output | undefined
+  /** The fields that a re-run takes from the earlier job. */
+  inherited?: RunFlags | undefined
+}
+
+type Item = Missing & Subject & Recipients
+
+/** Returns what each job gets in addition. @throws UsageError */
+export async function decide(
+  { flags, env, output }: Invocation<ConsentFlags>,
+  destination: Destination,
+  findings: ReadonlyArray<Finding | undefined>
+): Promise<Array<{ missing: Missing[]; only?: string }>> {
+  const { node, terminal = output } = destination
+  const answers = readAnswers(node.dataDir)
+  const jobs: Item[][] = []
+  for (const finding of findings)
+    jobs.push(finding === undefined ? [] : await itemsOf(finding, answers, destination, env, terminal.err))
+  const remembered = jobs.flatMap((items) => allowedOf(items, answers))
+  if (remembered.length > 0)
+    output.err.line(`also sending to ${whoOf(remembered)}: ${labelsOf(remembered).join(', ')}; see \`swarm consent\``)
+  const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
+  if (open.length > 0 && canAsk(terminal) && flags.yes !== true && flags.dryRun !== true) {
+    const newAnswers = await ask(terminal.err, open)
+    answers.push(...newAnswers)
+    if (newAnswers.length > 0)
+      await changeAnswers(node.dataDir, (stored) => [...stored, ...newAnswers]).catch((error: unknown) =>
+        warn(terminal.err, `your answer holds only for this run: ${plain((error as Error).message)}`)
+      )
+  }
+  const chosen = jobs.map((items) => allowedOf(items, answers))
+  const unsent = jobs.map((items, index) => items.filter((item) => chosen[index]?.includes(item) !== true))
+  for (const line of new Set(unsent.filter((items) => items.length > 0).map(unsentText))) output.err.line(line)
+  return chosen.map((missing) => ({ missing, ...(missing[0]?.only !== undefined && { only: missing[0].only }) }))
+}
+
+async function itemsOf(
+  { project, missing }: Finding,
+  answers: readonly Answer[],
+  destination: Destination,
+  env: NodeJS.ProcessEnv,
+  err: Sink
+): Promise<Item[]> {
+  const allowed = answers.filter((answer) => answer.project === project.root && answer.isAllowed)
+  const variables = new Set(allowed.flatMap(({ kind, name }) => (kind === 'variable' ? name : [])))
+  for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
+  const inherited = allowed.filter((answer) => isSentBy(destination.inherited ?? {}, answer, project))
+  if (missing.length === 0 && inherited.length === 0) return []
+  const recipients = await recipientsOf(
+    destination.client,
+    env['SWARM_ON'] ?? '',
+    project.fields.only ?? destination.only
+  )
+  const exceeded = inherited.find((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true)
+  if (exceeded !== undefined)
+    throw new UsageError(
+      `you allowed the ${exceeded.kind} ${plain(exceeded.name)} for ${whoOf([exceeded])}, but this job may go to ${whoOf([recipients])}`,
+      'restrict it with --only, or submit it with `swarm run`, which asks again'
+    )
+  const isStrict = project.fields.strict ?? destination.node.config.strict
+  return missing
+    .filter(({ kind }) => kind !== 'environment' || !isStrict)
+    .map((item) => ({ ...item, ...recipients, project: project.root }))
+}
+
+function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: ShellProject): boolean {
+  if (kind === 'environment') return isLocal(fields.requirements ?? [])
+  if (kind === 'repository') return fields.repository === true
+  if (kind === 'variable') return [fields.shellEnv].flat().includes(name)
+  return [fields.include ?? []].flat().some((path) => resolve(dir, path) === resolve(root, name.replace(/ -> .*/, '')))
+}
+
+/** What lies above the working directory stays here if the repository does. */
+function allowedOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
+  const lacksRepository = items.some((item) => item.kind === 'repository' && isAllowed(answers, item) !== true)
+  return items.filter(
+    (item) => isAllowed(answers, item) === true && !(lacksRepository && item.fields.repository === true)
+  )
+}
+
+/** Empty without an answer. */
+async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
+  const others = items.find((item) => item.others !== undefined)?.others
+  const warning = others && `${capitalised(others)} may receive and read what you send.`
+  const labels = await askToSend(err, { who: whoOf(items), labels: labelsOf(items), warning })
+  if (labels === undefined) return []
+  const answers = items.map(({ project, audience, kind, name, label }) => ({
+    project,
+    audience,
+    kind,
+    name,
+    isAllowed: labels.includes(plain(label))
+  }))
+  // The steps of a pipeline often lack the same things.
+  return [...new Map(answers.map((answer) => [JSON.stringify(answer), answer])).values()]
+}
+
+function unsentText(items: readonly Item[]): string {
+  return `your shell has more than the job gets; to send it, add: ${recipeText({ flags: withMissing({}, items) })}`
+}
+
+function labelsOf(items: readonly Item[]): string[] {
+  return [...new Set(items.map(({ label }) => plain(label)))]
+}
+
+function whoOf(items: readonly Recipients[]): string {
+  return plain(audienceText(items.map(({ audience }) => audience)))
+}

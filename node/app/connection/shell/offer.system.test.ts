@@ -1,0 +1,136 @@
+/** Every command with a project asks before it sends more of the user's shell, and takes the flags that do the same. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { MAIN, start, swarm } from '../../cli/_harness.ts'
+import { besideStranger } from '../../cli/_stranger.ts'
+import { startAgent } from '../../mcp/_agent.ts'
+import { inTerminal } from '../../terminal/_terminal.ts'
+
+const QUESTION = '[y/N/choose]'
+const FLAGS = '--repository --include data --shell-env RUN_MODE'
+const EVERYTHING = { repository: { subdir: 'src' }, include: ['data'], env: { RUN_MODE: 'quick' } }
+const PROGRAM = '-- python train.py'
+const JOB = '{command: python train.py}'
+
+async function project(t: ExecutionContext) {
+  t.timeout(300_000)
+  const place = await besideStranger(t)
+  const cwd = join(place.cwd, 'src')
+  mkdirSync(join(cwd, 'data'), { recursive: true })
+  place.write('.gitignore', 'data/\n')
+  place.write('labels.txt', 'cat')
+  place.write('src/data/set.csv', '1')
+  place.write('src/train.py', 'import os\nprint(os.environ["RUN_MODE"], open("data/set.csv"), open("../labels.txt"))')
+  execFileSync('sh', ['-c', 'git init -q && git add -A'], { cwd: place.cwd, env: place.env })
+  const env: NodeJS.ProcessEnv = { ...place.env, RUN_MODE: 'quick' }
+  const typed = async (line: string, ...replies: string[]): Promise<string> => {
+    const within = inTerminal(replies.map((reply, index) => [index === 0 ? QUESTION : '[y/N]', reply]))
+    return (await start(line.split(' '), { cwd, env, within }).ended).stdout
+  }
+  const piped = async (line: string) => await swarm(line.split(' '), { cwd, env })
+  const lastSent = (): unknown[] => {
+    const job = place.sent.at(-1)
+    return [job?.repository?.subdir, job?.include, job?.env['RUN_MODE']].flat().filter(Boolean)
+  }
+  return { ...place, cwd, env, typed, piped, lastSent }
+}
+
+/** `@` stands for the name of the work, and `FLAGS` for the place of the flags. */
+const COMMANDS: Array<{ line: string; file?: string }> = [
+  { line: `run FLAGS --name @ ${PROGRAM}` },
+  { line: 'run @.yaml FLAGS', file: 'name: @\ncommand: python train.py' },
+  { line: 'run @.yaml FLAGS --name @', file: 'workdir: .\nresources: {cpus: 1}\nrun: python train.py' },
+  { line: 'run FLAGS @.yaml', file: `steps:\n  @: ${JOB}` },
+  {
+    line: 'tune FLAGS @.yaml',
+    file: `name: @\nmetric: loss\nmode: min\ntrials: 1\nspace: {x: {type: choice, values: [1]}}\njob: ${JOB}`
+  },
+  { line: `map FLAGS --name @ 1..2 ${PROGRAM} {}` },
+  { line: `serve FLAGS --name @ ${PROGRAM}` },
+  { line: 'notebook FLAGS --name @ --no-browser --region nowhere' },
+  { line: 'dev FLAGS --name @ --region nowhere' },
+  { line: 'job again first FLAGS --name @' },
+  { line: `--on lab run FLAGS --name @ ${PROGRAM}` }
+]
+
+for (const { line, file } of COMMANDS)
+  test(`a yes and the flags reach the jobs of swarm ${line}`, async (t) => {
+    const { env, typed, piped, sentAs, write } = await project(t)
+    if (line.includes('again')) await piped(`run -d --name first ${PROGRAM}`)
+    if (line.includes('--on')) {
+      const home = env['HOME'] ?? ''
+      writeFileSync(join(home, 'ssh'), `#!/bin/sh\nexec '${process.execPath}' -- '${MAIN}' remote-host\n`, {
+        mode: 0o755
+      })
+      Object.assign(env, { PATH: `${home}:${env['PATH']}`, XDG_STATE_HOME: join(home, 'state') })
+    }
+    const lineFor = (name: string, flags: string): string => {
+      if (file !== undefined) write(`src/${name}.yaml`, file.replace('@', name))
+      return line.replaceAll('@', name).replace('FLAGS', flags)
+    }
+    const { stderr } = await piped(lineFor('flagged', `-d ${FLAGS}`))
+    t.like(await sentAs('flagged'), EVERYTHING, stderr)
+    t.notRegex(stderr, /your shell has more/)
+    const said = await typed(lineFor('asked', '-d'), 'y\r')
+    t.regex(said, /Strangers may receive.*also send to anyone.*data\/.*RUN_MODE\?/s)
+    t.like(await sentAs('asked'), EVERYTHING, said)
+  })
+
+test('an answer holds for its audience until it is forgotten, and agents do not inherit it', async (t) => {
+  const { cwd, env, dataDir, typed, piped, lastSent, sentAs } = await project(t)
+  const mine = `run -d --only mine --name mine ${PROGRAM}`
+  t.notRegex(await typed(mine, 'choose\r', '\r', 'y\r', 'y\r'), /trangers/)
+  t.deepEqual(lastSent(), ['data', 'quick'])
+  t.regex((await piped(mine)).stderr, /^also sending to your machines: data.*RUN_MODE.*\n.*add: --repository$/m)
+  t.deepEqual(lastSent(), ['data', 'quick'])
+  t.notRegex(readFileSync(join(dataDir, 'consent.json'), 'utf8'), /quick/)
+  t.regex((await piped('job again mine -d --only anyone')).stderr, /for your machines, but this job may go to anyone/)
+
+  const { call } = await startAgent(t, cwd, env)
+  const answer = await call('run', { command: 'python train.py', name: 'agent', only: 'mine' })
+  t.truthy(await sentAs('agent'), answer)
+  t.deepEqual(lastSent(), [])
+
+  t.regex(await typed(`run -d ${PROGRAM}`, '\r'), /also send to anyone/)
+  t.notRegex(await typed(`run -d ${PROGRAM}`, 'y\r'), /also send/)
+  t.deepEqual(lastSent(), [])
+  t.regex((await piped('consent')).stdout, /^ {2}send to your machines .*: src\/data\/?, RUN_MODE$/m)
+  await piped('consent forget')
+  await piped(mine)
+  t.deepEqual(lastSent(), [])
+})
+
+test('a yes among friends keeps the job from strangers who join later', async (t) => {
+  const { node, stranger, typed, sent } = await project(t)
+  await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
+  t.regex(await typed(`run -d ${PROGRAM}`, 'y\r'), /also send to sam: /)
+  t.like(sent, [{ ...EVERYTHING, only: 'friends' }])
+})
+
+test('--yes, Ctrl+D and a background job send nothing more, and leave no answer', async (t) => {
+  const { cwd, env, typed, piped, sent, lastSent } = await project(t)
+  const within = [...inTerminal([]), 'bash', '-mc', '"$@" & wait $!', 'bash']
+  for (const run of [
+    () => typed(`run -dy ${PROGRAM}`, 'y\r'),
+    () => typed(`run -d ${PROGRAM}`, '\x04'),
+    async () => (await start(`run -d ${PROGRAM}`.split(' '), { cwd, env, within }).ended).stdout
+  ]) {
+    t.regex(await run(), new RegExp(`add: ${FLAGS}`))
+    t.deepEqual(lastSent(), [])
+  }
+  t.is(sent.length, 3)
+  t.deepEqual(JSON.parse((await piped('consent --json')).stdout), { answers: [] })
+})
+
+test('silence is no answer', (t) => {
+  const from = (file: string): string => JSON.stringify(new URL(`../../terminal/${file}.ts`, import.meta.url))
+  const program = `import { askToSend } from ${from('shell-question')}; import { processOutput } from ${from('output')}
+    console.log('answer: ' + await askToSend(processOutput(false).err, { who: 'anna', labels: ['A'] }, 500))`
+  const [python = '', ...args] = inTerminal([])
+  const said = execFileSync(python, [...args, process.execPath, '--input-type=module', '-e', program], {
+    timeout: 60_000
+  })
+  t.regex(String(said), /answer: undefined/)
+})

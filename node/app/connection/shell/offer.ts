@@ -1,0 +1,74 @@
+/**
+ * Offers to send what the user's shell has and her jobs would lack. A yes only adds job fields, so the work is then
+ * described a second time. Every command that takes a project goes through here.
+ */
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { plain } from '../../format/text.ts'
+import type { Finding } from '../../submit/shell/find.ts'
+import { type Amend, type ShellJob, withMissing } from '../../submit/shell/missing.ts'
+import { plainSink, type Sink, warn } from '../../terminal/output.ts'
+import type { ConsentFlags, Destination } from './decide.ts'
+
+export interface ShellOffer<Work> {
+  /** For the questions that come first. It must not be submitted. */
+  draft: Work
+  /** Asks if necessary, and returns the work to submit. */
+  settle: (destination: Destination) => Promise<Work>
+}
+
+/**
+ * @param describe passes each job with a project through `amend`, always in the same order, and prints to `err`
+ * @throws UsageError
+ */
+export async function offerShell<Work>(
+  invocation: Invocation<ConsentFlags>,
+  describe: (amend: Amend, err: Sink) => Work | Promise<Work>
+): Promise<ShellOffer<Work>> {
+  const { env, output } = invocation
+  const searches: Array<Promise<Finding | undefined>> = []
+  const search = async (job: ShellJob): Promise<Finding | undefined> => {
+    try {
+      return await (await import('../../submit/shell/find.ts')).findMissing(job, env)
+    } catch (error) {
+      // The job can still run as it was declared.
+      if (!(error instanceof UsageError))
+        warn(output.err, `could not compare the job with your shell: ${plain((error as Error).message)}`)
+      return undefined
+    }
+  }
+  const describeWith = async (additions: ReadonlyArray<Pick<Finding, 'missing'> & { only?: string }>) => {
+    let index = 0
+    const amend: Amend = ({ fields }) => {
+      const { missing = [], ...audience } = additions[index++] ?? {}
+      return { ...withMissing(fields, missing), ...audience }
+    }
+    return await describe(
+      amend,
+      plainSink(() => {})
+    )
+  }
+  let draft: Work
+  let isAsDeclared = true
+  try {
+    draft = await describe((job) => {
+      searches.push(search(job))
+      return job.fields
+    }, output.err)
+  } catch (error) {
+    // A yes may remove the cause, such as a program above the working directory.
+    const all = (await Promise.all(searches)).map((finding) => ({ missing: finding?.missing ?? [] }))
+    if (all.every(({ missing }) => missing.length === 0)) throw error
+    isAsDeclared = false
+    draft = await describeWith(all).catch(() => Promise.reject(error as Error))
+  }
+  return {
+    draft,
+    async settle(destination) {
+      const { decide } = await import('./decide.ts')
+      const additions = await decide(invocation, destination, await Promise.all(searches))
+      const isUnchanged = isAsDeclared && additions.every(({ missing }) => missing.length === 0)
+      return isUnchanged ? draft : await describeWith(additions)
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * The user's answers about what jobs may take from her shell. They are names, never values. Only commands read them:
+ * the API has no route for them, so MCP and API keys neither give nor inherit consent.
+ */
+import { cliFilePath } from '../../../core/config/root-settings.ts'
+import { withFileLock } from '../../../core/disk/file-lock.ts'
+import { makeFolderSync } from '../../../core/disk/folder.ts'
+import type { Stored } from '../../../core/state/schemas.ts'
+import { readState, writeState } from '../../../core/state/state-files.ts'
+import { ANYONE } from '../../../core/text/only.ts'
+
+export type Answer = Stored<'consent'>['answers'][number]
+export type Subject = Omit<Answer, 'isAllowed'>
+export type Audience = Answer['audience']
+
+const LOCK_TIMEOUT_MS = 30_000
+
+export function readAnswers(dataDir: string): Answer[] {
+  return readState<Stored<'consent'>>(cliFilePath(dataDir, 'consent.json'))?.answers ?? []
+}
+
+export async function changeAnswers(dataDir: string, change: (answers: Answer[]) => Answer[]): Promise<void> {
+  const file = cliFilePath(dataDir, 'consent.json')
+  // With `--on`, this machine may never have had a node.
+  makeFolderSync(dataDir, 0o700)
+  const write = async (): Promise<void> => writeState(file, { answers: change(readAnswers(dataDir)) })
+  await withFileLock(`${file}.lock`, write, () => {}, AbortSignal.timeout(LOCK_TIMEOUT_MS))
+}
+
+/** A yes also holds for a narrower audience, and a no for a wider one. The latest counts. Undefined if none holds. */
+export function isAllowed(answers: readonly Answer[], { project, kind, name, audience }: Subject): boolean | undefined {
+  return answers
+    .filter((answer) => answer.project === project && answer.kind === kind && answer.name === name)
+    .findLast((answer) => (answer.isAllowed ? covers(answer.audience, audience) : covers(audience, answer.audience)))
+    ?.isAllowed
+}
+
+function covers(wide: Audience, narrow: Audience): boolean {
+  if (wide.host !== narrow.host || wide.network !== narrow.network) return false
+  return wide.names.includes(ANYONE) || narrow.names.every((name) => wide.names.includes(name))
+}
+
+export function audienceText(audiences: readonly Audience[]): string {
+  const names = new Set(audiences.flatMap((audience) => audience.names))
+  const who = names.has(ANYONE) ? ANYONE : [...names].join(', ') || 'your machines'
+  return audiences[0]?.host ? `${who} through ${audiences[0].host}` : who
+}

@@ -1,0 +1,44 @@
+/** Finds all that a job would lack of the user's shell, and the fields that would send it. */
+import { realpathSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { CODE_FOLDER, INSTALLED_IN } from '../../../core/installation.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { isNone } from '../../../jobs/fields/kinds.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { workingFolder } from '../job/source.ts'
+import { missingEnvironment } from './environment.ts'
+import { missingPaths } from './ignored.ts'
+import type { Missing, ShellJob, ShellProject } from './missing.ts'
+import { missingRepository } from './repository.ts'
+import { missingVariables } from './variables.ts'
+
+const FINDERS = [missingEnvironment, missingRepository, missingPaths, missingVariables]
+
+export interface Finding {
+  project: ShellProject
+  missing: Missing[]
+}
+
+/** Undefined for a job without a project. */
+export async function findMissing(job: ShellJob, env: NodeJS.ProcessEnv): Promise<Finding | undefined> {
+  const { fields, command, isOpen } = job
+  if (fields.workingDir === undefined ? command.length === 0 : isNone(fields.workingDir)) return undefined
+  const dir = realpathSync(workingFolder(fields.workingDir))
+  // Swarm's own examples need nothing, and the repository around them is not the user's project.
+  if ([CODE_FOLDER, INSTALLED_IN].some((folder) => isWithin(dir, join(folder, 'testnet')))) return undefined
+  const variables = Object.keys(job.variables ?? {})
+  const without = [...(job.secretFiles ?? []), ...(fields.envFile ?? [])].map((file) => resolve(file))
+  const project = { dir, root: projectRoot(dir, env), fields, command, env, variables, without, isOpen }
+  const { unset = [] } = fields
+  const isDecided = ({ kind, name, fields: added }: Missing): boolean =>
+    Object.keys(added).some((field) => unset.includes(field)) ||
+    (kind === 'variable' && (variables.includes(name) || unset.includes('env'))) ||
+    (kind === 'path' && without.includes(resolve(project.root, name)))
+  const found = await Promise.all(FINDERS.map((find) => find(project)))
+  const missing = found.flat().filter((item) => !isDecided(item))
+  // A path above the working directory needs the repository, which must not be sent without being named.
+  const needsRepository = fields.repository !== true && missing.some((item) => item.fields.repository === true)
+  if (needsRepository && !missing.some(({ kind }) => kind === 'repository'))
+    missing.unshift({ kind: 'repository', name: '.', label: 'the repository', fields: { repository: true } })
+  return { project, missing }
+}

@@ -1,0 +1,37 @@
+/** Asks what else a job may take from the user's shell. Nobody has to answer: scripts run in terminals too. */
+import { spawnSync } from 'node:child_process'
+import { readText } from '../../machine/privileged/host/read.ts'
+import type { Sink } from './output.ts'
+import { askConsent, YES_NO } from './question.ts'
+
+const SILENCE_MS = 60_000
+const CHOICES: Readonly<Record<string, boolean | 'choose'>> = { ...YES_NO, c: 'choose', choose: 'choose' }
+
+/** Returns the chosen labels, or undefined without an answer. */
+export async function askToSend(
+  err: Sink,
+  { who, labels, warning }: { who: string; labels: string[]; warning?: string | undefined },
+  silenceMs = SILENCE_MS
+): Promise<string[] | undefined> {
+  if (isInBackground()) return undefined
+  if (warning !== undefined) err.line(warning)
+  const question = `also send to ${who}: ${labels.join(', ')}? [y/N/choose]`
+  const answer = await askConsent(err, question, CHOICES, false, AbortSignal.timeout(silenceMs))
+  if (answer === undefined) return undefined
+  if (answer !== 'choose') return answer ? labels : []
+  const chosen: string[] = []
+  for (const label of labels) {
+    const isChosen = await askConsent(err, `  ${label}? [y/N]`, YES_NO, false, AbortSignal.timeout(silenceMs))
+    if (isChosen === undefined) return undefined
+    if (isChosen) chosen.push(label)
+  }
+  return chosen
+}
+
+/** The kernel stops a shell's background job that reads from the terminal, and no timer would end that wait. */
+function isInBackground(): boolean {
+  const askPs = (): string =>
+    String(spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)], { timeout: 5000 }).stdout)
+  const groups = /^.*\) \S+ \S+ (\d+) \S+ \S+ (\S+)/s.exec(readText('/proc/self/stat')) ?? /(\d+)\s+(\S+)/.exec(askPs())
+  return groups === null || (Number(groups[2]) > 0 && groups[1] !== groups[2])
+}
