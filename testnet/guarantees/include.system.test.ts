@@ -5,7 +5,7 @@ import ava from 'ava'
 import { NEEDS, test } from '../rootless/_test.ts'
 import { missingSitePrerequisites } from '../rootless/site.ts'
 import { SANDBOXES } from './_columns.ts'
-import { Network, type Placement } from './_network.ts'
+import { Network, type Placement, providersOf } from './_network.ts'
 
 const TIMEOUT_MS = 600_000
 const ROWS = SANDBOXES.map((sandbox): Placement => ({ workload: 'job', sandbox }))
@@ -38,10 +38,13 @@ if (missingSitePrerequisites().length === 0) {
 for (const row of ROWS)
   test(`${NEEDS} ${row.sandbox}: included paths are in place, and what is written there returns`, async (t) => {
     t.timeout(TIMEOUT_MS)
-    // The second job would see it if the first had written to the provider's cache.
-    for (const name of [`${row.sandbox}-1`, `${row.sandbox}-2`]) {
+    // A provider's second job would see it if the first had written to the cache.
+    for (const name of [`${row.sandbox}-1`, `${row.sandbox}-2`].slice(
+      0,
+      ['userns', 'process'].includes(row.sandbox) ? 2 : 1
+    )) {
       const dir = network.folderOf(name)
-      const sizeBytes = (row.sandbox === 'full' ? 513 : 65) << 20
+      const sizeBytes = (name === 'full-1' ? 513 : 65) << 20
       for (const [path, text] of Object.entries(FILES)) {
         mkdirSync(dirname(join(dir, path)), { recursive: true })
         writeFileSync(join(dir, path), text)
@@ -55,8 +58,9 @@ for (const row of ROWS)
         (await network.jobs(name)).find(({ phase }) => phase === 'ended')
       )
       t.is(/sees.*/.exec(await network.log(job))?.[0], `sees ['a.bin', 'empty'] ${sizeBytes} one two`)
-      const results = globSync('**/{new,a,a.bin}', { cwd: output }).sort()
+      const cwd = join(output, providersOf(row)[0])
+      const results = globSync('**/{new,a,a.bin}', { cwd }).sort()
       t.deepEqual(results, ['big/empty/new', 'linked/a', 'small/new'])
-      t.is(readFileSync(join(output, 'linked/a'), 'utf8'), 'two+')
+      t.is(readFileSync(join(cwd, 'linked/a'), 'utf8'), 'two+')
     }
   })
