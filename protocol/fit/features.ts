@@ -10,6 +10,7 @@
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 
+/** Keep new values short: the largest offer has no byte to spare. */
 export const Feature = {
   advance: 'advance',
   conda: 'conda',
@@ -17,7 +18,7 @@ export const Feature = {
   /** Workers can join and leave a running Ray job. */
   elasticRay: 'elastic-ray',
   /** Datasets are placed in the working directory. */
-  include: 'include',
+  include: 'incl',
   /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
   leadFiles: 'lead-files',
   mpi: 'mpi',
@@ -42,7 +43,7 @@ export const Feature = {
    */
   strict: 'strict',
   /** The program starts in a subdirectory of the upload. */
-  subdir: 'subdir',
+  subdir: 'cwd',
   sync: 'sync',
   urls: 'urls',
   volumes: 'volumes'

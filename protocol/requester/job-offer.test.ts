@@ -44,18 +44,21 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     return { image, features, rayOnDemand: true, egress: 'internet', dataBytes: 1e12 }
   }
   const range = [Feature.elasticRay, Feature.outages]
+  // A job has a conda environment or a digest of requirements.
+  const either = (...without: Feature[]): Array<Partial<Requirements>> => [
+    largest(...without, Feature.conda, Feature.pixi),
+    { ...largest(...without), requirements: '' }
+  ]
+  // A range has no ranks, and is no dev session or Slurm script.
+  const ranges = either(Feature.split, Feature.sync, Feature.mpi, Feature.dev, Feature.slurm, Feature.slurmSignal)
   const cases = [
     {},
     // Only jobs for one provider are split, and those need no sync, MPI or mount.
-    largest(...range, Feature.sync, Feature.mpi, Feature.shared),
-    // A range has no ranks, and is no dev session or Slurm script.
-    {
-      ...largest(Feature.split, Feature.sync, Feature.mpi, Feature.dev, Feature.slurm, Feature.slurmSignal),
-      maxNodes: 256
-    },
-    // A job has a conda environment or a digest of requirements.
-    largest(...range, Feature.split, Feature.conda, Feature.pixi),
-    { ...largest(...range, Feature.split), requirements: '' }
+    ...either(...range, Feature.sync, Feature.mpi, Feature.shared),
+    ...ranges.map((needs) => ({ ...needs, maxNodes: 256 })),
+    // A dev session is no Slurm script.
+    ...either(...range, Feature.split, Feature.dev),
+    ...either(...range, Feature.split, Feature.slurm, Feature.slurmSignal)
   ]
   for (const more of cases)
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {

@@ -173,6 +173,8 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   const modules = [module, ...otherImports].map((name) => ({ name, root: parentWith(dir, name) }))
   for (const { name, root } of modules) {
     if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
+    if (local.hasRepository !== true && `${root}/`.startsWith(`${projectRoot(dir)}/`))
+      return `\`${name}\` needs the upload of ${root}: add \`--repository\``
     const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
     return `\`${name}\` needs the upload of ${root}: use \`-C ${shellWord(root)} -- ${shellWord(line)}\``
   }

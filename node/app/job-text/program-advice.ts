@@ -102,6 +102,10 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   ],
   [/Found no NVIDIA driver|No CUDA GPUs are available/, 'the program needs a GPU: add `--gpus 1`'],
   [
+    /\.git\/index: index file smaller/,
+    '`--repository` sends only the commit, so `git status` and `git diff` fail: turn off that check in the program'
+  ],
+  [
     /not a git repository|InvalidGitRepositoryError/,
     'the job has no `.git`: add `--repository`, which sends the current commit without the history'
   ],

@@ -17,11 +17,9 @@ import { mismatchIn, restrictionOf } from '../../../protocol/older-texts.ts'
 
 /** Explanations of a missing feature, by what the provider has instead, or else by the feature. */
 const MISSING_FEATURES: Readonly<Record<string, string>> = {
-  include:
-    'runs an older version of Swarm, which has no --include for large paths and symlinks; use --data, or its owner can run `swarm update`',
+  incl: 'runs an older version of Swarm, which has no --include for large paths and symlinks; use --data, or its owner can run `swarm update`',
   sync: 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`',
-  subdir:
-    'runs an older version of Swarm, which cannot start in a subdirectory of a --repository; submit from the root of the repository, or its owner can run `swarm update`',
+  cwd: 'runs an older version of Swarm, which cannot start in a subdirectory of a --repository; submit from the root of the repository, or its owner can run `swarm update`',
   strict:
     'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`',
   volumes:

@@ -17,13 +17,13 @@ from _swarm_saving.saver import Saver
 from swarm import storage
 
 class Member(Saver):
-    def __init__(self, name, attempt=1, member=0, members=1, max_bytes=10**9):
+    def __init__(self, name, attempt=1, member=0, members=1, max_bytes=10**9, **more):
         root = os.path.join(os.environ["ROOT"], name)
         places = {area: os.path.join(root, area) for area in ("work", "output")}
         sent = os.path.join(root, "sent")
         for folder in (*places.values(), sent):
             os.makedirs(folder, exist_ok=True)
-        super().__init__(attempt, member, member == 0, members, max_bytes, places, sent, os.path.join(root, "none"))
+        super().__init__(attempt, member, member == 0, members, max_bytes, places, sent, os.path.join(root, "none"), **more)
         self.places, self.now = places, 0
 
     def write(self, path, text="x", mtime=None):

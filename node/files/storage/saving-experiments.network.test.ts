@@ -92,3 +92,14 @@ print(files_of(member), *files_of(restarted(3)))
 `
   t.deepEqual(await linesOf(t, program), ['[] checkpoint_1/model state.json'])
 })
+
+test('a job in a subdirectory saves paths relative to it, and restores those above it too', async (t) => {
+  const program = `
+inner = Member("inner", subdir="step1")
+inner.write("step1/model", "inside")
+inner.write("data/model", "above")
+inner.rest()
+two = restarted(subdir="step1")
+print(*inner.names(), two.read("step1/model"), two.read("data/model"))`
+  t.deepEqual(await linesOf(t, program), ['repository/data/model work/model inside above'])
+})

@@ -11,6 +11,8 @@ import { digestOfCode } from '../../../workloads/base/reruns/code.ts'
 import { readRepository } from '../repository.ts'
 import { readSubmission } from '../job/submission.ts'
 import { missingRepository } from './repository.ts'
+import { Upload } from '../../remote/upload.ts'
+import { checkForPasswords } from '../../connection/password-check.ts'
 
 function scratch(t: ExecutionContext): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-repository-')))
@@ -94,4 +96,19 @@ test('the repository is offered for files above, or for code that asks for its c
     t.deepEqual(await offered(dir), [], dir)
   commitFiles(root, { 'src/log.py': 'sha = repo.head.object.hexsha' })
   t.deepEqual(await offered(root), ['the git commit'])
+})
+
+test('the password check and the snapshot for --on cover the repository', async (t) => {
+  const root = project(t, { 'install.sh': 'pip install --index-url https://anna:Zq81xLm40p@pypi.corp.internal/simple' })
+  const source = { dir: join(root, 'src') }
+  const repository = readRepository(source.dir, {})
+  const warnings = await checkForPasswords(source.dir, [], { repository, env: { XDG_CACHE_HOME: scratch(t) } })
+  t.regex(warnings.join(), /install\.sh/)
+  const remote = new Upload('/host')
+  await remote.add({ source, repository, command: [], env: {}, output: join(root, 'out') })
+  t.deepEqual(
+    [...remote.files],
+    ['install.sh', 'src/train.py', 'tools/x.py'].map((path) => join(root, path))
+  )
+  t.regex(source.dir, /^\/host\/.*\/src$/)
 })

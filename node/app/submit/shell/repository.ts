@@ -22,9 +22,9 @@ export async function missingRepository(project: ShellProject): Promise<Missing[
   if ([INSTALLED_IN, CODE_FOLDER].some((own) => `${dir}/`.startsWith(`${own}/`))) return []
   const above = await namesAbove(root, dir)
   if (above === undefined || (above.length === 0 && !(await asksForCommit(root, project.command)))) return []
-  const label = above.length === 0 ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES)})`
+  const label = root === dir ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES) || 'for its commit'})`
   // Consent to the commit is no consent to the other directories.
-  return [{ kind: 'repository', name: above.length === 0 ? '.git' : '.', label, fields: { repository: true } }]
+  return [{ kind: 'repository', name: root === dir ? '.git' : '.', label, fields: { repository: true } }]
 }
 
 /** What lies beside the way from the root to `dir`, directories first. Undefined if the repository ignores `dir`. */
