@@ -444,3 +444,12 @@ test("conda's packages are matched to their wheels, or named", async (t) => {
   t.deepEqual(pins, ['faiss-cpu==4.1.0', 'opencv-python-headless==4.1.0.10'])
   t.regex(said, /^skipped, .*: bare and solver$/m)
 })
+
+test('with --repository, a package above the working directory is installed in place', async (t) => {
+  const { root, base } = desk(t, [], { 'setup.py': '', 'p/main.py': 'import kit' })
+  writeFiles(root, venvFiles('p/.venv', [{ ...KIT, directUrl: { url: `file://${root}` } }]))
+  const job = { command: ['python', 'main.py'], ...readExtras(LOCAL), repository: { subdir: 'p' } }
+  const { project } = await withProject(job, join(root, 'p'), false, base)
+  const terms = optionalRequirementsIn(withOptionalRequirements('', project.packages?.text ?? ''))
+  t.like(terms, { supplied: [{ kind: 'editable', path: '..' }] })
+})

@@ -7,6 +7,7 @@ import { LayerError } from '../../../lease/environment/errors.ts'
 import { PYLOCK } from '../../../lease/environment/packages/requirements-file.ts'
 import type { FoundProject, ProjectOptions } from '../../../lease/environment/project/packages.ts'
 import { readScriptMetadata, type ScriptMetadata } from '../../../lease/environment/project/program/script-metadata.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { minorVersion } from '../../../../protocol/fit/versions.ts'
@@ -38,7 +39,7 @@ export type ProjectFields = Pick<
   Submission,
   'requirements' | 'packages' | 'declared' | 'local' | 'modulesIn' | 'project' | 'command' | 'image' | 'setup'
 > &
-  Partial<Pick<Submission, 'source' | 'env'>> & {
+  Partial<Pick<Submission, 'source' | 'env' | 'repository'>> & {
     data?: ReadonlyArray<{ path?: string | undefined }> | undefined
     needs?: object | undefined
   }
@@ -131,7 +132,8 @@ async function withWheels<T extends ProjectFields>(
   const pythons = explicitPython === '' ? allowed : [minorVersion(explicitPython)]
   const mayUseLocal = wantsPackages && local !== 'none'
   const { LaunchScripts } = await import('../../../lease/environment/project/local/launch-scripts.ts')
-  const scripts = new LaunchScripts(dir, [...job.command, job.setup ?? ''], env)
+  const root = uploadRoot(dir, job)
+  const scripts = new LaunchScripts(dir, [...job.command, job.setup ?? ''], env, root)
   const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, scripts.env, pythons) : undefined
   const compared = mayUseLocal && runner === undefined ? await findLocalEnvironment(dir, scripts.env) : undefined
   const { gpus }: { gpus?: unknown } = job.needs ?? {}
@@ -147,6 +149,7 @@ async function withWheels<T extends ProjectFields>(
     isAllLocal,
     isCpuOnly: gpus === undefined,
     compared,
+    root,
     env
   }).catch(asUsageError)
   const { packages, usesSrc, command, unused, isOptional, raylessImports } = project

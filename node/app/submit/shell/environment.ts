@@ -24,7 +24,7 @@ export async function missingEnvironment(project: ShellProject): Promise<Missing
   if (fields.python && minorVersion(String(fields.python)) !== environment.python) return []
   const { python = [], others = [] } = await projectPython(dir)
   const isDefault = (await defaultEnvironment(dir, env, [python, others].flat())) !== undefined
-  const { findOffer } = await import('../../../lease/environment/project/local/offer.ts')
+  const { findOffer } = await import('./environment-offer.ts')
   const offer = await findOffer({ ...project, command, env, environment, isDefault, isCpuOnly: isNoGpu(gpus) })
   if (offer === undefined) return []
   const overridden = offer.lock ?? CONDA_FILES.find((name) => existsSync(join(dir, name)))

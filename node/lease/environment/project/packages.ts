@@ -110,6 +110,8 @@ export interface ProjectOptions extends Additions, Partial<Pick<DependencySelect
   environment?: LocalEnvironment | undefined
   /** Use all packages of the local environment instead of the project's dependency files. */
   isAllLocal?: boolean
+  /** The uploaded directory. Default: the working directory */
+  root?: string
   isCpuOnly?: boolean | undefined
   /** The environment that `localChanges` compares the job with. */
   compared?: LocalEnvironment | undefined
@@ -345,13 +347,13 @@ async function allPackages(
   needs: ProgramNeeds,
   options: ProjectOptions
 ): Promise<FoundProject> {
-  const { env, without } = options
+  const { env, without, root } = options
   const addedFrom = additionLabels(options)
   let all =
     addedFrom.length === 0 ? file : await (await import('./added-packages.ts')).withAdditions(file, dir, options)
   const needsFetch =
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
-  if (needsFetch) all = await (await import('./supplier.ts')).supplyPackages(all, dir, { env, without })
+  if (needsFetch) all = await (await import('./supplier.ts')).supplyPackages(all, dir, { env, without, root })
   const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
   const found = {
     leftOut,

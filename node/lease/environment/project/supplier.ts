@@ -33,6 +33,8 @@ export interface SupplyOptions {
   env: NodeJS.ProcessEnv
   /** Absolute paths that are never uploaded. */
   without?: readonly string[] | undefined
+  /** The uploaded directory. Default: the working directory */
+  root?: string | undefined
 }
 
 const BUILD_FILES = ['pyproject.toml', 'setup.py']
@@ -41,7 +43,7 @@ const REMOTE = /^((https?|ssh|git):\/\/|[\w.-]+@[\w.-]+:)/
 /**
  * A package's location in the job (`kind`, `path`) and on this machine (`localPath`). The kinds are:
  * `project`: the working directory itself.
- * `editable`: a directory inside it.
+ * `editable`: another uploaded directory.
  * `sent`: a file or directory that is uploaded separately.
  * `choice`: an uploaded directory with the files of one package for several platforms.
  */
@@ -250,8 +252,10 @@ class Supplier {
         'that directory has no pyproject.toml or setup.py. If it is a submodule, run `git submodule update --init`'
       )
     const path = relative(this.#dir, localPath)
-    const upload = await (this.#uploadedFiles ??= this.#filesOf(this.#dir))
-    if (BUILD_FILES.some((name) => upload.includes(`${path}/${name}`))) return { kind: 'editable', path, localPath }
+    const { root = this.#dir } = this.#options
+    const upload = await (this.#uploadedFiles ??= this.#filesOf(root))
+    if (BUILD_FILES.some((name) => upload.includes(relative(root, join(localPath, name)))))
+      return { kind: 'editable', path, localPath }
     // Exclude the working directory, which is uploaded anyway, unless it is part of this package.
     const excludedDirs = existsSync(join(this.#dir, '__init__.py')) ? [] : [this.#dir]
     const { id, folder } = await this.#store.addTree(localPath, await this.#filesOf(localPath, ...excludedDirs))

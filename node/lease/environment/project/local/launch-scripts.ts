@@ -1,6 +1,6 @@
 /** Finds the environments that a command, its shell scripts and its Makefile name, as in `source .venv/bin/activate`. */
 import { existsSync, statSync } from 'node:fs'
-import { basename, isAbsolute, join, normalize, resolve } from 'node:path'
+import { basename, isAbsolute, join, normalize, relative, resolve } from 'node:path'
 import { peekText } from '../../../../core/disk/text-file.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import type { EnvironmentAliases } from '../../aliases.ts'
@@ -18,9 +18,11 @@ export class LaunchScripts {
   /** That virtualenv's path, as the scripts write it. */
   readonly #venv: string | undefined
 
-  constructor(dir: string, command: readonly string[], env: NodeJS.ProcessEnv) {
-    this.#texts = [command.join(' ')]
-    const words = new Set(wordsOf(command.join(' ')))
+  /** @param root the directory that becomes `/work` */
+  constructor(dir: string, command: readonly string[], env: NodeJS.ProcessEnv, root = dir) {
+    const line = command.join(' ').replaceAll(/(?<!\S)\/work(?=\/)/g, relative(dir, root) || '.')
+    this.#texts = [line]
+    const words = new Set(wordsOf(line))
     // Each script adds its words during the loop.
     for (const word of words) {
       if (this.#texts.length > MAX_SCRIPTS || (word !== 'make' && !SCRIPT.test(word))) continue
@@ -60,9 +62,7 @@ export class LaunchScripts {
 
 /** A variable at the start of a path, as in `$PWD/.venv`, is taken for the working directory. */
 function wordsOf(text: string): string[] {
-  const expanded = text
-    .replaceAll(/\$[({]?HOME[)}"]*\//g, '~/')
-    .replaceAll(/(\$\{?\w+\}?|\))"?\/|(?<!\S)\/work\//g, ' ./')
+  const expanded = text.replaceAll(/\$[({]?HOME[)}"]*\//g, '~/').replaceAll(/(\$\{?\w+\}?|\))"?\//g, ' ./')
   return expanded.match(/[\w.~/+-]+/g) ?? []
 }
 

@@ -1,15 +1,19 @@
 /** Decides whether the whole local environment is worth offering for a job. */
-import { peekText } from '../../../../core/disk/text-file.ts'
-import { LayerError } from '../../errors.ts'
-import { defaultPackages, listUploadedFiles, UNKNOWN_NEEDS } from '../packages.ts'
-import { type ProgramNeeds, programNeeds } from '../program/imports.ts'
-import { isPlainCommand } from '../program/plain-command.ts'
-import { UNLOCKED_MODULES } from '../program/python-modules.ts'
-import { differingDistributions, loadableDistributions, usedDistributions } from './comparison.ts'
-import { cudaBuild } from './dependencies.ts'
-import { type Distributions, readDistributions } from './distributions.ts'
-import type { LocalRequest } from './packages.ts'
-import { missingImports } from './use.ts'
+import { peekText } from '../../../core/disk/text-file.ts'
+import { LayerError } from '../../../lease/environment/errors.ts'
+import { defaultPackages, listUploadedFiles, UNKNOWN_NEEDS } from '../../../lease/environment/project/packages.ts'
+import { type ProgramNeeds, programNeeds } from '../../../lease/environment/project/program/imports.ts'
+import { isPlainCommand } from '../../../lease/environment/project/program/plain-command.ts'
+import { UNLOCKED_MODULES } from '../../../lease/environment/project/program/python-modules.ts'
+import {
+  differingDistributions,
+  loadableDistributions,
+  usedDistributions
+} from '../../../lease/environment/project/local/comparison.ts'
+import { cudaBuild } from '../../../lease/environment/project/local/dependencies.ts'
+import { type Distributions, readDistributions } from '../../../lease/environment/project/local/distributions.ts'
+import type { LocalRequest } from '../../../lease/environment/project/local/packages.ts'
+import { missingImports } from '../../../lease/environment/project/local/use.ts'
 
 interface OfferRequest extends Omit<LocalRequest, 'all' | 'needs'> {
   root: string
