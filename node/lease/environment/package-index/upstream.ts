@@ -11,7 +11,7 @@ import {
   type WebOptions,
   type WebRequest
 } from '../../../files/web/web-client.ts'
-import { parseLocation, type PipVariables, splitOnSpaces, webOptions } from '../packages/pip-web.ts'
+import { parseLocation, type PipVariables, splitOnSpaces, webOptions } from '../pip-web.ts'
 import { PUBLIC_INDEX, uvFlags } from '../packages/uv.ts'
 import { isFileOf, SIMPLE_JSON_TYPE, type ListedFile, linkedFile, readHtmlPage, readJsonPage } from './pages.ts'
 

@@ -24,7 +24,7 @@ import {
   type Requirement
 } from './requirements.ts'
 import { throwIfIndexUnreachable, reasonOf, type UvOutcome, uvFlags, whyNoUv, withUv } from './uv.ts'
-import { readConstraints } from './pip-web.ts'
+import { readConstraints } from '../pip-web.ts'
 import { constraintsIn, filesFor, pinsOf, uvFiles } from './resolver-files.ts'
 import type { SourceBuilder } from './source-builder.ts'
 import { ONLY_WHEELS, REPORT_FILE, rayConflict, resolveWheels, NO_WHEEL_LIST_FILE } from './uv-resolve.ts'

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { unescape as unescapeUrl } from 'node:querystring'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { pathToFileURL } from 'node:url'
-import { searchableText } from '../../../core/disk/text-file.ts'
-import { ownWebOptions } from '../../../files/web/own-options.ts'
-import { contentOf, WebClient, type WebOptions } from '../../../files/web/web-client.ts'
+import { searchableText } from '../../core/disk/text-file.ts'
+import { ownWebOptions } from '../../files/web/own-options.ts'
+import { contentOf, WebClient, type WebOptions } from '../../files/web/web-client.ts'
 
 const MAX_CONSTRAINTS_BYTES = 8 * 2 ** 20
 const CONSTRAINTS_TIMEOUT_MS = 100_000
