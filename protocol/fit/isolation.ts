@@ -10,7 +10,7 @@ export type Guarantee = (typeof GUARANTEES)[number]
  * A job may also require that paths in its `--shell-env` variables lead into its upload. Every sandbox guarantees that,
  * but up to version 0.6.0 only the full one accepts such a job.
  */
-export const PATH_VARIABLES = 'path-variables'
+export const PATH_VARIABLES = 'vars'
 
 /** Values of `needs.isolation` besides a list of guarantees. */
 export const ANY_SANDBOX = 'any'

@@ -79,7 +79,7 @@ const EXPLANATIONS: Record<
   [RefusalCode.isolation]: (_, { asked }) =>
     asked === 'paths'
       ? 'has no fixed paths like /work or /data, which the job names or requires; use relative paths, $SWARM_DATA and $SWARM_OUTPUT, or pass --isolation any'
-      : asked === 'path-variables'
+      : asked === 'vars'
         ? 'runs an older version of Swarm, which cannot translate the paths of --shell-env; its owner can run: swarm update'
         : 'runs without the full sandbox, and lacks isolation that the job requires; relax --isolation, or remove --egress none',
   [RefusalCode.egress]: () => 'does not allow internet access from jobs; remove --egress',

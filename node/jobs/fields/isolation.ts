@@ -29,7 +29,8 @@ export function isolationOf({ needs, command, env, shellEnv, setup = '' }: Job):
   const args = command.filter((arg) => arg !== MODEL_FOLDER)
   const usesFixedPath =
     needs.isolation !== ANY_SANDBOX && [...args, setup, ...values].some((text) => FIXED_PATH.test(text))
-  const otherwise = translated.length > 0 ? withGuarantee(needs, PATH_VARIABLES) : needs
+  const otherwise =
+    translated.length > 0 && !needs.isolation?.includes('paths') ? withGuarantee(needs, PATH_VARIABLES) : needs
   return (usesFixedPath ? withGuarantee(needs, 'paths') : otherwise).isolation ?? ANY_SANDBOX
 }
 

@@ -5,7 +5,7 @@ test('fields have the wire format of 0.4.0', (t) => {
   const fields = {
     setup: { script: 'make', inputs: ['Makefile', 'src/*'] },
     volumes: [{ name: 'cache', path: 'out' }],
-    conda: { specs: ['numpy'], pip: [], variables: {}, replaced: [], subdir: '', usesRay: false, isRequired: true },
+    conda: { specs: ['numpy'], pip: [], variables: {}, replaced: [], usesRay: false, isRequired: true },
     project: { version: '' },
     marksStderr: true
   }
@@ -20,7 +20,16 @@ test('fields have the wire format of 0.4.0', (t) => {
   t.deepEqual(encodeFields(fields), wire)
   t.deepEqual(
     { ...decodeFields(wire) },
-    { ...fields, aliases: undefined, declared: undefined, placed: [], subdir: '', shared: [], readsLogGaps: false }
+    {
+      ...fields,
+      aliases: undefined,
+      declared: undefined,
+      pathVariables: [],
+      placed: [],
+      subdir: '',
+      shared: [],
+      readsLogGaps: false
+    }
   )
   t.deepEqual(encodeFields({ volumes: [], marksStderr: false }), {})
 })

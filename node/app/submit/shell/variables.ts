@@ -27,7 +27,7 @@ export async function missingVariables(project: ShellProject): Promise<Missing[]
   // 'NAME', $NAME, ${NAME}, make's $(NAME), and Hydra's env:NAME.
   const any = names.join('|')
   const uses = code.matchAll(new RegExp(String.raw`["'](${any})\\?["']|(?:\$[{(]?|env:)(${any})\b`, 'g'))
-  const named = new Set(uses.map(([, quoted, expanded]) => quoted ?? expanded))
+  const named = new Set(Array.from(uses, ([, quoted, expanded]) => quoted ?? expanded))
   const packages = packagesOf(project, code)
   // Many unrelated variables point into a home directory.
   const isHome = pathBelow(root, env['HOME'] ?? homedir()) !== undefined

@@ -38,6 +38,7 @@ function testProgram(
   }
   const files = { programLog: '/tmp/program.log', rankLog: '/tmp/rank.log', beginLog: async () => {} }
   const program = new LeaseProgram({
+    root: '',
     self: 'me',
     effect: { lease, job: JOB, attempt: 1, units: [], requester } as unknown as Extract<
       Effect,
