@@ -115,7 +115,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
   'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
   'node/files/storage': local('storage', 'elastic', 'leaving'),
-  'node/files/include': ['testnet/guarantees/include.system.test.ts'],
+  'node/files/archive/include': ['testnet/guarantees/include.system.test.ts'],
   'node/files/logs': ['testnet/guarantees/output.system.test.ts'],
   'node/files/transfer': [...local('uploads', 'attach', 'ports'), 'node/app/cli/job', differential('run')],
   'node/files/transfer/unshared': local('unshared'),

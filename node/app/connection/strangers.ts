@@ -3,7 +3,7 @@
  * Every command that starts jobs calls this before submitting.
  */
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
-import type { IncludingJob } from '../../files/include/included.ts'
+import type { IncludingJob } from '../../files/archive/include/included.ts'
 import { ANYONE, othersText } from '../../core/text/only.ts'
 import { isHubAddress } from '../../files/models/address.ts'
 import type { JobContents } from '../http/exposure.ts'
@@ -144,7 +144,7 @@ export async function confirmSecrets(
   for (const { dir, job } of uploads.filter((upload) => upload.job.include !== undefined))
     for (const warning of await (await import('./password-check.ts')).checkLargePaths(dir, job)) warnings.add(warning)
   if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, [...warnings])
-  const { includedOf } = await import('../../files/include/included.ts')
+  const { includedOf } = await import('../../files/archive/include/included.ts')
   const { checkForPasswords } = await import('./password-check.ts')
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
     const excludedPaths = [...without, ...(job.data ?? []).flatMap(({ path }) => path ?? [])]

@@ -3,7 +3,7 @@
  * ends.
  */
 import type { Blob, Dataset, Digest, JobId, PeerId } from '../../../protocol/messages/messages.ts'
-import type { Placement } from '../include/included.ts'
+import type { Placement } from '../archive/include/included.ts'
 import { type BlobSource, type ServedBlob, RemoteDataset } from '../blob/source.ts'
 import { BlobError, BlobErrorCode } from '../blob/errors.ts'
 import { fetchManifest } from '../blob/fetch-manifest.ts'

@@ -4,7 +4,7 @@
  */
 import { rm } from 'node:fs/promises'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { includedOf } from '../../files/include/included.ts'
+import { includedOf } from '../../files/archive/include/included.ts'
 import { sortByDependencies } from '../../../protocol/steps/order.ts'
 import { jobInAddress } from '../../files/data/address.ts'
 import type { RequestedData } from '../../files/data/own-sets.ts'

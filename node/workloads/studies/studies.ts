@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { makeResultFolder } from '../../core/disk/folder.ts'
-import { includedOf } from '../../files/include/included.ts'
+import { includedOf } from '../../files/archive/include/included.ts'
 import type { PackedProgram } from '../base/workload-folder.ts'
 import { separatelyUploadedPaths, type ProgramJob, withoutPacking } from '../base/program-job.ts'
 import { outputNote } from '../base/output-note.ts'

@@ -7,9 +7,9 @@ import { RESULT_MARK } from '../../../files/archive/git-ignored.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { scan } from '../../../files/data/scan.ts'
-import { includedOf } from '../../../files/include/included.ts'
-import { placeFiles } from '../../../files/include/place.ts'
-import { survey } from '../../../files/include/survey.ts'
+import { includedOf } from '../../../files/archive/include/included.ts'
+import { placeFiles } from '../../../files/data/place.ts'
+import { survey } from '../../../files/archive/include/survey.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { checkLargePaths } from '../../connection/password-check.ts'
 import { missingPaths } from './ignored.ts'
@@ -106,6 +106,8 @@ test('only data is offered, unless a flag already sends it', async (t) => {
   const above = { include: ['../data'], repository: true }
   t.deepEqual(await offered(root, {}, join(root, 'src')), [above, { include: ['w.pt'] }])
   t.deepEqual(await offered(root, { data: [`d=${root}/data`], include: ['src/*.pt'] }), [])
+  execFileSync('git', ['add', '-f', 'data', 'src'], { cwd: root })
+  t.deepEqual(await offered(root), [])
 })
 
 test('scattered files are offered as a pattern or as their directory', async (t) => {

@@ -2,12 +2,12 @@
 import { lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname, extname, join, matchesGlob, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
-import { TrackedFiles } from '../../../files/archive/git-repository.ts'
+import { TrackedFiles, trackedPaths } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
-import { isGenerated, looksSecret } from '../../../files/include/included.ts'
-import { someEntries, survey, type SurveyOptions } from '../../../files/include/survey.ts'
+import { isGenerated, looksSecret } from '../../../files/archive/include/included.ts'
+import { someEntries, survey, type SurveyOptions } from '../../../files/archive/include/survey.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { bytes } from '../../format/units.ts'
 import type { Missing, ShellProject } from './missing.ts'
@@ -37,7 +37,16 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
   const datasets = (fields.data ?? []).flatMap((pair) => /=(.+)/.exec(pair)?.[1] ?? [])
   const excluded = [...datasets, ...(project.without ?? [])].map((path) => resolve(path))
   const without = new Set([...excluded, ...(await Promise.all(excluded.map(realPathOf)))])
-  const search = { dir, root, env, without, rules: await readRules(root), budget: { entries: MAX_ENTRIES.search } }
+  const tracked = await trackedPaths(root, 'all')
+  const search = {
+    tracked,
+    dir,
+    root,
+    env,
+    without,
+    rules: await readRules(root),
+    budget: { entries: MAX_ENTRIES.search }
+  }
   const included = [fields.include ?? []].flat().map((word) => resolve(dir, word))
   const isIncluded = (path: string): boolean =>
     included.some((each) => isWithin(path, each) || (each.includes('*') && matchesGlob(path, each)))
@@ -63,8 +72,8 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
 }
 
 /** Searches breadth first, and the working directory before the rest. */
-async function ignoredPaths({ dir, root, rules: rootRules, without, budget }: Search): Promise<string[]> {
-  const tracked = new TrackedFiles(root)
+async function ignoredPaths({ dir, root, rules: rootRules, without, budget, tracked }: Search): Promise<string[]> {
+  const nested = new TrackedFiles(root)
   const found: string[] = []
   const near = [{ folder: root, read: async () => rootRules }]
   const far: typeof near = []
@@ -73,8 +82,11 @@ async function ignoredPaths({ dir, root, rules: rootRules, without, budget }: Se
     const rules = await next.read()
     const entries = await someEntries(folder, budget, MAX_ENTRIES.folder).catch(() => [])
     const ignored: string[] = []
+    const prefix = folder === root ? '' : `${relative(root, folder)}/`
     for (const entry of entries) {
       const { name } = entry
+      // A tracked file is uploaded, unless it is an ignored template that the user has filled in.
+      if (entry.isFile() && tracked?.has(prefix + name) === true) continue
       const path = join(folder, name)
       const isFolder = entry.isDirectory()
       const isOnTheWay = isFolder && isWithin(dir, path)
@@ -86,7 +98,7 @@ async function ignoredPaths({ dir, root, rules: rootRules, without, budget }: Se
       }
       const rule = rules.gitRule(name, isFolder)
       if (rule === undefined || rules.ignores(name, isFolder, false)) continue
-      if (!entry.isFile() || !(await tracked.exempts(relative(root, path), rule))) ignored.push(path)
+      if (!entry.isFile() || !(await nested.exempts(relative(root, path), rule))) ignored.push(path)
     }
     const isPartial = entries.length === MAX_ENTRIES.folder && ignored.length > 0 && !isWithin(dir, folder)
     found.push(...(isPartial ? [folder] : ignored))
@@ -125,7 +137,7 @@ async function sizeOf(paths: readonly string[], search: Search): Promise<string 
     sizeBytes += found.sizeBytes
     // A survey of its own costs about as much as five entries.
     if (path !== paths.at(-1)) budget.entries -= 5
-    if (budget.entries <= 0) return files === 0 ? 'many files' : `many files, over ${bytes(sizeBytes)}`
+    if (budget.entries <= 0) return sizeBytes === 0 ? 'many files' : `many files, over ${bytes(sizeBytes)}`
   }
   return files === 0 ? undefined : bytes(sizeBytes)
 }

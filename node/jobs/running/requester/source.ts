@@ -2,7 +2,7 @@
 import { copyFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Blob } from '../../../../protocol/messages/messages.ts'
-import { includedOf } from '../../../files/include/included.ts'
+import { includedOf } from '../../../files/archive/include/included.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'

@@ -2,7 +2,7 @@
 import { chmod, lstat, mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
-import { COMPLETE_MARK } from '../data/scan.ts'
+import { COMPLETE_MARK } from './scan.ts'
 
 /**
  * Hard links cost no disk space, and the cache stays intact: a sandbox writes to an overlay or a copy. Files from the

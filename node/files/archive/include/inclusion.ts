@@ -1,8 +1,8 @@
 /** Decides which ignored entries `--include` adds to an archive. */
 import { type Dirent, lstatSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
-import { someNames } from '../../core/text/some-names.ts'
-import { pathIn, shownName } from '../archive/byte-names.ts'
+import { someNames } from '../../../core/text/some-names.ts'
+import { pathIn, shownName } from '../byte-names.ts'
 import { type Included, isGenerated, looksSecret } from './included.ts'
 
 const MAX_SOURCE_BYTES = 1 << 20

@@ -1,14 +1,14 @@
 /** Lists what `--include` would send of a path. It blocks, so only commands use it. */
 import { type Dirent, existsSync, lstatSync, opendirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import { isWithin } from '../../machine/privileged/host/within.ts'
-import { isCredentialFile } from '../archive/credential-files.ts'
-import { isCredentialPath } from '../archive/credentials.ts'
-import { readRules } from '../archive/ignore-files.ts'
-import type { IgnoreRules } from '../archive/ignore-rules.ts'
-import { targetProblem } from '../archive/names.ts'
-import { isNodeFolder, KEY_FILE } from '../archive/node-folder.ts'
-import { containsHome } from '../archive/upload-root.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { isCredentialFile } from '../credential-files.ts'
+import { isCredentialPath } from '../credentials.ts'
+import { readRules } from '../ignore-files.ts'
+import type { IgnoreRules } from '../ignore-rules.ts'
+import { targetProblem } from '../names.ts'
+import { isNodeFolder, KEY_FILE } from '../node-folder.ts'
+import { containsHome } from '../upload-root.ts'
 import { isGenerated, looksSecret } from './included.ts'
 
 export interface SurveyOptions {
@@ -17,6 +17,8 @@ export interface SurveyOptions {
   /** Absolute paths that stay out, such as datasets and files with variables. */
   without: ReadonlySet<string>
   env: NodeJS.ProcessEnv
+  /** Paths below the root that are not counted, because git tracks them. */
+  tracked?: ReadonlySet<string>
   /** How many more directory entries may be read. Walks count it down. */
   budget: { entries: number }
 }
@@ -81,6 +83,7 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
       (isLink ? await linkProblem(realpathSync(path), isFolder, above) : undefined)
     if (problem !== undefined) return void found.except.set(name, problem)
     if (!isFolder) {
+      if (options.tracked?.has(relative(root, path)) === true) return
       found.files += 1
       found.sizeBytes += info.size
       return

@@ -1,9 +1,9 @@
 /** `--include`: paths that a job gets although git ignores them, and what stays out even there. */
 import { existsSync, statSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { peekText } from '../../core/disk/text-file.ts'
-import { RESULT_MARK } from '../archive/git-ignored.ts'
-import { VENV_MARKER_FILE } from '../archive/ignore-rules.ts'
+import { peekText } from '../../../core/disk/text-file.ts'
+import { RESULT_MARK } from '../git-ignored.ts'
+import { VENV_MARKER_FILE } from '../ignore-rules.ts'
 
 /** The fields of a dataset that carries an included path. */
 export interface Placement {
