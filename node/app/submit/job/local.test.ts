@@ -383,7 +383,7 @@ test('flags and runners that choose the packages get no offer', async (t) => {
   const { offer } = desk(t, [OWN_KIT], { 'p/main.py': 'import kit' })
   for (const fields of [LOCAL, { strict: true }, { ignoreLocal: true }, { image: 'a' }, { python: '3.13' }])
     t.is(await offer(undefined, fields), undefined)
-  for (const command of [['uv', 'run', 'main.py'], ['poetry run python main.py'], ['nvidia-smi']])
+  for (const command of [['uv', 'run', 'main.py'], ['cd . && poetry run python main.py'], ['nvidia-smi']])
     t.is(await offer(command), undefined)
   for (const command of [['make'], ['python main.py | tee log'], ['.venv/bin/python', 'main.py']])
     t.truthy(await offer(command, { with: ['tqdm'] }))
@@ -398,7 +398,8 @@ test('a script gets the virtualenv that it names, unless it creates one', async 
     'p/fresh.sh': 'python -m venv .venv\n.venv/bin/python main.py',
     'p/Makefile': 'VENV = .venv\nall:\n\t$(VENV)/bin/python main.py'
   }
-  const { describe } = desk(t, [KIT], files, [KIT, older].map(wheelOf))
+  const { root, describe } = desk(t, [KIT], files, [KIT, older].map(wheelOf))
+  t.deepEqual((await describe(LOCAL, { VIRTUAL_ENV: join(root, 'envs/old') }, ['make'])).pins, ['kit==1.0'])
   const cases: Array<[line: string, FieldFlags, pin: string, path?: string]> = [
     ['.venv/bin/python main.py', {}, 'kit==2.0', '.venv'],
     ['python3 -m _swarm_slurm sbatch ./job.slurm', {}, 'kit==1.0', '~/envs/old'],

@@ -39,11 +39,6 @@ export function toProviderCommand(
   return withoutRunner(command, folder, hasInternet).map((word) => toSandboxPath(word, root))
 }
 
-/** Whether a runner chooses the command's environment, also at the start of a shell line. */
-export function hasRunner(command: readonly string[]): boolean {
-  return RUNNERS.test(/^(?:(?:ba)?sh -c )?(\w+) run /.exec(command.join(' '))?.[1] ?? '')
-}
-
 /** Whether the command's runner gives a script with inline metadata its own environment. */
 export function readsScriptMetadata([tool = '', verb, ...rest]: readonly string[]): boolean {
   return (

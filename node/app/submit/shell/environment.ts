@@ -8,23 +8,22 @@ import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { CONDA_FILES, defaultEnvironment } from '../job/local.ts'
-import { hasRunner, toProviderCommand } from '../job/typed-command.ts'
+import { toProviderCommand } from '../job/typed-command.ts'
 import { projectPython } from '../../../lease/environment/project/python-version.ts'
 import type { Missing, ShellProject } from './missing.ts'
 
 export async function missingEnvironment(project: ShellProject): Promise<Missing[]> {
   const { dir, fields } = project
   const { requirements, image, extra, group, strict, ignoreLocal, gpus = 0 } = fields
-  if ([requirements, image, extra, group, strict, ignoreLocal].flat().some(Boolean) || hasRunner(project.command))
-    return []
-  const command = toProviderCommand(project.command, dir)
-  const { env } = new LaunchScripts(dir, [...command, fields.setup ?? ''], project.env)
+  if ([requirements, image, extra, group, strict, ignoreLocal].flat().some(Boolean)) return []
+  const { env, hasRunner } = new LaunchScripts(dir, project.command.concat(fields.setup ?? []), project.env)
   const environment = findEnvironment(dir, env)
-  if (environment === undefined || isTooOld(environment)) return []
+  if (hasRunner || environment === undefined || isTooOld(environment)) return []
   if (fields.python && minorVersion(String(fields.python)) !== environment.python) return []
   const { python = [], others = [] } = await projectPython(dir)
   const isDefault = (await defaultEnvironment(dir, env, [python, others].flat())) !== undefined
   const { findOffer } = await import('./environment-offer.ts')
+  const command = toProviderCommand(project.command, dir)
   const offer = await findOffer({ ...project, command, env, environment, isDefault, isCpuOnly: isNoGpu(gpus) })
   if (offer === undefined) return []
   const overridden = offer.lock ?? CONDA_FILES.find((name) => existsSync(join(dir, name)))

@@ -38,7 +38,12 @@ export class LaunchScripts {
     const venvs = paths.filter((path) => existsSync(join(locate(path), 'pyvenv.cfg')))
     // A job has one environment, which cannot stand for two.
     const isUsable = new Set(venvs.map(locate)).size === 1 && !CREATES_VENV.test(this.#texts.join('\n'))
-    this.#venv = isUsable ? venvs[0] : undefined
+    const active = env['VIRTUAL_ENV'] || (env['CONDA_DEFAULT_ENV'] !== 'base' && env['CONDA_PREFIX'])
+    // A branch or a Makefile's target may never run, so it does not override the active environment.
+    const certain = wordsOf(this.#texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
+    const isMeant = (path: string): boolean =>
+      !active || locate(path) === active || certain.some((word) => word.startsWith(path))
+    this.#venv = isUsable ? venvs.find(isMeant) : undefined
     this.env = this.#venv === undefined ? env : { ...env, VIRTUAL_ENV: locate(this.#venv) }
   }
 
@@ -53,6 +58,11 @@ export class LaunchScripts {
     if (!isAllLocal || this.env['VIRTUAL_ENV'] || names.size !== 1 || !names.has(conda)) return undefined
     const [path] = wordsOf(this.#text).flatMap((word) => /^(~\/.+)\/etc\/profile\.d\/conda\.sh$/.exec(word)?.[1] ?? [])
     return { conda, path }
+  }
+
+  /** Whether a tool such as `uv run` chooses the environment. */
+  get hasRunner(): boolean {
+    return /\b(uv|poetry|pdm|pipenv|pixi|rye|hatch) run\b|^(conda|mamba|micromamba) run\b/.test(this.#text)
   }
 
   get #text(): string {

@@ -135,15 +135,15 @@ function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalEn
 async function withUndeclared({ file, local }: Required<LocalChoice>, request: LocalRequest): Promise<LocalChoice> {
   const { importedPackages } = await import('./packages.ts')
   try {
-    const { file: importedFile, ...names } = await importedPackages(request)
+    // The project's files choose PyTorch's index, so the local CUDA build is not kept.
+    const { file: importedFile, ...names } = await importedPackages({ ...request, isCpuOnly: true })
     const packages = [...file.packages, ...importedFile.packages.map(({ isRequested: _, ...each }) => each)]
     // These indexes serve only the packages that were found in them.
     const explicit = (importedFile.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
     const indexUses = [...(file.indexUses ?? []), ...explicit]
     const undeclared = importedFile.packages.flatMap(({ name, isRequested }) => (isRequested === true ? name : []))
     const alsoFrom = [...(file.alsoFrom ?? []), local.label]
-    const options = [...file.options, ...importedFile.options]
-    return { file: { ...file, packages, options, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
+    return { file: { ...file, packages, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
   } catch (error) {
     if (!(error instanceof LayerError)) throw error
     return { file, local: { ...local, why: error.message } }
