@@ -28,3 +28,10 @@ export function readRepository(dir: string, env: NodeJS.ProcessEnv): Repository 
   if (object === undefined) return { subdir }
   return { subdir, head: { commit, branch: line('symbolic-ref', 'HEAD').replace(/^refs\/heads\//, ''), object } }
 }
+
+/** Packages and launchers are detected in scripts, which are looked up from the working directory. */
+export function withRelativeScripts(command: string[], repository: Repository | undefined): string[] {
+  if (!repository?.subdir) return command
+  const start = `/work/${repository.subdir}`
+  return command.map((word) => (/^\/work\/\S+\.(py|sh)$/.test(word) ? `./${relative(start, word)}` : word))
+}

@@ -49,6 +49,8 @@ export interface SelectOptions {
    */
   isOwn?: boolean | undefined
   signal?: AbortSignal | undefined
+  /** Skips links that leave the folder, because packing decides about them. */
+  isListing?: boolean | undefined
   /** Set if the folder is the root of the job's repository. */
   repository?: Repository | undefined
 }
@@ -60,7 +62,15 @@ export interface SelectOptions {
  */
 export async function selectEntries(
   dir: string,
-  { maxEntries, without = [], isOwn = true, signal, repository, included = { paths: [], large: [] } }: SelectOptions
+  {
+    maxEntries,
+    without = [],
+    isOwn = true,
+    signal,
+    repository,
+    isListing,
+    included = { paths: [], large: [] }
+  }: SelectOptions
 ): Promise<Selection> {
   if (isOwn) checkGranted(dir)
   const info = await stat(dir).catch((cause: unknown) => {
@@ -133,7 +143,7 @@ export async function selectEntries(
         credentials.push(name)
         continue
       }
-      const flaw = isAbove(name) ? await whyOnlyLocal(dir, name, child) : undefined
+      const flaw = isListing === true || isAbove(name) ? await whyOnlyLocal(dir, name, child) : undefined
       if (flaw !== undefined) {
         selection.leftOut.push(`${shownName(name)}: ${flaw}`)
         continue

@@ -163,7 +163,8 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
         const isNumbered = await readsPieceNumber(
           command,
           [uploadRoot(dir, requestedJob), ...alsoFrom],
-          packOptions.without
+          packOptions.without,
+          packOptions.included
         )
         const pinned = await pinJob(node, requestedJob)
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)

@@ -26,7 +26,7 @@ import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
 import { rangeProblem } from '../../../jobs/fields/range.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
-import { readRepository } from '../repository.ts'
+import { readRepository, withRelativeScripts } from '../repository.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags, UnsetFlag {
@@ -106,10 +106,11 @@ export function readSubmission(
   const dir = flags.repository === true && namedDir !== '' ? realpathSync(namedDir) : namedDir
   const repository = flags.repository === true ? readRepository(dir, env) : undefined
   const root = uploadRoot(dir, { repository })
-  const command =
+  const placed =
     image === undefined
       ? toProviderCommand(userCommand, dir, flags.egress === 'internet', root)
       : commandInImage(userCommand, root)
+  const command = withRelativeScripts(placed, repository)
   const entry = hasNoWorkingDir ? '' : entryPoint(command, dir, image !== undefined, flags.setup !== undefined, root)
   const name =
     flags.name === undefined

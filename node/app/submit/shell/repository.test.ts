@@ -7,12 +7,13 @@ import { commitFiles, runGit } from '../../../files/archive/git/_repository.ts'
 import { packDirectory } from '../../../files/archive/pack.ts'
 import { unpackArchive } from '../../../files/archive/unpack.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
-import { digestOfCode } from '../../../workloads/base/reruns/code.ts'
+import { digestOfCode, readsPieceNumber } from '../../../workloads/base/reruns/code.ts'
 import { readRepository } from '../repository.ts'
 import { readSubmission } from '../job/submission.ts'
 import { missingRepository } from './repository.ts'
 import { Upload } from '../../remote/upload.ts'
 import { checkForPasswords } from '../../connection/password-check.ts'
+import { listUploadedFiles } from '../../../lease/environment/project/packages.ts'
 
 function scratch(t: ExecutionContext): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-repository-')))
@@ -62,6 +63,9 @@ test('what must stay here stays out above the working directory too', async (t) 
   symlinkSync(tmpdir(), join(root, 'link'))
   const { work } = await upload(t, join(root, 'src'))
   t.deepEqual(readdirSync(work).toSorted(), ['.git', '.swarmignore', 'src', 'tools'])
+  symlinkSync('../tools', join(root, 'src/tools'))
+  t.deepEqual(await listUploadedFiles(join(root, 'src'), []), ['train.py'])
+  t.false(await readsPieceNumber([], [root], []))
   await t.throwsAsync(upload(t, join(root, 'private')), { message: /is ignored in the repository/ })
 })
 
@@ -70,7 +74,7 @@ test('a program may lie above the working directory, but the upload never widens
   const read = (script: string, env = {}) =>
     readSubmission({ repository: true, workingDir: join(root, 'src') }, ['python', script], env, false)
   t.like(read('../tools/x.py'), { name: 'x', repository: { subdir: 'src' } })
-  t.deepEqual(read(join(root, 'tools/x.py')).command, ['python', '/work/tools/x.py'])
+  t.deepEqual(read(join(root, 'tools/x.py')).command, ['python', './../tools/x.py'])
   t.throws(() => read('../../x.py'), { message: /is outside/ })
   for (const HOME of [root, join(root, 'tools')]) t.throws(() => read('train.py', { HOME }), { message: /a home/ })
 })
@@ -96,6 +100,8 @@ test('the repository is offered for files above, or for code that asks for its c
     t.deepEqual(await offered(dir), [], dir)
   commitFiles(root, { 'src/log.py': 'sha = repo.head.object.hexsha' })
   t.deepEqual(await offered(root), ['the git commit'])
+  commitFiles(root, { 'src/check.py': 'repo.is_dirty()' })
+  t.deepEqual(await offered(root), [])
 })
 
 test('the password check and the snapshot for --on cover the repository', async (t) => {

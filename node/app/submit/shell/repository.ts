@@ -11,6 +11,8 @@ import type { Missing, ShellProject } from './missing.ts'
 const MAX_NAMES = 3
 /** Valid both in JavaScript and as an extended regular expression. */
 const ASKS_FOR_COMMIT = `rev-parse|git["', ]+(describe|log|show)|head\\.(object|commit)|\\.git/HEAD`
+/** Such code may run without a repository, and fail with one that has only the commit. */
+const COMPARES_FILES = `is_dirty|--dirty|git["',. ]+(diff|status)|(import|from) sacred`
 const CODE_FILES = ['*.py', '*.sh', '*.sbatch', '*.slurm', 'Makefile']
 /** These ask git when a project is built or documented, not when it runs. */
 const TOOLING = ['setup.py', 'versioneer.py', '*/_version.py', 'doc/', 'docs/', '.*']
@@ -50,8 +52,9 @@ async function namesAbove(root: string, dir: string): Promise<string[] | undefin
 
 async function asksForCommit(root: string, command: readonly string[]): Promise<boolean> {
   const paths = [...CODE_FILES, ...TOOLING.map((pattern) => `:!${pattern}`)]
-  const isAsked =
-    new RegExp(ASKS_FOR_COMMIT).test(command.join(' ')) ||
-    (await git(root, ['grep', '-qIE', '--untracked', ASKS_FOR_COMMIT, '--', ...paths]).then(Boolean, () => false))
+  const has = async (pattern: string): Promise<boolean> =>
+    new RegExp(pattern).test(command.join(' ')) ||
+    (await git(root, ['grep', '-qIE', '--untracked', pattern, '--', ...paths]).then(Boolean, () => false))
+  const isAsked = (await has(ASKS_FOR_COMMIT)) && !(await has(COMPARES_FILES))
   return isAsked && askGit(root, 'rev-parse', '--verify', 'HEAD') !== undefined
 }

@@ -3,6 +3,7 @@
  * another dependency file. Providers receive them as one text in requirements file format. The "base" is the set of
  * packages that every provider has preinstalled.
  */
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { omitUndefined } from '../../../core/given.ts'
@@ -21,6 +22,7 @@ import { KNOWN_MODULES, packageProvides, UNLOCKED_MODULES } from './program/pyth
 import { pinnedPython } from './python-version.ts'
 import { rejectShadowedPackage, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
+import { projectRoot } from '../../../files/archive/upload-root.ts'
 
 /** The packages to install for a project. */
 export interface ProjectPackages {
@@ -432,6 +434,8 @@ function notNeeded(from: string): FoundProject {
 
 export async function listUploadedFiles(dir: string, without: readonly string[]): Promise<string[]> {
   const { selectEntries } = await import('../../../files/archive/select.ts')
-  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
+  // With `--repository`, links may lead above the working directory.
+  const isListing = existsSync(dir) && projectRoot(dir) !== dir
+  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, isListing })
   return entries.filter(({ type }) => type === 'file').map(({ path }) => path)
 }

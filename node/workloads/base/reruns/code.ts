@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { dirname, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { selectEntries } from '../../../files/archive/select.ts'
+import { selectEntries, type SelectOptions } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
 import { type Repository, uploadRoot } from '../../../files/archive/upload-root.ts'
 import { minimalGit } from '../../../files/archive/git/minimal-git.ts'
@@ -73,14 +73,21 @@ export function reuseWarnings(
 export async function readsPieceNumber(
   command: readonly string[],
   dirs: readonly string[],
-  excludedPaths: readonly string[]
+  excludedPaths: readonly string[],
+  included?: SelectOptions['included']
 ): Promise<boolean> {
   const readsNumber = (text: string): boolean =>
     /\bSWARM_PIECE\b/.test(text) || (USES_PIECES_PATTERN.test(text) && USES_NUMBER_PATTERN.test(text))
   let code = command.join('\n')
   for (const dir of dirs.filter((one) => one !== ''))
     for (const { type, path, sizeBytes } of (
-      await selectEntries(dir, { maxEntries, without: excludedPaths, isOwn: false })
+      await selectEntries(dir, {
+        maxEntries,
+        without: excludedPaths,
+        isOwn: false,
+        isListing: true,
+        ...(dir === dirs[0] && included && { included })
+      })
     ).entries) {
       if (type !== 'file' || sizeBytes > MAX_PROGRAM_BYTES) continue
       const text = await readFile(pathIn(dir, path), 'latin1')
