@@ -161,7 +161,9 @@ async function walk(
 export async function leftOutOfSet(root: string, isMount = false, except?: readonly string[]): Promise<string[]> {
   if (except?.length === 0) return []
   if (except !== undefined)
-    return [`${someNames(except.map(shownName), 10)}: --include skips secrets, caches, results and excluded paths`]
+    return [
+      `${someNames(except.map(shownName), 10)}: --include skips secrets, caches, results and what it does not match`
+    ]
   const filter = await CredentialFilter.of(root)
   const emptyDirs: string[] = []
   let fileCount = 0

@@ -159,7 +159,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           given: texts,
           inputs: inputFiles(sources)
         }
-        const code = step?.code ?? (await digestOfCode(program, archive, packOptions.without))
+        const code = step?.code ?? (await digestOfCode(program, archive, packOptions.without, packOptions.included))
         const isNumbered = await readsPieceNumber(
           command,
           [uploadRoot(dir, requestedJob), ...alsoFrom],

@@ -133,7 +133,7 @@ async function packProgram(
     inputs: inputFiles(sources),
     otherCommands: steps.map((other) => other.job.command)
   }
-  const code = await digestOfCode(program, programs.archive(archive), without)
+  const code = await digestOfCode(program, programs.archive(archive), without, includedOf(dir, job))
   return {
     step: { ...step, job, archive, code },
     sources,

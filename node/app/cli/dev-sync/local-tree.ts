@@ -158,9 +158,11 @@ export class LocalTree {
     if (!IS_RECURSIVE) this.#unwatch('')
     this.#watch('')
     const { maxEntries, maxUnpackedBytes } = ARCHIVE_LIMITS
+    const links = this.included.filter((path) => lstatIfExists(path)?.isSymbolicLink())
     const { entries, leftOut, warnings } = await selectEntries(this.dir, {
       maxEntries,
       without: this.#excludedPaths,
+      included: { paths: links, large: links },
       repository: this.#repository
     })
     if (entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > maxUnpackedBytes)

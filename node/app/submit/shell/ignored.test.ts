@@ -20,6 +20,7 @@ type Files = Record<string, string>
 const UNWANTED: Files = {
   '.env': 'A=1',
   '.aws/config': 'x',
+  'scratch.txt': `hf_${'a'.repeat(30)}`,
   'secrets.yaml': 'x',
   'hf_token.txt': 'x',
   'local.yaml': 'api_key: abcdef123456\n',
@@ -115,6 +116,27 @@ test('scattered files are offered as a pattern or as their directory', async (t)
   const root = project(t, { '.gitignore': '*.npy\n', ...files })
   t.deepEqual(await offered(root), [{ include: ['*.npy'] }, { include: ['runs'] }])
   t.deepEqual((await sent(root, '*.npy', 'runs')).files, Object.keys(files).sort())
+})
+
+test('many large matches of a pattern share one dataset', async (t) => {
+  const files = numbered(40, (at) => `d/${at}.npy`)
+  const dir = project(t, { '.gitignore': '*.npy\n*.pt\n', 'd/other.pt': '', 'd/a.py': '', ...files })
+  for (const path of Object.keys(files)) truncateSync(join(dir, path), 65 << 20)
+  const { job, files: got } = await sent(dir, 'd/*.npy')
+  t.is(job.data?.length, 1)
+  t.deepEqual(got, [...Object.keys(files), 'd/a.py'].sort())
+})
+
+test('an offer says where symlinks lead, and brings empty directories along', async (t) => {
+  const root = project(t, { '.gitignore': 'data\nout\n', '../disk/a': 'x' })
+  for (const name of ['data', 'out']) mkdirSync(join(root, name))
+  t.deepEqual(await offered(root), [])
+  symlinkSync('../../disk', join(root, 'data/link'))
+  const missing = await missingPaths({ dir: root, root, fields: {}, command: [], env: {} })
+  t.deepEqual(
+    missing.map(({ name }) => name),
+    [`data -> ${dirname(root)}/disk`, 'out']
+  )
 })
 
 test('a survey reads no more entries than its budget', async (t) => {

@@ -2,6 +2,7 @@
 import { lstatSync, realpathSync, statSync } from 'node:fs'
 import { dirname, extname, join, matchesGlob, relative, resolve } from 'node:path'
 import { shownName } from '../../../files/archive/byte-names.ts'
+import { someNames } from '../../../core/text/some-names.ts'
 import { TrackedFiles, trackedPaths } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { IgnoreRules } from '../../../files/archive/ignore-rules.ts'
@@ -16,11 +17,12 @@ import type { Missing, ShellProject } from './missing.ts'
 const LITTER =
   /^\.|^(_?build|dist|target|htmlcov|wandb|mlruns|lightning_logs|nohup\.out|Thumbs\.db)$|\.(o|a|log|tmp|bak|swp|orig)$|~$/
 /** The most entries that are read: in the search, of one directory in it, and for all sizes. */
-const MAX_ENTRIES = { search: 10_000, folder: 1000, sizes: 6000 }
+const MAX_ENTRIES = { search: 10_000, folder: 1000, sizes: 3000 }
 /** More files of one type in a directory become a pattern. */
 const MAX_SIBLINGS = 3
 /** Beyond this, the items in a directory become that directory. */
 const MAX_ITEMS = 8
+const EMPTY = 'empty'
 
 interface Search extends SurveyOptions {
   dir: string
@@ -53,22 +55,26 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
   const paths = (await ignoredPaths(search)).filter((path) => !isIncluded(path))
   const groups = grouped(paths.sort(), dir)
   const missing: Missing[] = []
+  let emptyCount = 0
   for (const [key, members] of groups) {
     const budget = { entries: Math.ceil(MAX_ENTRIES.sizes / groups.size) }
-    const size = await sizeOf(members, { ...search, budget }).catch(() => undefined)
+    const targets = new Set<string>()
+    const size = await sizeOf(members, { ...search, budget }, targets).catch(() => undefined)
     if (size === undefined) continue
     const name = relative(dir, key)
     const slash = statSync(key, { throwIfNoEntry: false })?.isDirectory() === true ? '/' : ''
-    const target = lstatSync(key, { throwIfNoEntry: false })?.isSymbolicLink() ? ` -> ${realpathSync(key)}` : ''
+    const target = targets.size === 0 ? '' : ` -> ${someNames([...targets].sort(), MAX_SIBLINGS)}`
+    if (size === EMPTY) emptyCount += 1
     missing.push({
       kind: 'path',
       // A link that leads elsewhere needs new consent.
       name: relative(root, key) + target,
-      label: shownName(`${name}${target || slash} (${size})`),
+      label: shownName(`${name}${slash}${target} (${size})`),
       fields: { include: [name], ...(!isWithin(key, dir) && { repository: true }) }
     })
   }
-  return missing
+  // A program may save into an empty directory, but that alone is not worth a question.
+  return missing.length === emptyCount ? [] : missing
 }
 
 /** Searches breadth first, and the working directory before the rest. */
@@ -125,14 +131,18 @@ function grouped(paths: string[], dir: string): Groups {
   return groups
 }
 
-/** Undefined if nothing would be sent. */
-async function sizeOf(paths: readonly string[], search: Search): Promise<string | undefined> {
+/** Undefined if nothing would be sent. Adds where symlinks lead to `targets`. */
+async function sizeOf(paths: readonly string[], search: Search, targets: Set<string>): Promise<string | undefined> {
   const { budget } = search
   let files = 0
   let sizeBytes = 0
   for (const path of paths) {
     if (looksSecret(path, lstatSync(path).isDirectory(), true)) continue
+    const entriesBefore = budget.entries
     const found = await survey(path, search.rules, search)
+    for (const target of found.targets) targets.add(target)
+    const isEmpty = budget.entries === entriesBefore && found.files + found.except.size === 0
+    if (isEmpty && paths.length === 1 && lstatSync(path).isDirectory()) return EMPTY
     files += found.files
     sizeBytes += found.sizeBytes
     // A survey of its own costs about as much as five entries.

@@ -1,6 +1,6 @@
 /** Checks the paths of `--include`, and turns the large ones into datasets. */
-import { existsSync, globSync, lstatSync, realpathSync, statSync } from 'node:fs'
-import { dirname, join, relative, resolve } from 'node:path'
+import { existsSync, globSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
@@ -15,6 +15,8 @@ import type { Submission } from '../job/submission.ts'
 const MAX_PACKED_BYTES = 64 << 20
 /** What all included paths may add to the archive, which leaves room for the project. */
 const ARCHIVE_SHARE = { sizeBytes: 256 << 20, files: 20_000 }
+/** More large files in one directory share a dataset. */
+const MAX_SINGLE_FILES = 8
 
 export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository'>
 
@@ -37,6 +39,14 @@ export async function withIncluded<Job extends IncludeFields>(
   const named = new Set(words.map((word) => resolve(dir, word)))
   const room = { ...ARCHIVE_SHARE }
   const include: string[] = []
+  const largeFiles: string[] = []
+  const addDataset = (path: string, folder: string, except: string[]): void =>
+    void data.push({
+      name: `included-${data.length + 1}`,
+      path,
+      placeIn: relative(root, folder),
+      except: except.sort()
+    })
   for (const path of new Set(words.flatMap((word) => pathsOf(word, dir)).sort())) {
     const name = relative(dir, path) || '.'
     checkPlace(name, path, root)
@@ -60,8 +70,19 @@ export async function withIncluded<Job extends IncludeFields>(
       room.files -= found.files
       continue
     }
-    const placeIn = relative(root, statSync(path).isDirectory() ? path : dirname(path))
-    data.push({ name: `included-${data.length + 1}`, path, placeIn, except: [...found.except.keys()].sort() })
+    if (statSync(path).isDirectory()) addDataset(path, path, [...found.except.keys()])
+    else largeFiles.push(path)
+  }
+  for (const [folder, files] of Map.groupBy(largeFiles, dirname)) {
+    const names = new Set(files.map((file) => basename(file)))
+    if (files.length <= MAX_SINGLE_FILES || include.includes(relative(dir, folder) || '.'))
+      for (const file of files) addDataset(file, folder, [])
+    else
+      addDataset(
+        folder,
+        folder,
+        readdirSync(folder).filter((name) => !names.has(name))
+      )
   }
   if (data.length > MAX_DATASETS)
     throw new UsageError(

@@ -1,6 +1,6 @@
 /** `--include`: paths that a job gets although git ignores them, and what stays out even there. */
 import { existsSync, statSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
 import { RESULT_MARK } from '../git-ignored.ts'
 import { VENV_MARKER_FILE } from '../ignore-rules.ts'
@@ -27,10 +27,13 @@ export interface Included {
 }
 
 export function includedOf(dir: string, { include = [], data = [] }: IncludingJob): Included {
-  return {
-    paths: [include].flat().map((path) => resolve(dir, path)),
-    large: data.flatMap(({ path, placeIn }) => (placeIn === undefined ? [] : (path ?? [])))
-  }
+  const paths = [include].flat().map((path) => resolve(dir, path))
+  const large = data.flatMap(({ path, placeIn, except }) => {
+    if (placeIn === undefined || path === undefined) return []
+    const skipped = new Set(except)
+    return [path, ...paths.filter((each) => dirname(each) === path && !skipped.has(basename(each)))]
+  })
+  return { paths, large }
 }
 
 const GENERATED =
@@ -50,7 +53,10 @@ const SECRET_NAME =
   /(^|[._-])(secrets?|credentials?|creds|passw(or)?ds?|(api|access|private|secret|openai|wandb)[_-]?keys?|token)(\.(local|dev|prod))?(\.(txt|json|ya?ml|toml|ini|cfg|conf|py|sh))?$|\.(key|env|tfvars|tfstate)$/i
 const SETTINGS_NAME = /\.(ya?ml|toml|ini|cfg|conf|properties|sh|py)$|(config|settings|auth|keys?)[^/]*\.json$/i
 const SECRET_TEXT =
-  /(?:(?:api|access|secret|private|wandb)[_-]?key|(?:api|access|auth|hf|hub|bot|github|\b)[_-]?token|secret|passw(?:or)?d)["']? {0,8}[:=] {0,8}(?:["'][\w/+][^\s"']{5,999}["']|[\w/+][\w/+=!@#%-]{5,999}\r?$)|\b(?:hf_|ghp_|sk-(?:\w+-){0,2})[a-z0-9]{20}|PRIVATE KEY-----/im
+  /(?:(?:api|access|secret|private|wandb)[_-]?key|(?:api|access|auth|hf|hub|bot|github|\b)[_-]?token|secret|passw(?:or)?d)["']? {0,8}[:=] {0,8}(?:["'][\w/+][^\s"']{5,999}["']|[\w/+][\w/+=!@#%-]{5,999}\r?$)/im
+const TEXT_NAME = /\.(txt|json|md|ipynb)$|^[^.]+$/i
+/** Unmistakable even in data. */
+const KEY_TEXT = /\b(?:hf_|ghp_|sk-(?:\w+-){0,2})[A-Za-z0-9]{20}|PRIVATE KEY-----/
 const MAX_SECRET_BYTES = 64 << 10
 
 /**
@@ -61,7 +67,10 @@ export function looksSecret(path: string, isFolder: boolean, readsAny = false): 
   const name = basename(path)
   if (isFolder) return /^\.?(secrets|credentials)$/i.test(name)
   const isNamed = SECRET_NAME.test(name)
-  if (!isNamed && !readsAny && !SETTINGS_NAME.test(name)) return false
+  const isSettings = readsAny || SETTINGS_NAME.test(name)
+  if (!isNamed && !isSettings && !TEXT_NAME.test(name)) return false
   const info = existsSync(path) ? statSync(path) : undefined
-  return info?.isFile() === true && info.size <= MAX_SECRET_BYTES && (isNamed || SECRET_TEXT.test(peekText(path)))
+  if (info?.isFile() !== true || info.size > MAX_SECRET_BYTES) return false
+  const text = peekText(path)
+  return isNamed || KEY_TEXT.test(text) || (isSettings && SECRET_TEXT.test(text))
 }

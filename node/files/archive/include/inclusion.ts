@@ -14,13 +14,15 @@ export class Inclusion {
   /** Whether each included path is large. */
   readonly #named: Map<string, boolean>
   readonly #parents = new Set<string>()
+  readonly #generated: string[] = []
   readonly #secrets: string[] = []
   /** Some file systems mark all files as executable. */
   #executableRoomBytes = MAX_EXECUTABLE_BYTES
 
   constructor(dir: string, { paths, large }: Included) {
     this.#dir = dir
-    this.#named = new Map(paths.map((path) => [relative(dir, path), large.includes(path)]))
+    const inDatasets = new Set(large)
+    this.#named = new Map(paths.map((path) => [relative(dir, path), inDatasets.has(path)]))
     for (const path of this.#named.keys())
       for (let parent = dirname(path); parent !== '.'; parent = dirname(parent)) this.#parents.add(parent)
   }
@@ -32,9 +34,11 @@ export class Inclusion {
   /** Whether to pack an entry that git ignores. */
   takes(path: string, isFolder: boolean): boolean {
     if (this.#named.has(path) || (isFolder && this.#parents.has(path) && !this.covers(path))) return true
-    if (!this.covers(path) || isGenerated(join(this.#dir, path), isFolder)) return false
-    if (!looksSecret(join(this.#dir, path), isFolder)) return true
-    this.#secrets.push(path)
+    if (!this.covers(path)) return false
+    const file = join(this.#dir, path)
+    if (isGenerated(file, isFolder)) this.#generated.push(path)
+    else if (looksSecret(file, isFolder)) this.#secrets.push(path)
+    else return true
     return false
   }
 
@@ -50,8 +54,12 @@ export class Inclusion {
   }
 
   notes(): string[] {
-    if (this.#secrets.length === 0) return []
-    return [`${someNames(this.#secrets.map(shownName), 10)}: may contain secrets; to send one, name it with --include`]
+    const note = (paths: string[], why: string): string[] =>
+      paths.length === 0 ? [] : [`${someNames(paths.map(shownName), 10)}: ${why}`]
+    return [
+      ...note(this.#secrets, 'may contain secrets; to send one, name it with --include'),
+      ...note(this.#generated, '--include skips caches, virtualenvs and results; to send one, use --data')
+    ]
   }
 
   #isLarge(path: string): boolean | undefined {

@@ -30,6 +30,8 @@ export interface Survey {
   except: Map<string, string>
   /** Whether it has a symlink that an archive cannot carry. */
   hasOuterLinks: boolean
+  /** The directories outside the upload from which its symlinks take files. */
+  targets: Set<string>
 }
 
 /** Unlike `readdir`, it does not read all of a huge directory. */
@@ -54,7 +56,7 @@ async function rulesIn(root: string, dir: string, rootRules: IgnoreRules): Promi
 /** Follows symlinks, as datasets do. The result is partial if the budget runs out. */
 export async function survey(top: string, rootRules: IgnoreRules, options: SurveyOptions): Promise<Survey> {
   const { root, without, env, budget } = options
-  const found: Survey = { files: 0, sizeBytes: 0, except: new Map(), hasOuterLinks: false }
+  const found: Survey = { files: 0, sizeBytes: 0, except: new Map(), hasOuterLinks: false, targets: new Set() }
   const realRoot = realpathSync(root)
   const problemOf = async (path: string, isFolder: boolean, rules?: IgnoreRules): Promise<string | undefined> => {
     if (without.has(path)) return 'another flag names it, such as --data, --env-file or --output'
@@ -82,6 +84,8 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
       (await problemOf(path, isFolder, rules)) ??
       (isLink ? await linkProblem(realpathSync(path), isFolder, above) : undefined)
     if (problem !== undefined) return void found.except.set(name, problem)
+    const real = isLink ? realpathSync(path) : realRoot
+    if (![realRoot, ...above].some((dir) => isWithin(real, dir))) found.targets.add(isFolder ? real : dirname(real))
     if (!isFolder) {
       if (options.tracked?.has(relative(root, path)) === true) return
       found.files += 1

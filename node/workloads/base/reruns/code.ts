@@ -26,13 +26,14 @@ const USES_NUMBER_PATTERN = /\.number\b|['"]number['"]/
 export async function digestOfCode(
   program: Omit<Program, 'entries'> & { repository?: Repository | undefined },
   archive: string,
-  excludedPaths: readonly string[]
+  excludedPaths: readonly string[],
+  included?: SelectOptions['included']
 ): Promise<string> {
   const { repository } = program
   const dir = uploadRoot(program.dir, program)
   const { digestOfContent } = await import('../../../files/archive/content-digest.ts')
   if (dir === '') return await digestOfContent(archive)
-  const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths, repository })
+  const { entries } = await selectEntries(dir, { maxEntries, without: excludedPaths, repository, included })
   const unused = new Set(
     (await unusedFiles({ ...program, dir, entries, subdir: repository?.subdir })).map((path) => relative(dir, path))
   )
