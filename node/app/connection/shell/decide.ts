@@ -4,7 +4,7 @@ import { isLocal } from '../../../jobs/fields/kinds.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { capitalised, plain } from '../../format/text.ts'
-import type { ApiClient } from '../../http/client.ts'
+import { type ApiClient, NodeAnswerError } from '../../http/client.ts'
 import { recipeText } from '../../submit/job/recipe.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 import {
@@ -80,11 +80,12 @@ async function itemsOf(
   for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
   const inherited = allowed.filter((answer) => isSentBy(destination.inherited ?? {}, answer, project))
   if (missing.length === 0 && inherited.length === 0) return []
-  const recipients = await recipientsOf(
-    destination.client,
-    env['SWARM_ON'] ?? '',
-    project.fields.only ?? destination.only
-  )
+  const rule = project.fields.only ?? destination.only
+  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule).catch((error: unknown) => {
+    // Nodes up to 0.3.0 know no audience, and could send none of this.
+    if (!(error instanceof NodeAnswerError) || error.code !== 'ERR_NO_ROUTE') throw error
+  })
+  if (recipients === undefined) return []
   const exceeded = inherited.find((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true)
   if (exceeded !== undefined)
     throw new UsageError(
