@@ -161,6 +161,8 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     resolve(dir, file)
   )
   const inputs = inputDigests(files)
+  // The sync must also know the fields that a yes adds.
+  let sentFields: RunFlags = flags
   let startedSession: Session | undefined
   // Saves the session, and watches its job until it starts. Aborting the `left` signal stops watching, and leaves the
   // job running.
@@ -176,8 +178,8 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
     const without = await Promise.all(
       excludedPaths.flatMap((path) => (path && isLocalDataPath(path) ? [realPathOf(path)] : []))
     )
-    const repository = flags.repository === true && { repository: { subdir: relative(projectRoot(dir), dir) } }
-    const included = [flags.include ?? []].flat().map((path) => resolve(dir, path))
+    const repository = sentFields.repository === true && { repository: { subdir: relative(projectRoot(dir), dir) } }
+    const included = [sentFields.include ?? []].flat().map((path) => resolve(dir, path))
     const session = {
       job,
       name,
@@ -213,7 +215,11 @@ export async function startSession(nodePaths: NodePaths, invocation: Invocation<
       flags: { memory: '2GB', ...flags, name, timeout, minNodes: '1' },
       args: [image === undefined ? 'python' : 'python3', '-m', DEV_MODULE, String(idleMsOf(invocation.flags) / 1000)]
     },
-    { isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined), follow }
+    {
+      isOpen: requirements === undefined && (packages === undefined || packages.sets !== undefined),
+      completeFields: (fields) => (sentFields = fields),
+      follow
+    }
   )
   return startedSession ?? code
 }

@@ -7,7 +7,7 @@ import { UsageError } from '../../command/errors.ts'
 import { findNode } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
-import { type Answer, audienceText, changeAnswers, readAnswers } from '../../submit/shell/consent.ts'
+import { type Answer, audienceText, changeAnswers, readAnswers, subjectText } from '../../submit/shell/consent.ts'
 import { printJson } from '../../terminal/output.ts'
 
 export async function showConsent({ flags, env, output }: Invocation<object>): Promise<void> {
@@ -17,7 +17,7 @@ export async function showConsent({ flags, env, output }: Invocation<object>): P
   for (const [project, all] of Map.groupBy(answers, (answer) => answer.project)) {
     output.out.line(plain(project))
     for (const [heading, group] of Map.groupBy(all, headingOf))
-      output.out.line(`  ${plain(`${heading}: ${group.map(nameOf).join(', ')}`)}`)
+      output.out.line(`  ${plain(`${heading}: ${group.map(subjectText).join(', ')}`)}`)
   }
 }
 
@@ -38,9 +38,4 @@ export async function forgetConsent({ flags, args, env, output }: Invocation<{ a
 
 function headingOf({ isAllowed, audience }: Answer): string {
   return `${isAllowed ? 'send' : 'do not send'} to ${audienceText([audience])} (network ${audience.network})`
-}
-
-function nameOf({ kind, name }: Answer): string {
-  if (kind === 'repository') return name === '.git' ? 'the git commit' : 'the repository'
-  return kind === 'environment' ? `the environment ${name}` : name
 }

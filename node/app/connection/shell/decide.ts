@@ -1,5 +1,6 @@
 /** Decides what jobs take from the user's shell: by her earlier answers, and by one question about the rest. */
 import { resolve } from 'node:path'
+import { ANYONE } from '../../../core/text/only.ts'
 import { isLocal } from '../../../jobs/fields/kinds.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -13,7 +14,8 @@ import {
   changeAnswers,
   isAllowed,
   readAnswers,
-  type Subject
+  type Subject,
+  subjectText
 } from '../../submit/shell/consent.ts'
 import type { Finding } from '../../submit/shell/find.ts'
 import { type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
@@ -37,7 +39,7 @@ export interface Destination {
   inherited?: RunFlags | undefined
 }
 
-type Item = Missing & Subject & Recipients
+type Item = Missing & Subject & Recipients & { isInherited?: true }
 
 /** Returns what each job gets in addition. @throws UsageError */
 export async function decide(
@@ -64,6 +66,12 @@ export async function decide(
   }
   const chosen = jobs.map((items) => allowedOf(items, answers))
   const unsent = jobs.map((items, index) => items.filter((item) => chosen[index]?.includes(item) !== true))
+  const refused = unsent.flat().filter((item) => item.isInherited)
+  if (refused.length > 0)
+    throw new UsageError(
+      `this re-run would send ${labelsOf(refused).join(', ')} to ${whoOf(refused)}, which you have not allowed`,
+      'restrict it with --only, or pass the flags that send them again'
+    )
   for (const line of new Set(unsent.filter((items) => items.length > 0).map(unsentText))) output.err.line(line)
   return chosen.map((missing) => ({ missing, ...(missing[0]?.only !== undefined && { only: missing[0].only }) }))
 }
@@ -78,7 +86,8 @@ async function itemsOf(
   const allowed = answers.filter((answer) => answer.project === project.root && answer.isAllowed)
   const variables = new Set(allowed.flatMap(({ kind, name }) => (kind === 'variable' ? name : [])))
   for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
-  const inherited = allowed.filter((answer) => isSentBy(destination.inherited ?? {}, answer, project))
+  const earlier = destination.inherited ?? {}
+  const inherited = allowed.filter((answer) => earlier.only !== ANYONE && isSentBy(earlier, answer, project))
   if (missing.length === 0 && inherited.length === 0) return []
   const rule = project.fields.only ?? destination.only
   const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule).catch((error: unknown) => {
@@ -86,16 +95,17 @@ async function itemsOf(
     if (!(error instanceof NodeAnswerError) || error.code !== 'ERR_NO_ROUTE') throw error
   })
   if (recipients === undefined) return []
-  const exceeded = inherited.find((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true)
-  if (exceeded !== undefined)
-    throw new UsageError(
-      `you allowed the ${exceeded.kind} ${plain(exceeded.name)} for ${whoOf([exceeded])}, but this job may go to ${whoOf([recipients])}`,
-      'restrict it with --only, or submit it with `swarm run`, which asks again'
-    )
+  // A re-run already has these fields, but its audience may have grown.
+  const groups = Map.groupBy(inherited, ({ kind, name }) =>
+    kind === 'path' || kind === 'variable' ? `${kind} ${name}` : kind
+  )
+  const exceeded = [...groups.values()]
+    .filter((group) => group.every((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true))
+    .flatMap((group) => group.slice(-1))
+    .map((answer) => ({ ...answer, label: subjectText(answer), fields: {}, isInherited: true as const }))
   const isStrict = project.fields.strict ?? destination.node.config.strict
-  return missing
-    .filter(({ kind }) => kind !== 'environment' || !isStrict)
-    .map((item) => ({ ...item, ...recipients, project: project.root }))
+  const offered = missing.filter(({ kind }) => kind !== 'environment' || !isStrict)
+  return [...exceeded, ...offered].map((item) => ({ ...item, ...recipients, project: project.root }))
 }
 
 function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: ShellProject): boolean {

@@ -86,7 +86,7 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
   t.regex((await piped(mine)).stderr, /^also sending to your machines: data.*RUN_MODE.*\n.*add: --repository$/m)
   t.deepEqual(lastSent(), ['data', 'quick'])
   t.notRegex(readFileSync(join(dataDir, 'consent.json'), 'utf8'), /quick/)
-  t.regex((await piped('job again mine -d --only anyone')).stderr, /for your machines, but this job may go to anyone/)
+  t.regex((await piped('job again mine -d --only anyone')).stderr, /RUN_MODE to anyone, which you have not allowed/)
 
   const { call } = await startAgent(t, cwd, env)
   const answer = await call('run', { command: 'python train.py', name: 'agent', only: 'mine' })
@@ -102,11 +102,13 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
   t.deepEqual(lastSent(), [])
 })
 
-test('a yes among friends keeps the job from strangers who join later', async (t) => {
+test('a yes among friends keeps the job from strangers who join later, and a wider re-run asks again', async (t) => {
   const { node, stranger, typed, sent } = await project(t)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
-  t.regex(await typed(`run -d ${PROGRAM}`, 'y\r'), /also send to sam: /)
+  t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /also send to sam: /)
   t.like(sent, [{ ...EVERYTHING, only: 'friends' }])
+  t.regex(await typed('job again first -d --only anyone', 'y\r'), /also send to anyone: the repository/)
+  t.like(sent[1], { ...EVERYTHING, only: 'anyone' })
 })
 
 test('--yes, Ctrl+D and a background job send nothing more, and leave no answer', async (t) => {

@@ -67,8 +67,12 @@ export async function offerShell<Work>(
     async settle(destination) {
       const { decide } = await import('./decide.ts')
       const additions = await decide(invocation, destination, await Promise.all(searches))
-      const isUnchanged = isAsDeclared && additions.every(({ missing }) => missing.length === 0)
-      return isUnchanged ? draft : await describeWith(additions)
+      if (additions.every(({ missing }) => missing.length === 0)) return isAsDeclared ? draft : await describeWith([])
+      return await describeWith(additions).catch((error: unknown) => {
+        // The error may name a flag that the user never typed.
+        warn(output.err, 'the job cannot be sent with what you allowed; to choose again, run `swarm consent forget`')
+        throw error
+      })
     }
   }
 }

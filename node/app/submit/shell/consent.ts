@@ -45,3 +45,8 @@ export function audienceText(audiences: readonly Audience[]): string {
   const who = names.has(ANYONE) ? ANYONE : [...names].join(', ') || 'your machines'
   return audiences[0]?.host ? `${who} through ${audiences[0].host}` : who
 }
+
+export function subjectText({ kind, name }: Subject): string {
+  if (kind === 'repository') return name === '.git' ? 'the git commit' : 'the repository'
+  return kind === 'environment' ? `the environment ${name}` : name
+}
