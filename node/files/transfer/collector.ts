@@ -211,7 +211,7 @@ export class Collector {
     const members = rows
       .filter(({ missing, kept }) => !missing && kept === undefined)
       .map(async ({ folder, sha256 }) => ({ folder, files: await files.listing(job, sha256) }))
-    return await findUnshared(await Promise.all(members), errorLinesOf?.(job) ?? [])
+    return await findUnshared(await Promise.all(members), errorLinesOf?.(job) ?? [], files.get(job)?.comparison?.subdir)
   }
 
   /**

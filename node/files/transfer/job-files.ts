@@ -152,7 +152,7 @@ export interface JobRecord {
    * Set if several members work together, so that their results are compared. `usesOutput` is a guess whether the
    * program writes to `$SWARM_OUTPUT`.
    */
-  comparison?: { usesOutput: boolean }
+  comparison?: { usesOutput: boolean; subdir?: string }
   /** What that comparison has found. */
   unshared?: UnsharedFiles | undefined
   cachedModels?: CachedModel[]

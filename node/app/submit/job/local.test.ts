@@ -454,3 +454,10 @@ test('with --repository, a package above the working directory is installed in p
   const terms = optionalRequirementsIn(withOptionalRequirements('', project.packages?.text ?? ''))
   t.like(terms, { supplied: [{ kind: 'editable', path: '..' }] })
 })
+
+test('with --repository, /work in PYTHONPATH is the root', async (t) => {
+  const { root, base } = desk(t, SCIENCE, { 'p/main.py': 'import shared', 'lib/shared.py': 'import codec' })
+  const job = { command: ['python', 'main.py'], env: { PYTHONPATH: '/work/lib' }, repository: { subdir: 'p' } }
+  const { project } = await withProject(job, join(root, 'p'), false, base)
+  t.regex(project.packages?.text ?? '', /^codec==1\.5/m)
+})

@@ -71,3 +71,11 @@ test('a missing file is explained if only other members wrote it', async (t) => 
 test('the warning is one line, whose flags are safe to paste', (t) => {
   t.regex(unsharedText({ directories: ['a', '$(b)\n\x1b'] }), /^[ -~]+ `--shared a --shared '\$\(b\)\?\?'`$/)
 })
+
+test('a missing path is relative to the subdirectory in which the job starts', async (t) => {
+  const members = [[{ path: 'ckpt/a.pt', sizeBytes: 1 }], []].map((files) => ({ folder: '', files }))
+  const missing = async (path: string) => (await findUnshared(members, [`No such file: '${path}'`], 'sub'))?.missingFile
+  t.is(await missing('/work/sub/ckpt/a.pt'), 'ckpt/a.pt')
+  t.is(await missing('ckpt/a.pt'), 'ckpt/a.pt')
+  t.is(await missing('/work/ckpt/a.pt'), undefined)
+})

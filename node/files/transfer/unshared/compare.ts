@@ -28,12 +28,16 @@ export interface MemberFiles {
   files: readonly ListedFile[]
 }
 
-/** @param errorLines the last lines of the program, if it has failed */
+/**
+ * @param errorLines the last lines of the program, if it has failed
+ * @param subdir the working directory, relative to `/work`
+ */
 export async function findUnshared(
   members: readonly MemberFiles[],
-  errorLines: readonly string[]
+  errorLines: readonly string[],
+  subdir = ''
 ): Promise<UnsharedFiles | undefined> {
-  const missing = findMissing(members, errorLines)
+  const missing = findMissing(members, errorLines, subdir)
   const found = [...(missing === undefined ? [] : [missing.directory]), ...(await splitDirectories(members))]
   const groups = Map.groupBy(found, (directory) => directory.split('/')[0])
   const directories = [...new Set(Array.from(groups.values(), stableParent))].slice(0, MAX_DIRECTORIES)
@@ -90,14 +94,13 @@ function stableParent(directories: readonly string[]): string {
 /** A path that the program did not find, and that only some of the members have written. */
 function findMissing(
   members: readonly MemberFiles[],
-  errorLines: readonly string[]
+  errorLines: readonly string[],
+  subdir: string
 ): { path: string; directory: string } | undefined {
   for (const line of errorLines.filter((each) => MISSING_FILE_ERROR.test(each)).reverse())
     for (const [, single, double, bare] of line.matchAll(PATHS)) {
-      const path = posix
-        .normalize(single ?? double ?? bare ?? '')
-        .replace(WORK_PREFIX, '')
-        .replace(/\/$/, '')
+      const named = posix.normalize(single ?? double ?? bare ?? '').replace(/\/$/, '')
+      const path = WORK_PREFIX.test(named) ? posix.relative(`/${subdir}`, named.replace(WORK_PREFIX, '/')) : named
       const found = members.flatMap(({ files }) => files.find((file) => `${file.path}/`.startsWith(`${path}/`)) ?? [])
       if (found.length > 0 && found.length < members.length)
         return { path, directory: found[0]?.path === path ? posix.dirname(path) : path }

@@ -225,7 +225,8 @@ async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 
   if (mostNodes(needs) < 2 || isIndependent || origin?.isReplica === true || split !== undefined) return {}
   // Such a job outlives its lead, so it cannot use `--shared`.
   if (survivesLosses(needs)) return {}
-  return { comparison: { usesOutput: await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/) } }
+  const usesOutput = await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/)
+  return { comparison: { usesOutput, ...omitUndefined({ subdir: submission.repository?.subdir }) } }
 }
 
 /** The user's environment variables, plus those that Swarm derives from the submission. */

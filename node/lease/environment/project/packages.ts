@@ -194,7 +194,7 @@ export async function findProject(
   const script = mayBeScript ? (await import('./pyproject.ts')).entryPointCommand(dir, command) : undefined
   let files: Promise<string[]> | undefined
   const listFiles = async (): Promise<string[]> => await (files ??= listUploadedFiles(dir, without))
-  const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath)
+  const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath, options.root)
   if (wantsPackages && needs.usesSrc && names.has('src')) rejectShadowedPackage(dir, needs)
   const effectiveNeeds = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
   const isPlain = !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs)

@@ -74,15 +74,22 @@ const TRIPLE_QUOTED_STRINGS = /("""|''')[\s\S]*?\1/g
  * @param dir the working directory
  * @param listFiles lists the uploaded files. Called only if the program may run any of them.
  * @param pythonPath the program's PYTHONPATH
+ * @param root the directory that becomes `/work`
  */
 export async function programNeeds(
   dir: string,
   command: readonly string[],
   listFiles: () => Promise<string[]>,
-  pythonPath = ''
+  pythonPath = '',
+  root: string = dir
 ): Promise<ProgramNeeds> {
   const folders = pythonPath.split(':').filter((each) => each !== '')
-  const roots = folders.map((each) => resolve(dir, each.replace(/^\/work(\/|$)/, '')))
+  const roots = folders.map((each) =>
+    resolve(
+      dir,
+      each.replace(/^\/work(?=\/|$)/, () => resolve(root))
+    )
+  )
   const scanner = new ImportScanner(dir, roots)
   scanner.command(command)
   const listed = scanner.unlocatedScripts.size > 0 || scanner.mayRunOtherFiles ? await listFiles() : []
