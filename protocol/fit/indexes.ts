@@ -7,6 +7,7 @@ import type { Mismatch } from './mismatch.ts'
 
 /** An allowlist entry that covers all of PyTorch's indexes: one per CUDA version, and one for CPUs. */
 export const PYTORCH = 'pytorch'
+export const CPU_INDEX = 'https://download.pytorch.org/whl/cpu'
 const PYTORCH_INDEX = /^https:\/\/download\.pytorch\.org\/whl\/(cpu|cu\d{2,3})$/
 
 /** An index URL: no credentials, no query, and nothing that a shell or pip would split into several arguments. */

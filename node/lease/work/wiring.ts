@@ -152,7 +152,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
       access: () =>
         options.info()?.isRunning === true && !setup.isPending
           ? undefined
-          : options.layers?.indexAccess(options.info()?.indexes),
+          : options.layers?.indexAccess(parts.environment.indexes),
       signal: signals.ended,
       onError: (reason) => emit('door:failed', { path: '/pypi', reason })
     })

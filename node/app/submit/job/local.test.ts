@@ -461,3 +461,24 @@ test('with --repository, /work in PYTHONPATH is the root', async (t) => {
   const { project } = await withProject(job, join(root, 'p'), false, base)
   t.regex(project.packages?.text ?? '', /^codec==1\.5/m)
 })
+
+test("without a yes, a GPU job does not need PyTorch's index", async (t) => {
+  const { root, base, offer } = desk(t, [{ name: 'torch', version: '2.9.0+cu126' }], { 'p/main.py': 'import torch' })
+  const job = { command: ['python', 'main.py'], needs: { gpus: { count: 1 } } }
+  t.deepEqual(linesIn((await withProject(job, join(root, 'p'), false, base)).project), ['torch==2.9.0'])
+  t.truthy(await offer(job.command, { gpus: '1' }))
+})
+
+test("torch's CPU build is offered, and a job on one provider then prefers its index", async (t) => {
+  const { root, base, describe, offer } = desk(t, [{ name: 'torch', version: '2.9.0+cpu' }], {
+    'p/main.py': 'import torch'
+  })
+  t.truthy(await offer())
+  t.regex((await describe()).said, /for a CPU build, add --requirements local/)
+  const { lines, terms, said } = await describe(LOCAL)
+  t.deepEqual(lines, ['torch==2.9.0'])
+  t.is(terms?.explicit?.length, 1)
+  t.notRegex(said, /CUDA/)
+  const job = { command: ['make'], needs: { nodes: 2 }, ...readExtras(LOCAL) }
+  t.notRegex((await withProject(job, join(root, 'p'), false, base)).project.packages?.text ?? '', /explicit/)
+})

@@ -136,7 +136,7 @@ async function withWheels<T extends ProjectFields>(
   const scripts = new LaunchScripts(dir, [...job.command, job.setup ?? ''], env, root)
   const defaultLocalEnvironment = mayUseLocal ? await defaultEnvironment(dir, scripts.env, pythons) : undefined
   const compared = mayUseLocal && runner === undefined ? await findLocalEnvironment(dir, scripts.env) : undefined
-  const { gpus }: { gpus?: unknown } = job.needs ?? {}
+  const torchBuild = torchBuildFor(job, added)
   const { read, localChanges, ...project } = await findProject(dir, job.command, {
     ...options,
     added,
@@ -147,7 +147,7 @@ async function withWheels<T extends ProjectFields>(
     hasRequirements: requirements !== undefined,
     environment: isAllLocal ? await requireLocalEnvironment(dir, scripts.env) : defaultLocalEnvironment,
     isAllLocal,
-    isCpuOnly: gpus === undefined,
+    torchBuild,
     compared,
     root,
     env
@@ -196,10 +196,11 @@ async function withWheels<T extends ProjectFields>(
     modulesIn: usesSrc && ['src'],
     command
   })
-  const cpuBuilds = packages && (await cpuBuildsFor(job, packages.text))
+  const hasLocalCpuBuilds = torchBuild === 'cpu' ? project.local?.hasCpuTorch : undefined
+  const cpuBuilds = isAllLocal && hasLocalCpuBuilds ? undefined : packages && (await cpuBuildsFor(job, packages.text))
   const projectDetails = {
     ...project,
-    ...omitUndefined({ notInstalled: installable.why, unmetPython, cpuBuilds, python })
+    ...omitUndefined({ notInstalled: installable.why, unmetPython, cpuBuilds, hasLocalCpuBuilds, python })
   }
   return {
     job: { ...job, ...detectedFields, ...(explicitFiles && { requirements: undefined }) },
@@ -258,6 +259,13 @@ async function scriptOf(dir: string, command: readonly string[]): Promise<Script
   return await readScriptMetadata(resolve(dir, file.replace(/^\/work\//, '')))
 }
 
+/** Members install the lead's lock, so a job on several providers cannot use a build that only some of them can get. */
+function torchBuildFor({ needs = {} }: ProjectFields, added: readonly string[] = []): ProjectOptions['torchBuild'] {
+  const { gpus, nodes = 1, maxNodes = nodes }: { gpus?: unknown; nodes?: number; maxNodes?: number } = needs
+  if (gpus !== undefined) return 'cuda'
+  return maxNodes > 1 || added.some((line) => /^torch(vision|audio)?(?![\w.-])/i.test(line)) ? undefined : 'cpu'
+}
+
 async function cpuBuildsFor({ needs = {} }: ProjectFields, text: string): Promise<string[] | undefined> {
   if ('gpus' in needs && needs.gpus !== undefined) return undefined
   return (await import('../../../lease/environment/project/fetch/download-size.ts')).cpuBuilds(text)
@@ -302,6 +310,7 @@ export function packageLines(project: FoundProject): string[] {
   const origins = [`${packages?.from}${sets}`, ...(packages?.alsoFrom ?? [])]
   const dynamicDepsNote = packages?.isDynamic === true ? ", and the dependencies that the project's build reports" : ''
   const disableFlag = local?.takes === 'imports' ? '--ignore-local' : '--requirements none'
+  const cpuFlag = project.hasLocalCpuBuilds === true ? '--requirements local' : `--with ${cpuBuilds.join()}`
   const skipHint = origins.includes('--with') || local?.takes === 'all' ? '' : `; ${disableFlag} skips them`
   return [
     ...condaLines,
@@ -312,9 +321,7 @@ export function packageLines(project: FoundProject): string[] {
         ]),
     ...(cpuBuilds.length === 0
       ? []
-      : [
-          `this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add --with ${cpuBuilds.join()}`
-        ]),
+      : [`this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add ${cpuFlag}`]),
     ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
     ...projectChanges(project).map(({ line }) => line)
   ]

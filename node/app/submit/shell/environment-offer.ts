@@ -10,7 +10,7 @@ import {
   loadableDistributions,
   usedDistributions
 } from '../../../lease/environment/project/local/comparison.ts'
-import { cudaBuild } from '../../../lease/environment/project/local/dependencies.ts'
+import { cudaBuild, isCpuBuild } from '../../../lease/environment/project/local/dependencies.ts'
 import { type Distributions, readDistributions } from '../../../lease/environment/project/local/distributions.ts'
 import type { LocalRequest } from '../../../lease/environment/project/local/packages.ts'
 import { missingImports } from '../../../lease/environment/project/local/use.ts'
@@ -22,6 +22,7 @@ interface OfferRequest extends Omit<LocalRequest, 'all' | 'needs'> {
   without?: readonly string[] | undefined
   /** Whether the job takes versions from this environment anyway. */
   isDefault: boolean
+  isCpuOnly: boolean
 }
 
 /** The import scanner assumes that this program may run any file of the project. */
@@ -47,7 +48,6 @@ export async function findOffer(request: OfferRequest): Promise<{ count: number;
   try {
     const choice = await defaultPackages(dir, needs, {
       env,
-      isCpuOnly,
       environment: isDefault ? environment : undefined
     })
     const { file, from, local } = choice
@@ -57,8 +57,10 @@ export async function findOffer(request: OfferRequest): Promise<{ count: number;
       !isDefault ||
       local?.differs === true ||
       (build !== undefined && !file.options.some((option) => option.includes(build))) ||
-      // A preferred version has no build, so it would select the one for CUDA.
-      (isCpuOnly && torch?.version.endsWith('+cpu') && !file.packages.some(({ line }) => line.startsWith('torch=='))) ||
+      (isCpuOnly &&
+        torch !== undefined &&
+        isCpuBuild(torch) &&
+        !file.options.some((option) => option.includes('/whl/cpu'))) ||
       differingDistributions(all, choice, dir).some((each) => relevant.includes(each))
     return differs ? { count: all.size, ...(from.includes('lock') && { lock: from }) } : undefined
   } catch (error) {

@@ -118,6 +118,12 @@ export class Layers {
     await Promise.all([this.#building.settle(), this.locks.settle(), this.#bytecode.settle()])
   }
 
+  /** The indexes to use for a requirements file: those that the job requires, or one that it prefers. */
+  async indexesFor(needs: IndexNeeds, text: string, signal: AbortSignal): Promise<IndexNeeds> {
+    const { withCpuIndex } = await import('../package-index/cpu-index.ts')
+    return await withCpuIndex(this.#options, needs, text, signal)
+  }
+
   /** What a job with these indexes may download through the job API. */
   indexAccess(needs: IndexNeeds = {}): IndexAccess {
     return withIndexes(this.#options, needs, this.#options.indexes ?? [])

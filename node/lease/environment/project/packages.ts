@@ -72,6 +72,8 @@ export interface FoundProject {
   unmetPython?: { from: string; why: string }
   /** The CPU-only requirements that let a job without GPUs skip the CUDA download. */
   cpuBuilds?: string[]
+  /** Whether `--requirements local` selects those builds too. */
+  hasLocalCpuBuilds?: boolean
   /** Lines that tell the user which parts of a conda file the job gets. */
   condaLines?: string[]
   local?: LocalEnvironmentUsage
@@ -114,7 +116,8 @@ export interface ProjectOptions extends Additions, Partial<Pick<DependencySelect
   isAllLocal?: boolean
   /** The uploaded directory. Default: the working directory */
   root?: string
-  isCpuOnly?: boolean | undefined
+  /** With `isAllLocal`: the kind of local PyTorch build that the job keeps. */
+  torchBuild?: 'cuda' | 'cpu' | undefined
   /** The environment that `localChanges` compares the job with. */
   compared?: LocalEnvironment | undefined
 }
@@ -294,29 +297,26 @@ export async function defaultPackages(
     const file = await readWanted(await load(), dir, from, selection, needs)
     if (!declaresNothing(file.packages)) return { from, ...(await preferLocal(file, dir, needs, options)) }
   }
-  const { environment, env = {}, isCpuOnly } = options
+  const { environment, env = {} } = options
   if (environment === undefined || needs.installs) return { from: '', file: NO_PACKAGES }
   const { localPackages } = await import('./local/use.ts')
-  return { from: '', ...(await localPackages({ environment, dir, needs, env, isCpuOnly }, 'imports')) }
+  return { from: '', ...(await localPackages({ environment, dir, needs, env }, 'imports')) }
 }
 
 async function preferLocal(
   file: ProjectFile,
   dir: string,
   needs: ProgramNeeds,
-  { environment, env = {}, added = [], script, isCpuOnly }: ProjectOptions
+  { environment, env = {}, added = [], script }: ProjectOptions
 ): Promise<LocalChoice> {
   if (environment === undefined) return { file }
   const { withLocalVersions } = await import('./local/use.ts')
-  return await withLocalVersions(file, { environment, dir, needs, env, isCpuOnly }, [
-    ...added,
-    ...(script?.dependencies ?? [])
-  ])
+  return await withLocalVersions(file, { environment, dir, needs, env }, [...added, ...(script?.dependencies ?? [])])
 }
 
 /** The packages of a job for which no file of the project declares any. */
 async function findLocalPackages(dir: string, program: Program, options: ProjectOptions): Promise<FoundProject> {
-  const { environment, isAllLocal = false, env = {}, isCpuOnly } = options
+  const { environment, isAllLocal = false, env = {}, torchBuild } = options
   const { needs, runsUv } = program
   if (!isAllLocal && additionLabels(options).length > 0) {
     const { file, local } = await preferLocal(NO_PACKAGES, dir, needs, options)
@@ -327,7 +327,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   const { localPackages } = await import('./local/use.ts')
   try {
     const { file, local } = await localPackages(
-      { environment, dir, needs, env, isCpuOnly },
+      { environment, dir, needs, env, ...(isAllLocal && { torchBuild }) },
       isAllLocal ? 'all' : 'imports'
     )
     if (local === undefined) return { leftOut: [] }

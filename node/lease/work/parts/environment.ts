@@ -57,6 +57,7 @@ export class LeaseEnvironment {
   #lock = Promise.withResolvers<string>()
   /** The resolved lock. Other members may download only the wheels that it lists. */
   #resolvedLock = ''
+  #indexes: IndexNeeds | undefined
   #layer: UsedLayer | undefined
   #compile: (() => void) | undefined
   #mayReplaceRayPackages = true
@@ -116,6 +117,11 @@ export class LeaseEnvironment {
     return parseLock(this.#resolvedLock).some(({ name }) => name === 'ray')
   }
 
+  /** The package indexes that the job uses besides this host's. */
+  get indexes(): IndexNeeds {
+    return this.#indexes ?? this.#options.info()?.indexes ?? {}
+  }
+
   /** The lock, once it is known. The other members ask the lead for it. */
   get lock(): Promise<string> {
     return this.#lock.promise
@@ -161,13 +167,14 @@ export class LeaseEnvironment {
 
   async #make(layers: Layers | undefined): Promise<void> {
     const { info, name, emit, emitWithoutJob = () => {}, signal } = this.#options
-    const { requirements, driver, indexes = {}, gpus, gpuVersions, packageSketch } = info() ?? {}
+    const { requirements, driver, gpus, gpuVersions, packageSketch } = info() ?? {}
     if (requirements === undefined) {
       this.#lock.resolve('')
       return await this.#attach({})
     }
     if (layers === undefined) throw new LayerError(LayerErrorCode.failed, 'this host does not build environments')
-    const { text, isForeign, ...initial } = await this.#findLock(layers, requirements, driver, indexes)
+    const { text, isForeign, ...initial } = await this.#findLock(layers, requirements, driver)
+    const { indexes } = this
     const packagesDigest = this.#packagesId(requirements)
     const file = { digest: packagesDigest, text, indexes }
     const members = this.#otherMembers()
@@ -308,11 +315,11 @@ export class LeaseEnvironment {
    * sends the lock of an environment that is already built here. `isForeign` means that the lock came from the lead.
    */
   async #findLock(
-    { locks }: Layers,
+    layers: Layers,
     requirements: Blob,
-    lead: PeerId | undefined,
-    indexes: IndexNeeds
+    lead: PeerId | undefined
   ): Promise<FoundLock & { text: string; isForeign: boolean }> {
+    const { locks } = layers
     const { self, signal, timeStep } = this.#options
     const digest = this.#packagesId(requirements)
     const { architectures = [] } = this.#options.info() ?? {}
@@ -322,7 +329,9 @@ export class LeaseEnvironment {
     const mayImprove =
       builder !== undefined &&
       ((await locks.changes(digest)).length > 0 || (recent !== '' && (await locks.built(digest)) === undefined))
-    if (recent !== undefined && !mayImprove) return { lock: recent, text: '', isForeign: false }
+    // Only the file tells whether a CPU build comes from an index that the job prefers.
+    const needsFile = recent?.includes('+cpu ') === true && (await locks.built(digest)) === undefined
+    if (recent !== undefined && !mayImprove && !needsFile) return { lock: recent, text: '', isForeign: false }
     const fromLead =
       lead === undefined || lead === self
         ? undefined
@@ -334,7 +343,9 @@ export class LeaseEnvironment {
     this.#options.buildCache?.shareWheels(projectDigest(text))
     const pinned = locks.pinned({ digest, text })
     if (pinned === undefined && fromLead !== undefined) return { lock: await fromLead, text, isForeign: true }
-    const file = { digest, text, indexes, architectures }
+    if (/^torch==/m.test(text) && this.#otherMembers().members === undefined)
+      this.#indexes = await layers.indexesFor(this.indexes, text, signal)
+    const file = { digest, text, indexes: this.indexes, architectures }
     const found = await timeStep('environment lock', async () => {
       if (builder === undefined) return { lock: await locks.find(file, this.#emit, signal) }
       const cached = await this.#options.buildCache?.resolution()

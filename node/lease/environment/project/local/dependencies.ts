@@ -83,3 +83,7 @@ export function publicVersion({ name, version }: Distribution): string {
 export function cudaBuild({ name, version }: Distribution): string | undefined {
   return TORCH.test(name) ? /^[\d.]+\+(cu\d{2,3})$/.exec(version)?.[1] : undefined
 }
+
+export function isCpuBuild({ name, version }: Distribution): boolean {
+  return TORCH.test(name) && /^[\d.]+\+cpu$/.test(version)
+}

@@ -1,6 +1,7 @@
 /** Turns the distributions of a local environment into the packages of a job. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { CPU_INDEX } from '../../../../../protocol/fit/indexes.ts'
 import { namesIn } from '../../../../machine/privileged/host/read.ts'
 import { requirementsError } from '../../errors.ts'
 import {
@@ -20,6 +21,7 @@ import {
   cudaBuild,
   dependenciesOnLinux,
   installedExtras,
+  isCpuBuild,
   overridesFor,
   distributionsProviding,
   publicVersion,
@@ -50,8 +52,8 @@ export interface LocalRequest {
   needs: ProgramNeeds
   /** The user's environment variables. */
   env: NodeJS.ProcessEnv
-  /** Whether the job has no GPUs. */
-  isCpuOnly?: boolean | undefined
+  /** The kind of local PyTorch build that the job keeps. By default, providers choose the build. */
+  torchBuild?: 'cuda' | 'cpu' | undefined
 }
 
 /**
@@ -216,15 +218,21 @@ class IndexedPackages {
         ? line.replace(/==.*/, `==${release.version}`)
         : line
     })
-    const options = packages.flatMap(({ indexes }) => pytorchOptions(indexes?.pinned))
+    // The job does not require the CPU index: providers add it if they can (see `withCpuIndex`).
+    const options = packages.flatMap(({ indexes }) =>
+      indexes?.pinned === CPU_INDEX ? [] : pytorchOptions(indexes?.pinned)
+    )
     return { packages, options, overrides, indexUses: this.#indexes, isLocked: true, isComplete: true }
   }
 
   /** As in a lock, hashes prevent other packages with the same name from being installed. */
   #toDeclaredPackage(distribution: Distribution): DeclaredPackage {
     const { name } = distribution
+    const { torchBuild } = this.#request
+    if (torchBuild === 'cpu' && isCpuBuild(distribution))
+      return { name, line: `${name}==${publicVersion(distribution)}`, indexes: { pinned: CPU_INDEX } }
     // The build decides which drivers and GPUs fit.
-    const build = this.#request.isCpuOnly === true ? undefined : cudaBuild(distribution)
+    const build = torchBuild === 'cuda' ? cudaBuild(distribution) : undefined
     if (build !== undefined)
       return {
         name,

@@ -5,7 +5,13 @@ import { rulesOut } from '../../packages/version-ranges.ts'
 import { constraintsAmong, extrasAndMarker, requirementName, type ProjectFile } from '../declared.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
 import { KNOWN_MODULES, packageProvides } from '../program/python-modules.ts'
-import { dependenciesOnLinux, distributionsProviding, publicVersion, withDependencies } from './dependencies.ts'
+import {
+  dependenciesOnLinux,
+  distributionsProviding,
+  isCpuBuild,
+  publicVersion,
+  withDependencies
+} from './dependencies.ts'
 import { type Distributions, isProject, readDistributions } from './distributions.ts'
 import { isTooOld, type LocalEnvironment } from './environment.ts'
 import type { LocalPackages, LocalRequest } from './packages.ts'
@@ -25,6 +31,8 @@ export interface LocalEnvironmentUsage
   differs?: true
   /** The local Ray version, if Swarm does not support it. */
   oldRay?: string
+  /** Set if the local torch is a CPU build. */
+  hasCpuTorch?: true
 }
 
 /** `local` is absent if the local environment contributed nothing to `file`. */
@@ -54,7 +62,14 @@ export async function localPackages(request: Request, takes: 'all' | 'imports'):
   const { file, ...names } = await (takes === 'all' ? allInstalledPackages : importedPackages)({ ...request, all })
   return {
     file,
-    local: { takes, label: environment.label, python: environment.python, ...names, ...oldRay(all, needs) }
+    local: {
+      takes,
+      label: environment.label,
+      python: environment.python,
+      ...names,
+      ...oldRay(all, needs),
+      ...cpuTorch(all)
+    }
   }
 }
 
@@ -99,6 +114,7 @@ export async function withLocalVersions(
     python,
     replaced,
     ...oldRay(all, needs),
+    ...cpuTorch(all),
     ...(differs && { differs })
   }
   const choice = { file: { ...file, preferred }, local }
@@ -131,12 +147,16 @@ function oldRay(all: Distributions, { firmImports }: ProgramNeeds): Pick<LocalEn
   return version !== undefined && firmImports.has('ray') && !isSupportedRay(version) ? { oldRay: version } : {}
 }
 
+function cpuTorch(all: Distributions): Pick<LocalEnvironmentUsage, 'hasCpuTorch'> {
+  const torch = all.get('torch')
+  return torch !== undefined && isCpuBuild(torch) ? { hasCpuTorch: true } : {}
+}
+
 /** Adds the packages that provide the imports in `request`. */
 async function withUndeclared({ file, local }: Required<LocalChoice>, request: LocalRequest): Promise<LocalChoice> {
   const { importedPackages } = await import('./packages.ts')
   try {
-    // The project's files choose PyTorch's index, so the local CUDA build is not kept.
-    const { file: importedFile, ...names } = await importedPackages({ ...request, isCpuOnly: true })
+    const { file: importedFile, ...names } = await importedPackages(request)
     const packages = [...file.packages, ...importedFile.packages.map(({ isRequested: _, ...each }) => each)]
     // These indexes serve only the packages that were found in them.
     const explicit = (importedFile.indexUses ?? []).map((each) => ({ ...each, role: 'explicit' as const }))
