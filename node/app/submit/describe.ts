@@ -4,6 +4,7 @@
  */
 import { omitUndefined } from '../../core/given.ts'
 import type { IncludeFields } from './shell/include.ts'
+import type { MapInputs } from './shell/missing.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
@@ -33,6 +34,7 @@ export interface JobOptions extends FieldOrigin, RecipeOrigin {
 export interface JobRequest extends JobOptions {
   fields: RunFlags
   command: string[]
+  map?: MapInputs
   /** The caller's environment. */
   env: NodeJS.ProcessEnv
 }
@@ -67,22 +69,22 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   ]
   const excluded = [...(recipe.without ?? []), parsed.output]
   const body = {
-    ...(await withIncluded(job, dir, excluded, env)),
-    ...program,
+    ...(await withIncluded({ ...job, ...program }, { dir, map: request.map, env: parsed.env }, excluded, env)),
     recipe,
     ...(isDefaultOutput && { reserveOutput: true })
   }
   return { body, project, notes, warnings }
 }
 
-async function withIncluded<Job extends IncludeFields>(
+async function withIncluded<Job extends IncludeFields & Pick<Submission, 'command'>>(
   job: Job,
-  dir: string,
+  work: { dir: string; map?: MapInputs | undefined; env: Submission['env'] },
   excluded: string[],
   env: NodeJS.ProcessEnv
 ): Promise<Job> {
   if ((job.include ?? []).length === 0) return job
-  return await (await import('./shell/include.ts')).withIncluded(job, dir, excluded, env)
+  const inputs = await (await import('./shell/map-inputs.ts')).pieceFiles(work.map, job.command, work.env)
+  return await (await import('./shell/include.ts')).withIncluded(job, work.dir, [...excluded, ...inputs], env)
 }
 
 function withConvertedFrom(job: Submission, { convertedFrom }: JobOptions): Submission {
@@ -114,6 +116,7 @@ export async function describeWorkload<
     dir: string
     without?: string[] | undefined
     output?: string
+    map?: MapInputs | undefined
     env: Submission['env']
   }
 >(parsed: Body, env: NodeJS.ProcessEnv): Promise<Described<Body>> {
@@ -121,7 +124,7 @@ export async function describeWorkload<
   return {
     body: {
       ...parsed,
-      job: await withIncluded(job, parsed.dir, [parsed.without ?? [], parsed.output ?? []].flat(), env)
+      job: await withIncluded(job, parsed, [parsed.without ?? [], parsed.output ?? []].flat(), env)
     },
     project,
     notes,

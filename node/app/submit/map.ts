@@ -33,11 +33,12 @@ export async function describeMap<Plan extends MapFields>(request: JobRequest, {
     maxCost === undefined ? plan.maxCostMicro : readAs(MAX_COST, '--max-cost', maxCost)
   const unit = maxCostMicro === undefined ? undefined : writtenUnit(maxCost ?? '')
   const { label, directory = '.' } = request
-  const described = await describeJob({ ...request, naming: workloadName, fields: { ray: NO_RAY, ...fields } })
+  const from = resolve(directory)
+  const map = { inputs: plan.inputs, from }
+  const described = await describeJob({ ...request, map, naming: workloadName, fields: { ray: NO_RAY, ...fields } })
   const { reserveOutput: _, ...job } = withBudgetUnit(described.body, unit, '--max-cost')
   const { source, env, doneBy } = job
   const name = plainName.read?.(job.name) ?? 'map'
-  const from = resolve(directory)
   // The default directory has no timestamp, so that rerunning a map resumes it.
   const output = outputFolder(fields.output ?? join('swarm-results', name), name, new Date(), label?.('output'), from)
   const folder = 'dir' in source ? source : { dir: '' }

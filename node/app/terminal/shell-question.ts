@@ -7,17 +7,18 @@ import { askConsent, YES_NO } from './question.ts'
 const SILENCE_MS = 60_000
 const CHOICES: Readonly<Record<string, boolean | 'choose'>> = { ...YES_NO, c: 'choose', choose: 'choose' }
 
-/** Returns the chosen labels, or undefined without an answer. */
+/** Returns the chosen labels, `timeout` if nobody is there, or undefined if the question is skipped. */
 export async function askToSend(
   err: Sink,
   { who, labels, warning }: { who: string; labels: string[]; warning?: string | undefined },
   silenceMs = SILENCE_MS
-): Promise<string[] | undefined> {
+): Promise<string[] | 'timeout' | undefined> {
   if (isInBackground()) return undefined
   if (warning !== undefined) err.line(warning)
   const question = `also send to ${who}: ${labels.join(', ')}? [y/N/choose]`
-  const answer = await askConsent(err, question, CHOICES, false, AbortSignal.timeout(silenceMs))
-  if (answer === undefined) return undefined
+  const silence = AbortSignal.timeout(silenceMs)
+  const answer = await askConsent(err, question, CHOICES, false, silence)
+  if (answer === undefined) return silence.aborted ? 'timeout' : undefined
   if (answer !== 'choose') return answer ? labels : []
   const chosen: string[] = []
   for (const label of labels) {

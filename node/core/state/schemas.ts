@@ -118,7 +118,9 @@ export const SCHEMAS = {
           audience: z.object({ host: z.string(), network: z.string(), names: strings() }),
           kind: z.enum(['environment', 'repository', 'path', 'variable']),
           name: z.string(),
-          isAllowed: z.boolean()
+          isAllowed: z.boolean(),
+          /** Set if the question timed out. */
+          expiresAt: z.number().optional()
         })
       )
     }),

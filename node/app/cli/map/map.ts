@@ -49,7 +49,11 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   }
   const { draft, settle } = await offerShell(invocation, (amend) =>
     describeMap(
-      { fields: amend({ fields: flags, command: program, secretFiles: inputs }), command: program, env },
+      {
+        fields: amend({ fields: flags, command: program, map: { inputs, from: process.cwd() } }),
+        command: program,
+        env
+      },
       mapOptions
     )
   )
@@ -68,7 +72,7 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   const { body, project } = await settle({ client, node, ...audience })
   const { job, dir } = body
   await confirmSecrets(invocation, [body])
-  Object.assign(job, audience)
+  Object.assign(job, { ...audience, ...job })
   printDeletionNotice(output.err, [job])
   const onRefused = await excludeFromUploads(body.output, dir)
   const submit = async (): Promise<MapView> => await responseJson(client.maps.$post({ json: body }))

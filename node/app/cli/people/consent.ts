@@ -36,6 +36,7 @@ export async function forgetConsent({ flags, args, env, output }: Invocation<{ a
   output.err.line(`forgot ${count(forgotten.length, 'answer')}; submitted jobs and their re-runs keep their flags`)
 }
 
-function headingOf({ isAllowed, audience }: Answer): string {
-  return `${isAllowed ? 'send' : 'do not send'} to ${audienceText([audience])} (network ${audience.network})`
+function headingOf({ isAllowed, audience, expiresAt }: Answer): string {
+  const limit = expiresAt === undefined ? '' : ', for an hour after no answer'
+  return `${isAllowed ? 'send' : 'do not send'} to ${audienceText([audience])} (network ${audience.network})${limit}`
 }

@@ -136,8 +136,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
       [{ ...describedJob.source, job: describedJob }],
       options.passwordWarnings
     )
-  const recipe = { ...describedJob.recipe, flags: { ...describedJob.recipe?.flags, ...audience } }
-  let submission: Submission = { ...describedJob, ...marks, ...audience, recipe }
+  const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
+  let submission: Submission = { ...audience, ...describedJob, ...marks, recipe }
   const { out, err } = output
   const sinceAt = Date.now()
   const steps = createSteps(err, sinceAt)

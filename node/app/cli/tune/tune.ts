@@ -54,7 +54,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const { job } = body
   await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
-  body.job = { ...job, ...audience }
+  body.job = { ...audience, ...job }
   const onRefused = await excludeFromUploads(body.output, body.dir)
   const submit = async (): Promise<StudyView> => await responseJson(client.studies.$post({ json: body }))
   const view = await withHubNotices(client, body.job, (text) => output.err.line(text), submit).catch(onRefused)

@@ -14,6 +14,7 @@ import {
   changeAnswers,
   isAllowed,
   readAnswers,
+  silentNo,
   type Subject,
   subjectText
 } from '../../submit/shell/consent.ts'
@@ -41,6 +42,9 @@ export interface Destination {
 
 type Item = Missing & Subject & Recipients & { isInherited?: true }
 
+/** For items that only appear in the hint. No answer matches it. */
+const UNKNOWN: Recipients = { audience: { host: '', network: '', names: [ANYONE] } }
+
 /** Returns what each job gets in addition. @throws UsageError */
 export async function decide(
   { flags, env, output }: Invocation<ConsentFlags>,
@@ -50,13 +54,16 @@ export async function decide(
   const { node, terminal = output } = destination
   const answers = readAnswers(node.dataDir)
   const jobs: Item[][] = []
+  const isAsking = canAsk(terminal) && flags.yes !== true && flags.dryRun !== true
   for (const finding of findings)
-    jobs.push(finding === undefined ? [] : await itemsOf(finding, answers, destination, env, terminal.err))
+    jobs.push(
+      finding === undefined ? [] : await itemsOf(finding, answers, { ...destination, isAsking }, env, terminal.err)
+    )
   const remembered = jobs.flatMap((items) => allowedOf(items, answers))
   if (remembered.length > 0)
     output.err.line(`also sending to ${whoOf(remembered)}: ${labelsOf(remembered).join(', ')}; see \`swarm consent\``)
   const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
-  if (open.length > 0 && canAsk(terminal) && flags.yes !== true && flags.dryRun !== true) {
+  if (open.length > 0 && isAsking) {
     const newAnswers = await ask(terminal.err, open)
     answers.push(...newAnswers)
     if (newAnswers.length > 0)
@@ -79,7 +86,7 @@ export async function decide(
 async function itemsOf(
   { project, missing }: Finding,
   answers: readonly Answer[],
-  destination: Destination,
+  destination: Destination & { isAsking: boolean },
   env: NodeJS.ProcessEnv,
   err: Sink
 ): Promise<Item[]> {
@@ -88,12 +95,20 @@ async function itemsOf(
   for (const warning of withheldVariables(project, [...variables])) warn(err, plain(warning))
   const earlier = destination.inherited ?? {}
   const inherited = allowed.filter((answer) => earlier.only !== ANYONE && isSentBy(earlier, answer, project))
-  if (missing.length === 0 && inherited.length === 0) return []
+  const isStrict = project.fields.strict ?? destination.node.config.strict
+  const offered = missing.filter(({ kind }) => kind !== 'environment' || !isStrict)
+  if (offered.length === 0 && inherited.length === 0) return []
+  // Nothing can be sent, and a request that serves only the hint could fail the run.
+  if (!destination.isAsking && allowed.length === 0)
+    return offered.map((item) => ({ ...item, ...UNKNOWN, project: project.root }))
   const rule = project.fields.only ?? destination.only
-  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule).catch((error: unknown) => {
-    // Nodes up to 0.3.0 know no audience, and could send none of this.
-    if (!(error instanceof NodeAnswerError) || error.code !== 'ERR_NO_ROUTE') throw error
-  })
+  const hasProjectKey = destination.node.config.projectKey !== undefined
+  const recipients = await recipientsOf(destination.client, env['SWARM_ON'] ?? '', rule, hasProjectKey).catch(
+    (error: unknown) => {
+      // Nodes up to 0.3.0 know no audience, and could send none of this.
+      if (!(error instanceof NodeAnswerError) || error.code !== 'ERR_NO_ROUTE') throw error
+    }
+  )
   if (recipients === undefined) return []
   // A re-run already has these fields, but its audience may have grown.
   const groups = Map.groupBy(inherited, ({ kind, name }) =>
@@ -103,8 +118,6 @@ async function itemsOf(
     .filter((group) => group.every((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true))
     .flatMap((group) => group.slice(-1))
     .map((answer) => ({ ...answer, label: subjectText(answer), fields: {}, isInherited: true as const }))
-  const isStrict = project.fields.strict ?? destination.node.config.strict
-  const offered = missing.filter(({ kind }) => kind !== 'environment' || !isStrict)
   return [...exceeded, ...offered].map((item) => ({ ...item, ...recipients, project: project.root }))
 }
 
@@ -123,18 +136,20 @@ function allowedOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
   )
 }
 
-/** Empty without an answer. */
+/** Empty if the question is skipped. */
 async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
   const others = items.find((item) => item.others !== undefined)?.others
   const warning = others && `${capitalised(others)} may receive and read what you send.`
   const labels = await askToSend(err, { who: whoOf(items), labels: labelsOf(items), warning })
   if (labels === undefined) return []
+  if (labels === 'timeout') err.line('no answer, which counts as no for an hour; `swarm consent forget` ends that')
+  const silence = silentNo()
   const answers = items.map(({ project, audience, kind, name, label }) => ({
     project,
     audience,
     kind,
     name,
-    isAllowed: labels.includes(plain(label))
+    ...(labels === 'timeout' ? silence : { isAllowed: labels.includes(plain(label)) })
   }))
   // The steps of a pipeline often lack the same things.
   return [...new Map(answers.map((answer) => [JSON.stringify(answer), answer])).values()]

@@ -106,7 +106,7 @@ test('a yes among friends keeps the job from strangers who join later, and a wid
   const { node, stranger, typed, sent } = await project(t)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
   t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /also send to sam: /)
-  t.like(sent, [{ ...EVERYTHING, only: 'friends' }])
+  t.like(sent, [{ ...EVERYTHING, only: 'mine,sam' }])
   t.regex(await typed('job again first -d --only anyone', 'y\r'), /also send to anyone: the repository/)
   t.like(sent[1], { ...EVERYTHING, only: 'anyone' })
 })
@@ -126,7 +126,7 @@ test('--yes, Ctrl+D and a background job send nothing more, and leave no answer'
   t.deepEqual(JSON.parse((await piped('consent --json')).stdout), { answers: [] })
 })
 
-test('silence is no answer', (t) => {
+test('silence is a timeout', (t) => {
   const from = (file: string): string => JSON.stringify(new URL(`../../terminal/${file}.ts`, import.meta.url))
   const program = `import { askToSend } from ${from('shell-question')}; import { processOutput } from ${from('output')}
     console.log('answer: ' + await askToSend(processOutput(false).err, { who: 'anna', labels: ['A'] }, 500))`
@@ -134,5 +134,5 @@ test('silence is no answer', (t) => {
   const said = execFileSync(python, [...args, process.execPath, '--input-type=module', '-e', program], {
     timeout: 60_000
   })
-  t.regex(String(said), /answer: undefined/)
+  t.regex(String(said), /answer: timeout/)
 })

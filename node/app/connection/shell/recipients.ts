@@ -13,26 +13,45 @@ export interface Recipients {
   only?: string
 }
 
-/** @param host of `--on`, or empty */
-export async function recipientsOf(client: ApiClient, host: string, jobRule: string | undefined): Promise<Recipients> {
-  const [rule, { friends }, { network, networkMark }] = await Promise.all([
+/**
+ * @param host of `--on`, or empty
+ * @param hasProjectKey the machines that accept it count as friends
+ */
+export async function recipientsOf(
+  client: ApiClient,
+  host: string,
+  jobRule: string | undefined,
+  hasProjectKey: boolean
+): Promise<Recipients> {
+  const [rule, { friends }, { tokens }, { network, networkMark }] = await Promise.all([
     jobRule ?? responseJson(client.privacy.$get()).then(({ only }) => only),
     responseJson(client.people.$get()),
+    responseJson(client.people.tokens.$get()),
     responseJson(client.status.$get())
   ])
   // No stranger is in sight, but one who joins later must not get what the user allowed for friends.
   const isAmongFriends = rule === '' && (await findExposure(client, [{ job: {}, variables: ['ANY'] }])) === undefined
-  const friendNames = friends.map(({ name }) => name)
-  const names = commaList(isAmongFriends ? 'friends' : rule || ANYONE).flatMap((word) => {
+  // These count as friends too, but their machines come and go, so a rule cannot list them.
+  const groups = [
+    ...tokens.flatMap(({ id, mine }) => (mine ? [] : `the machines of join token ${id}`)),
+    ...(hasProjectKey ? ['the machines of your project key'] : [])
+  ]
+  const friendNames = [...friends.map(({ name }) => name), ...groups]
+  const words = commaList(isAmongFriends ? 'friends' : rule || ANYONE)
+  const names = words.flatMap((word) => {
     const key = nameKey(word)
     if (key === 'mine') return []
     if (key === 'friends') return friendNames
     return key === ANYONE ? key : (friendNames.find((name) => nameKey(name) === key) ?? word)
   })
   const hasOthers = names.some((name) => name === ANYONE || !friendNames.includes(name))
+  // `friends` and the node's setting can grow, while the work runs or before a re-run.
+  const isListed = groups.length === 0 && friends.length > 0
+  const pinned = words.flatMap((word) => (isListed && nameKey(word) === 'friends' ? ['mine', ...friendNames] : word))
   return {
     audience: { host, network: networkMark === undefined ? network : `${network}@${networkMark}`, names },
     ...(hasOthers && { others: othersText(networkMark !== undefined) }),
-    ...(isAmongFriends && { only: 'friends' })
+    ...(isAmongFriends && { only: 'friends' }),
+    ...(!hasOthers && { only: [...new Set(pinned)].join(',') })
   }
 }

@@ -160,20 +160,21 @@ function readStep(
   if (map !== undefined) refuseRange(flags, `set it only in steps without a map, not for ${name}`)
   // The pieces of a map need no Ray.
   const stepFlags = map === undefined ? flags : { ray: NO_RAY, ...flags }
-  const amended = amend({ fields: stepFlags, command, variables, secretFiles })
+  const inputs = commandWords(map, locate(['map']))
+  const mapPart = map === undefined ? {} : { map: { inputs, chunk, header, from: dirname(file) } }
+  const amended = amend({ fields: stepFlags, command, variables, secretFiles, ...mapPart })
   const submission = readSubmission({ ...amended, name }, command, callerEnv, false, {
     label,
     variables,
     secretFiles
   })
   const { name: _, source, env, output: __, dryRun: ___, confirm: ____, after = [], ...job } = submission
-  const inputs = commandWords(map, locate(['map']))
   return {
     name,
     after,
     job,
     env,
     ...('dir' in source ? source : { dir: '' }),
-    ...(map === undefined ? {} : { map: { inputs, chunk, header, from: dirname(file) } })
+    ...mapPart
   }
 }

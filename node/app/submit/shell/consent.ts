@@ -10,13 +10,20 @@ import { readState, writeState } from '../../../core/state/state-files.ts'
 import { ANYONE } from '../../../core/text/only.ts'
 
 export type Answer = Stored<'consent'>['answers'][number]
-export type Subject = Omit<Answer, 'isAllowed'>
+export type Subject = Omit<Answer, 'isAllowed' | 'expiresAt'>
 export type Audience = Answer['audience']
 
 const LOCK_TIMEOUT_MS = 30_000
+const SILENT_NO_MS = 3_600_000
 
-export function readAnswers(dataDir: string): Answer[] {
-  return readState<Stored<'consent'>>(cliFilePath(dataDir, 'consent.json'))?.answers ?? []
+export function readAnswers(dataDir: string, now = Date.now()): Answer[] {
+  const answers = readState<Stored<'consent'>>(cliFilePath(dataDir, 'consent.json'))?.answers ?? []
+  return answers.filter(({ expiresAt = Infinity }) => expiresAt > now)
+}
+
+/** Silence is a no for a while, so that an unattended loop waits only once. */
+export function silentNo(): Omit<Answer, keyof Subject> {
+  return { isAllowed: false, expiresAt: Date.now() + SILENT_NO_MS }
 }
 
 export async function changeAnswers(dataDir: string, change: (answers: Answer[]) => Answer[]): Promise<void> {

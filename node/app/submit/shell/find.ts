@@ -8,6 +8,7 @@ import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { workingFolder } from '../job/source.ts'
 import { missingEnvironment } from './environment.ts'
 import { missingPaths } from './ignored.ts'
+import { pieceFiles } from './map-inputs.ts'
 import type { Missing, ShellJob, ShellProject } from './missing.ts'
 import { missingRepository } from './repository.ts'
 import { missingVariables } from './variables.ts'
@@ -27,7 +28,8 @@ export async function findMissing(job: ShellJob, env: NodeJS.ProcessEnv): Promis
   // Swarm's own examples need nothing, and the repository around them is not the user's project.
   if ([CODE_FOLDER, INSTALLED_IN].some((folder) => isWithin(dir, join(folder, 'testnet')))) return undefined
   const variables = Object.keys(job.variables ?? {})
-  const without = [...(job.secretFiles ?? []), ...(fields.envFile ?? [])].map((file) => resolve(file))
+  const inputs = await pieceFiles(job.map, command, job.variables)
+  const without = [...inputs, ...(job.secretFiles ?? []), ...(fields.envFile ?? [])].map((file) => resolve(file))
   const project = { dir, root: projectRoot(dir, env), fields, command, env, variables, without, isOpen }
   const { unset = [] } = fields
   const isDecided = ({ kind, name, fields: added }: Missing): boolean =>

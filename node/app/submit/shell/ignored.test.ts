@@ -12,6 +12,9 @@ import { placeFiles } from '../../../files/data/place.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { checkLargePaths } from '../../connection/password-check.ts'
+import { describeWorkload } from '../describe.ts'
+import { describeMap } from '../map.ts'
+import { findMissing } from './find.ts'
 import { missingPaths } from './ignored.ts'
 import { type IncludeFields, withIncluded } from './include.ts'
 
@@ -154,4 +157,33 @@ test('a provider places files only in directories of the upload', async (t) => {
   const { signal } = new AbortController()
   for (const path of ['..', 'd/../..', 'link', 'd/b'])
     await t.throwsAsync(placeFiles(`${root}/set`, `${root}/work`, path, signal), { message: /cannot be placed/ })
+})
+
+test('the inputs of a map are not offered, however many, unless its command names one', async (t) => {
+  const from = project(t, { '.gitignore': 'in/\n', ...numbered(3100, (at) => `in/${at}.wav`) })
+  const names = async (...command: string[]) =>
+    (await findMissing({ fields: { workingDir: from }, command, map: { inputs: ['in/*'], from } }, {}))?.missing.map(
+      ({ name }) => name
+    )
+  t.deepEqual(await names('cat', '{}'), [])
+  t.deepEqual(await names('diff', '{}', 'in/0.wav'), ['in'])
+})
+
+test('an included dataset lacks the inputs of a map or a map step', async (t) => {
+  const dir = project(t, { '.gitignore': 'in/\n', 'in/a.wav': 'x', 'in/model.bin': '' })
+  truncateSync(join(dir, 'in/model.bin'), 65 << 20)
+  const map = { inputs: ['in/*.wav'], from: dir }
+  const request = { fields: { workingDir: dir, include: ['in'] }, command: ['cat', '{}'], env: {}, directory: dir }
+  const { job } = (await describeMap(request, map)).body
+  t.like(job.data, [{ except: ['a.wav'] }])
+  t.false('only' in job, 'it would replace the audience that the user chooses')
+  const step = await describeWorkload({ job: { ...job, data: [] }, dir, env: {}, map }, {})
+  t.like(step.body.job.data, [{ except: ['a.wav'] }])
+  t.deepEqual((await describeMap(request, { inputs: ['in/*'] })).body.job.data, [])
+})
+
+test('the label of a repository names build products last', async (t) => {
+  const root = project(t, { 'build/a': '', 'data/a': '', 'src/a': '' })
+  const found = await findMissing({ fields: { workingDir: join(root, 'src') }, command: ['true'] }, {})
+  t.regex(found?.missing[0]?.label ?? '', /data.*build/)
 })

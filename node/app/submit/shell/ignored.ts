@@ -57,7 +57,9 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
   const missing: Missing[] = []
   let emptyCount = 0
   for (const [key, members] of groups) {
-    const budget = { entries: Math.ceil(MAX_ENTRIES.sizes / groups.size) }
+    // A map's inputs must not use up the budget, or their directory would be offered as "many files".
+    const skipped = [...without].filter((path) => path.startsWith(`${key}/`)).length
+    const budget = { entries: Math.ceil(MAX_ENTRIES.sizes / groups.size) + skipped }
     const targets = new Set<string>()
     const size = await sizeOf(members, { ...search, budget }, targets).catch(() => undefined)
     if (size === undefined) continue

@@ -63,6 +63,8 @@ export async function withIncluded<Job extends IncludeFields>(
         `--include ${name}: it has ${ARCHIVE_LIMITS.maxEntries} files or more`,
         'include a part of it, or pack small files into archives'
       )
+    // An archive cannot carry the symlink, and all behind it stays out, such as a map's inputs.
+    if (found.files === 0 && found.except.size > 0 && lstatSync(path).isSymbolicLink()) continue
     include.push(name)
     const fits = found.sizeBytes <= Math.min(MAX_PACKED_BYTES, room.sizeBytes) && found.files <= room.files
     if (found.files === 0 || (fits && !found.hasOuterLinks)) {

@@ -28,6 +28,12 @@ export interface Missing {
   fields: FieldFlags
 }
 
+export interface MapInputs {
+  inputs: readonly string[]
+  /** The directory that they are relative to. */
+  from: string
+}
+
 /** A job before its fields are read. */
 export interface ShellJob<Fields extends FieldFlags = FieldFlags & { unset?: string[] }> {
   fields: Fields
@@ -35,6 +41,7 @@ export interface ShellJob<Fields extends FieldFlags = FieldFlags & { unset?: str
   variables?: Record<string, string> | undefined
   /** Files that are not uploaded with the code. */
   secretFiles?: string[] | undefined
+  map?: MapInputs | undefined
   isOpen?: boolean | undefined
 }
 

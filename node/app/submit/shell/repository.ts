@@ -9,6 +9,7 @@ import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { Missing, ShellProject } from './missing.ts'
 
 const MAX_NAMES = 3
+const BUILD_PRODUCT = /(\/(build|dist)|\.egg-info)\/$/
 /** Valid both in JavaScript and as an extended regular expression. */
 const ASKS_FOR_COMMIT = `rev-parse|git["', ]+(describe|log|show)|head\\.(object|commit)|\\.git/HEAD`
 /** Such code may run without a repository, and fail with one that has only the commit. */
@@ -29,7 +30,10 @@ export async function missingRepository(project: ShellProject): Promise<Missing[
   return [{ kind: 'repository', name: root === dir ? '.git' : '.', label, fields: { repository: true } }]
 }
 
-/** What lies beside the way from the root to `dir`, directories first. Undefined if the repository ignores `dir`. */
+/**
+ * What lies beside the way from the root to `dir`, directories first and build products last.
+ * Undefined if the repository ignores `dir`.
+ */
 async function namesAbove(root: string, dir: string): Promise<string[] | undefined> {
   if (root === dir) return []
   const names: string[] = []
@@ -47,7 +51,8 @@ async function namesAbove(root: string, dir: string): Promise<string[] | undefin
   }
   // A rule such as `scratch/*` does not apply to a working directory, but it would to the repository.
   if ((await readRules(dir)).warnings.length > (await readRules(root)).warnings.length) return undefined
-  return names.toSorted((a, b) => Number(b.endsWith('/')) - Number(a.endsWith('/')))
+  const rankOf = (name: string): number => (BUILD_PRODUCT.test(name) ? 2 : Number(!name.endsWith('/')))
+  return names.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
 async function asksForCommit(root: string, command: readonly string[]): Promise<boolean> {

@@ -59,7 +59,8 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
   const found: Survey = { files: 0, sizeBytes: 0, except: new Map(), hasOuterLinks: false, targets: new Set() }
   const realRoot = realpathSync(root)
   const problemOf = async (path: string, isFolder: boolean, rules?: IgnoreRules): Promise<string | undefined> => {
-    if (without.has(path)) return 'another flag names it, such as --data, --env-file or --output'
+    if (without.has(path))
+      return 'another flag names it, such as --data, --env-file or --output, or it is an input of the map'
     if (rules?.ignores(basename(path), isFolder, false) === true) return '.swarmignore excludes it'
     if (isGenerated(path, isFolder)) return 'it is a cache, a virtualenv or the result of a job'
     const hasKeys = isFolder
