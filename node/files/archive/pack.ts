@@ -21,7 +21,8 @@ import { appendRuns } from './patch/patch-file.ts'
 import { FRAME_END, FRAME_START } from './segments.ts'
 import { type SelectedEntry, type Selection, selectEntries } from './select.ts'
 import { ChangedError, type WrittenFiles } from './write-tar.ts'
-import { passwordWarnings } from './passwords.ts'
+import { hasLocalPath, localPathWarnings } from './include/local-path.ts'
+import { type PasswordOptions, passwordWarnings } from './passwords.ts'
 import { type Repository, uploadRoot } from './upload-root.ts'
 import { writeMinimalGit } from './git/minimal-git.ts'
 
@@ -119,7 +120,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   using earlier = cache?.take(dir)
   const clean = earlier?.clean ?? new Map<string, string>()
   const nowAt = cache?.now() ?? 0
-  if (isOwn !== false) warnings.push(...(await passwordWarnings(dir, entries, { clean, nowAt })))
+  if (isOwn !== false) warnings.push(...(await contentWarnings(dir, entries, { clean, nowAt })))
   const partial = join(into, `.partial-${randomUUID()}`)
   const gitParent = `${partial}-git`
   const written: WrittenFiles = { files: 0, bytes: 0, leftOut }
@@ -154,6 +155,17 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   } finally {
     for (const file of [partial, `${partial}-whole`, gitParent]) await rm(file, { recursive: true, force: true })
   }
+}
+
+async function contentWarnings(dir: string, entries: SelectedEntry[], options: PasswordOptions): Promise<string[]> {
+  const paths: string[] = []
+  const alsoFinds = (path: string, text: string): boolean => {
+    const isFound = hasLocalPath(dir, path, text)
+    if (isFound) paths.push(path)
+    return isFound
+  }
+  const passwords = await passwordWarnings(dir, entries, { ...options, alsoFinds })
+  return [...passwords, ...localPathWarnings(dir, paths)]
 }
 
 interface PackedGroups extends Pick<CachedArchive, 'clean'> {

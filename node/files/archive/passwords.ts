@@ -47,6 +47,8 @@ export interface PasswordOptions {
    */
   clean?: Map<string, string> | undefined
   nowAt?: number | undefined
+  /** Another check of each text, which saves reading it twice. A file for which it returns true is not clean. */
+  alsoFinds?: (path: string, text: string) => boolean
 }
 
 /**
@@ -57,7 +59,7 @@ export interface PasswordOptions {
 export async function passwordWarnings(
   dir: string,
   files: ReadonlyArray<{ path: string; sizeBytes: number; info?: Stats | undefined }>,
-  { keepHere = ignoreAdvice, clean, nowAt = 0 }: PasswordOptions = {}
+  { keepHere = ignoreAdvice, clean, nowAt = 0, alsoFinds }: PasswordOptions = {}
 ): Promise<string[]> {
   const previousCleanStamps = new Map(clean)
   const isSettled = createSettledCheck(nowAt)
@@ -92,8 +94,8 @@ export async function passwordWarnings(
     const file = pathIn(dir, path)
     const text = textOf(file)
     const secret = secretIn(text, isOfTool || !EXAMPLE_PATH_PATTERN.test(path))
-    if (text !== '' && secret === undefined && info !== undefined && isSettled(file, info))
-      clean?.set(path, stampOf(info))
+    const isClean = alsoFinds?.(path, text) !== true && secret === undefined
+    if (text !== '' && isClean && info !== undefined && isSettled(file, info)) clean?.set(path, stampOf(info))
     // A credential file is in the upload only if the user included it explicitly.
     if (secret !== undefined && !explicitlyIncluded.has(path) && !(await isCredentialFile(join(dir, path))))
       found.push({ path, secret })

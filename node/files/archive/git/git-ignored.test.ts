@@ -302,3 +302,12 @@ asRoot("[needs root] a node under sudo runs no program that a user's repository 
   t.false(existsSync(join(root, 'ran')))
   t.deepEqual(uploaded.files, ['.gitattributes', '.gitignore', 'a.pt', 'b.pt'])
 })
+
+test("code and settings that hold the project's absolute path get a warning", async (t) => {
+  const dir = folder(t, {})
+  writeFileSync(join(dir, 'meta.yaml'), `artifact_location: file://${dir}/mlruns/0`)
+  writeFileSync(join(dir, 'other.py'), `paths = "${dir}-old", "/mnt${dir}"`)
+  writeFileSync(join(dir, 'run.log'), dir)
+  const { uploadWarnings = [] } = await packDirectory(dir, { into: folder(t, {}) })
+  t.regex(uploadWarnings.join(), /^the local path \S+ is in meta\.yaml; .* not downloaded/)
+})
