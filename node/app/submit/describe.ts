@@ -5,6 +5,7 @@
 import { omitUndefined } from '../../core/given.ts'
 import type { IncludeFields } from './shell/include.ts'
 import type { MapInputs } from './shell/missing.ts'
+import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
@@ -107,7 +108,7 @@ function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]
 }
 
-type Program = Pick<Submission, 'command' | 'needs'>
+type Program = Pick<Submission, 'command' | 'needs'> & Pick<ProjectFields, 'repository'>
 
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
@@ -139,11 +140,13 @@ export function workingDirOf({ source }: Submission): string {
 
 /** @param hasResults false for a service, whose files are not downloaded */
 export function commandWarnings(
-  { command, needs }: Program,
+  { command, needs, repository }: Program,
   dir: string,
   variables: Submission['env'],
   hasResults = true
 ): string[] {
-  const mpi = needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true) : undefined
+  const root = uploadRoot(dir, { repository })
+  const mpi =
+    needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true, root) : undefined
   return [mpi, scratchWarning(command, hasResults)].filter((warning) => warning !== undefined)
 }

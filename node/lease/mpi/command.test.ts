@@ -25,5 +25,7 @@ test('so does mpirun in a script that another script calls', (t) => {
   mkdirSync(join(dir, 'bin'))
   writeFileSync(join(dir, 'bin/go.sh'), 'mpirun -f hosts ./a.out')
   for (const text of ['cd bin && ./go.sh', 'bash /work/bin/go.sh']) t.regex(warning(text), /stay idle/)
+  for (const line of ['bash /work/bin/go.sh', 'bash ../bin/go.sh', 'cd /work && bin/go.sh'])
+    t.regex(mpiWarning([line], join(dir, 'subdir'), false, dir) ?? '', /stay idle/)
   for (const text of ['# mpirun -f hosts ./a.out', 'mpirun -n 4 ./a.out -f input']) t.is(warning(text), '')
 })

@@ -16,16 +16,17 @@ export function isMpiLauncher([program = '']: readonly string[]): boolean {
 
 /**
  * Finds the lines that call `mpirun` in the command, and recursively in the shell scripts in `dir` that it references.
+ * @param root the directory that becomes `/work`
  */
-export function mpiLaunches(command: readonly string[], dir: string): string[] {
+export function mpiLaunches(command: readonly string[], dir: string, root = dir): string[] {
   const texts = new Set([command.join(' ')])
   const folders = new Set(['.'])
   for (const text of dir === '' ? [] : texts) {
-    const words = wordsOf(text).map((word) => word.replace(/^\/work\//, ''))
+    const words = wordsOf(text).map((word) => word.replace(/^\/work(?=\/|$)/, () => resolve(root)))
     for (const folder of words.filter((_, at) => words[at - 1] === 'cd')) folders.add(folder)
     for (const word of new Set(words))
       for (const folder of folders)
-        if (texts.size <= MAX_SCRIPTS) texts.add(shellScript(dir, resolve(dir, folder, word)))
+        if (texts.size <= MAX_SCRIPTS) texts.add(shellScript(root, resolve(dir, folder, word)))
   }
   return [...texts]
     .flatMap((text) => text.replaceAll('\\\n', ' ').split('\n'))
@@ -56,10 +57,15 @@ export function isMpiLocal(env: Readonly<Record<string, string>>): boolean {
 }
 
 /** Returns a warning if a job on several providers may not start the MPI processes that the user expects. */
-export function mpiWarning(command: readonly string[], dir: string, isPerNode: boolean): string | undefined {
+export function mpiWarning(
+  command: readonly string[],
+  dir: string,
+  isPerNode: boolean,
+  root = dir
+): string | undefined {
   if (isPerNode && isMpiLauncher(command))
     return 'only rank 0 runs mpirun, for all providers; for a separate run on each, pass --env SWARM_MPI=local'
-  const launches = mpiLaunches(command, dir)
+  const launches = mpiLaunches(command, dir, root)
   if (launches.some((line) => LOCAL_HOSTS.test(line)))
     return "mpirun's host list names only localhost, so the other providers stay idle; remove it"
   if (launches.some((line) => HOST_FILE.test(line)))

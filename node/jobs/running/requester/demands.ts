@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Feature, needsConda, withFeature } from '../../../../protocol/fit/features.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import type { Demands } from '../../../../protocol/job-spec.ts'
@@ -149,7 +150,8 @@ export interface PackedParts {
  */
 function withMpi({ needs, command, env, ...job }: JobSubmission): JobSubmission['needs'] {
   const dir = localDirOf(job)
-  const spansProviders = needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir).length > 0
+  const spansProviders =
+    needs.nodes > 1 && !isMpiLocal(env) && mpiLaunches(command, dir, uploadRoot(dir, job)).length > 0
   return spansProviders ? withFeature(needs, Feature.mpi) : needs
 }
 
