@@ -482,3 +482,29 @@ test("torch's CPU build is offered, and a job on one provider then prefers its i
   const job = { command: ['make'], needs: { nodes: 2 }, ...readExtras(LOCAL) }
   t.notRegex((await withProject(job, join(root, 'p'), false, base)).project.packages?.text ?? '', /explicit/)
 })
+
+test("with --repository, /work in a script's path is the root", async (t) => {
+  const root = projectFolder(t, { 'p/main.py': '# /// script\n# dependencies = ["codec"]\n# ///\nimport codec' })
+  const job = { command: ['python', '/work/p/main.py'], repository: { subdir: 'p' } }
+  t.deepEqual(linesIn((await withProject(job, join(root, 'p'), false, {})).project), ['codec'])
+})
+
+test('--requirements local builds the project only if it is installed, or if the build adds something', async (t) => {
+  const toml = '[build-system]\nrequires = []\n[project]\nname = "kit"\nversion = "2.0"\n'
+  const { root, describe } = desk(t, SCIENCE, { 'p/pyproject.toml': toml })
+  t.is((await describe(LOCAL)).job.project, undefined)
+  writeFiles(root, venvFiles('p/.venv', [{ ...KIT, directUrl: { url: `file://${root}/p` } }]))
+  t.deepEqual((await describe(LOCAL)).job.project, {})
+  const withCommand = desk(t, SCIENCE, { 'p/pyproject.toml': `${toml}[project.scripts]\nkit = "kit:main"` })
+  t.deepEqual((await withCommand.describe(LOCAL)).job.project, {})
+})
+
+test("an extra index's copy of a public wheel is not sent, but its own build is", async (t) => {
+  const installed = { ...KIT, tag: MAC }
+  const linux = wheelOf({ ...KIT, tag: LINUX })
+  for (const held of [linux, linux.replace('2_28', '2_17')]) {
+    const { root, describe } = desk(t, [installed], indexFiles('lab', [held]), [wheelOf(installed), linux])
+    const { said } = await describe(LOCAL, { PIP_EXTRA_INDEX_URL: `file://${root}/lab` })
+    t.is(said.includes('sending kit'), held !== linux, said)
+  }
+})

@@ -110,7 +110,7 @@ async function withWheels<T extends ProjectFields>(
       'remove one of them'
     )
   const shouldDetect = job.image === undefined && (job.packages === undefined || sets !== undefined)
-  const script = shouldDetect && !isProjectOverridden ? await scriptOf(dir, job.command).catch(asUsageError) : undefined
+  const script = shouldDetect && !isProjectOverridden ? await scriptOf(dir, job).catch(asUsageError) : undefined
   const usesScriptDepsOnly = prefersScript === true && (script?.dependencies.length ?? 0) > 0
   const wantsPackages = shouldDetect && !isProjectOverridden && !usesScriptDepsOnly
   const without = (job.data ?? []).flatMap(({ path }) => (path !== undefined && isLocalDataPath(path) ? path : []))
@@ -163,8 +163,14 @@ async function withWheels<T extends ProjectFields>(
   const unmetPython = explicitPython === '' ? pythonChoice?.unmet : undefined
   const mayInstall =
     shouldDetect && !usesScriptDepsOnly && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
+  const isAbsentLocally =
+    isAllLocal && (added ?? []).length === 0 && !(read?.file.packages ?? []).some(({ folder }) => folder === '.')
   const installable = mayInstall
-    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
+    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(
+        dir,
+        files,
+        isAbsentLocally
+      )
     : {}
   const declared = await declarationsOf({
     dir,
@@ -253,10 +259,16 @@ function asUsageError(cause: unknown): never {
 }
 
 /** The inline metadata of the command's first Python file. If the command keeps `uv run`, uv reads it instead. */
-async function scriptOf(dir: string, command: readonly string[]): Promise<ScriptMetadata | undefined> {
+async function scriptOf(dir: string, job: ProjectFields): Promise<ScriptMetadata | undefined> {
+  const { command } = job
   const file = command.find((word) => word.endsWith('.py') && !word.includes('\n'))
   if (file === undefined || !/^(python[\d.]*|torchrun|accelerate)$/.test(command[0] ?? '')) return undefined
-  return await readScriptMetadata(resolve(dir, file.replace(/^\/work\//, '')))
+  return await readScriptMetadata(
+    resolve(
+      dir,
+      file.replace(/^\/work(?=\/)/, () => resolve(uploadRoot(dir, job)))
+    )
+  )
 }
 
 /** Members install the lead's lock, so a job on several providers cannot use a build that only some of them can get. */

@@ -104,10 +104,22 @@ class ReleaseSearch implements Disposable {
       if (files.length === 0 || isOtherPackage(distribution, files)) continue
       const kind = await (this.#kinds[index] ??= this.#kindOf(index))
       const release = { index, version, kind, ...filesForProviders(files) }
+      if (kind === 'private' && !mayComeFrom(distribution, files))
+        return (await this.#publicOriginal(name, release).catch(() => undefined)) ?? release
       if (release.wheels.length > 0 || kind === 'private') return release
       unusable ??= release
     }
     return unusable ?? `your package indexes do not have the version ${wanted} that is installed`
+  }
+
+  /** The default index's release, if a private index only holds copies of its wheels. Those need no upload. */
+  async #publicOriginal(name: string, { version, wheels }: Release): Promise<Release | undefined> {
+    const index = this.#indexes.length - 1
+    const kind = await (this.#kinds[index] ??= this.#kindOf(index))
+    if (kind === 'private' || wheels.length === 0 || wheels.includes('')) return undefined
+    const files = (await this.#list(index, name)).filter(({ filename }) => isOfVersion(filename, version))
+    const original = { index, version, kind, ...filesForProviders(files) }
+    return wheels.every((hash) => original.wheels.includes(hash)) ? original : undefined
   }
 
   async #kindOf(index: number): Promise<Release['kind']> {
@@ -153,6 +165,14 @@ function isOtherPackage({ installer, tags, metadataSha256 }: Distribution, files
     ({ 'core-metadata': hashes }) => (typeof hashes === 'object' && hashes?.['sha256']) || []
   )
   return listedHashes.length > 0 && !listedHashes.includes(metadataSha256)
+}
+
+/** Whether one of these files can be the installed one. If so, no public index needs to learn the name. */
+function mayComeFrom({ tags }: Distribution, files: readonly ListedFile[]): boolean {
+  return (
+    tags.length === 0 ||
+    files.some(({ filename }) => !filename.endsWith('.whl') || tagsOf(filename).some((tag) => tags.includes(tag)))
+  )
 }
 
 /** Expands the compressed tags in a wheel's file name, such as `py2.py3-none-any`. */
