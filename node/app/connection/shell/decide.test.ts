@@ -11,7 +11,7 @@ function place(t: ExecutionContext) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-decide-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const lines: string[] = []
-  const invocation = { flags: {}, env: {}, output: { err: plainSink((text) => void lines.push(text)) } }
+  const invocation = { flags: {}, env: {}, output: { err: plainSink((text) => void lines.push(String(text))) } }
   const path = { kind: 'path' as const, name: 'data' }
   const finding = {
     project: { dir, root: dir, fields: {}, command: ['true'], env: {} },

@@ -489,16 +489,6 @@ test("with --repository, /work in a script's path is the root", async (t) => {
   t.deepEqual(linesIn((await withProject(job, join(root, 'p'), false, {})).project), ['codec'])
 })
 
-test('--requirements local builds the project only if it is installed, or if the build adds something', async (t) => {
-  const toml = '[build-system]\nrequires = []\n[project]\nname = "kit"\nversion = "2.0"\n'
-  const { root, describe } = desk(t, SCIENCE, { 'p/pyproject.toml': toml })
-  t.is((await describe(LOCAL)).job.project, undefined)
-  writeFiles(root, venvFiles('p/.venv', [{ ...KIT, directUrl: { url: `file://${root}/p` } }]))
-  t.deepEqual((await describe(LOCAL)).job.project, {})
-  const withCommand = desk(t, SCIENCE, { 'p/pyproject.toml': `${toml}[project.scripts]\nkit = "kit:main"` })
-  t.deepEqual((await withCommand.describe(LOCAL)).job.project, {})
-})
-
 test("an extra index's copy of a public wheel is not sent, but its own build is", async (t) => {
   const installed = { ...KIT, tag: MAC }
   const linux = wheelOf({ ...KIT, tag: LINUX })

@@ -163,14 +163,8 @@ async function withWheels<T extends ProjectFields>(
   const unmetPython = explicitPython === '' ? pythonChoice?.unmet : undefined
   const mayInstall =
     shouldDetect && !usesScriptDepsOnly && ['pyproject.toml', 'setup.py'].some((name) => existsSync(resolve(dir, name)))
-  const isAbsentLocally =
-    isAllLocal && (added ?? []).length === 0 && !(read?.file.packages ?? []).some(({ folder }) => folder === '.')
   const installable = mayInstall
-    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(
-        dir,
-        files,
-        isAbsentLocally
-      )
+    ? await (await import('../../../lease/environment/project/installable.ts')).installableProject(dir, files)
     : {}
   const declared = await declarationsOf({
     dir,

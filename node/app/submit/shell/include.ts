@@ -10,6 +10,7 @@ import { survey } from '../../../files/archive/include/survey.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { UsageError } from '../../command/errors.ts'
 import type { Submission } from '../job/submission.ts'
+import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 
 /** A dataset is hashed once and never packed, so a larger path is faster as one. */
 const MAX_PACKED_BYTES = 64 << 20
@@ -83,7 +84,8 @@ export async function withIncluded<Job extends IncludeFields>(
       addDataset(
         folder,
         folder,
-        readdirSync(folder).filter((name) => !names.has(name))
+        // The results' directory may appear before the node lists the files.
+        [...new Set([...readdirSync(folder), RESULTS_FOLDER])].filter((name) => !names.has(name))
       )
   }
   if (data.length > MAX_DATASETS)

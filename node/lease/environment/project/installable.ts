@@ -13,10 +13,6 @@ import { MAIN_DEPENDENCIES_ONLY } from './declared.ts'
 const VERSION_FROM_GIT =
   /setuptools[-_]scm|use_scm_version|hatch[-_]vcs|flit[-_]scm|dynamic-versioning|\bpbr\b|source\s*=\s*["']scm/
 
-/** Signs that a build gives more than the uploaded sources: commands, computed metadata, moved or compiled modules. */
-const BUILD_ADDS =
-  /\b(scripts|entry.points|plugins|dynamic|install_requires|package.dir|packages|ext.modules|maturin|mesonpy|scikit.build|cython)\b/i
-
 /** Well-known build tools. A private index that serves all packages is assumed to mirror these from PyPI. */
 const PUBLIC_TOOLS =
   /^(setuptools(-scm)?|wheel|hatchling|hatch-vcs|(poetry|flit|scikit-build)-core|pdm-backend|uv-build|meson-python|cython|numpy|pybind11)$/
@@ -45,12 +41,10 @@ export interface InstallableProject {
  * Both are absent if it is not a package.
  * @param requirements paths of the requirements files that the user specified. If one lists the project, the user wants
  * that release instead.
- * @param isAbsentLocally whether the job copies a local environment in which the project is not installed
  */
 export async function installableProject(
   dir: string,
-  requirements: readonly string[] = [],
-  isAbsentLocally = false
+  requirements: readonly string[] = []
 ): Promise<{ project?: InstallableProject; why?: string }> {
   const [toml = '', script = '', config = ''] = await Promise.all(
     ['pyproject.toml', 'setup.py', 'setup.cfg'].map((name) => readTextOrEmpty(join(dir, name)))
@@ -60,7 +54,6 @@ export async function installableProject(
   const hasSetupScript =
     /\b(from|import)\s[^\n]*\b(setuptools|distutils|skbuild)\b/.test(script) && /\bsetup\s*\(/.test(script)
   if (pyproject === undefined || !isPackage(dir, pyproject, hasSetupScript, config)) return {}
-  if (isAbsentLocally && !hasSetupScript && !BUILD_ADDS.test(`${toml}\n${config}`)) return {}
   const name =
     pyproject.project?.name ?? pyproject.tool?.poetry?.name ?? /\bname\s*=\s*["']?([\w.-]+)/.exec(config + script)?.[1]
   const listed = (await Promise.all(requirements.map(releasesIn))).flat()

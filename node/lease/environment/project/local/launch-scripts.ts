@@ -9,6 +9,7 @@ const MAX_SCRIPTS = 20
 const MAX_SCRIPT_BYTES = 64 * 1024
 const SCRIPT = /\.(sh|bash|slurm|sbatch|sub|job)$|^\.\/[^.]+$/
 const CREATES_VENV = /-m\s*venv\b|\bvirtualenv\s|\b(uv|poetry|pdm)\s+(venv|sync|run|install)\b/
+const TESTS_FOR_VENV = /(\[|\btest) +(! +)?-[defx] +\S*env/i
 
 export class LaunchScripts {
   /** The user's variables, with the virtualenv that the scripts use as the active one. */
@@ -42,7 +43,9 @@ export class LaunchScripts {
     // A branch or a Makefile's target may never run, so it does not override the active environment.
     const certain = wordsOf(this.#texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
     const isMeant = (path: string): boolean =>
-      !active || locate(path) === active || certain.some((word) => word.startsWith(path))
+      (!active && /^\.?v?env$/.test(basename(path))) ||
+      locate(path) === active ||
+      certain.some((word) => word.startsWith(path))
     this.#venv = isUsable ? venvs.find(isMeant) : undefined
     this.env = this.#venv === undefined ? env : { ...env, VIRTUAL_ENV: locate(this.#venv) }
   }
@@ -50,7 +53,11 @@ export class LaunchScripts {
   /** @param isAllLocal whether the job gets the whole local environment */
   aliases(isAllLocal: boolean): EnvironmentAliases | undefined {
     if (this.#venv !== undefined) {
-      const isLinked = !isAbsolute(this.#venv) && (isAllLocal || !CREATES_VENV.test(this.#makefile))
+      const isMade = CREATES_VENV.test(this.#makefile)
+      // The job lacks make's stamp file, so the rule runs, and `venv` refuses a symlink.
+      if (isMade && /\btouch\s/.test(this.#makefile)) return undefined
+      // Scripts that find a virtualenv skip their own installation.
+      const isLinked = !isAbsolute(this.#venv) && (isAllLocal || !(isMade || TESTS_FOR_VENV.test(this.#text)))
       return isLinked ? { path: normalize(this.#venv) } : undefined
     }
     const names = new Set(this.#text.match(/(?<=\b(?:conda|mamba) (?:activate|run -n) +["']?)[\w.-]+/g))
