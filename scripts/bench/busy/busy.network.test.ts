@@ -4,7 +4,7 @@ import { BusyRun, type Values } from './run.ts'
 import { plotOf, type Result, tableOf } from './suite.ts'
 
 function measure(words: string): Values {
-  return new BusyRun(parseCase(`providers=40 age=0 settle=1 minutes=3 ${words}`.split(' ')), 1).measure(() => {})
+  return new BusyRun(parseCase(`providers=80 age=0 settle=1 minutes=3 ${words}`.split(' ')), 1).measure(() => {})
 }
 
 function saved(providers: number, seed: number, sentKBps: number, minutes = 1): Result {
@@ -17,12 +17,12 @@ test('a backlog keeps the GPUs busy, and current nodes gossip less for it than o
   const old = measure('load=1.5 old=1')
   for (const values of [current, old]) {
     const { utilization = 0, queued = 0, waitMaxS = 0 } = values
-    t.like(values, { violations: 0, failedJobs: 0, onlineProviders: 40 })
+    t.like(values, { violations: 0, failedJobs: 0, onlineProviders: 80 })
     t.true(utilization > 0.95 && utilization <= 1, `utilization ${utilization}`)
-    t.true(queued >= 20 && queued <= 24, `${queued} jobs are queued`)
+    t.true(queued >= 40 && queued <= 48, `${queued} jobs are queued`)
     t.true(waitMaxS >= 240, 'some job has waited since the fill')
   }
-  t.true(Number(old['offersPerS']) > 0.25, 'each of the 20 waiting jobs searches about once a minute')
+  t.true(Number(old['offersPerS']) > 0.5, 'each of the 40 waiting jobs searches about once a minute')
   t.true(Number(current['sentKBps/gossip']) < Number(old['sentKBps/gossip']) / 2)
 })
 

@@ -186,7 +186,10 @@ test('nothing is signed while a manifest, an environment or the trash cannot be 
     const answer = await client.forget(node.peer, { job: 'j-old', digests }, soon())
     t.is(answer.status, 'not-yet', path)
     t.false(JSON.stringify(answer).includes(other))
-    t.true(JSON.stringify(events.recent({})).includes(path))
+    // On a slow disk, the answer comes before the deletion gets to this path.
+    for await (const event of node.events({ sinceAt: 0, signal: soon() }))
+      if (JSON.stringify(event).includes(path)) break
+    t.true(JSON.stringify(events.recent({})).includes(path), path)
     await rm(path)
     t.deepEqual((await forgotten(node, node.peer, 'j-old', digests)).remaining, [])
   }
