@@ -29,7 +29,7 @@ const INTRODUCTION = [
   '',
   '<!-- Written by `npm run gen` from node/core/config/groups/: change it there. -->',
   '',
-  'This page lists every setting of a node. You can set each one in three places. In order of precedence:',
+  'A node reads each setting from the first of:',
   '',
   '1. a flag of `swarm start`;',
   '2. an environment variable, or a line in the `.env` file of a Git clone (copy [`.env.example`](../../.env.example));',
@@ -37,10 +37,9 @@ const INTRODUCTION = [
   '',
   'The exception is [`only`](../guides/privacy.md): a flag or variable can narrow its saved value, but cannot widen it.',
   '',
-  '`swarm config` prints every setting with its value and source. An unknown environment variable that starts with `SWARM_` is',
-  'an error, and Swarm suggests the closest name. Lists are comma-separated.',
+  '`swarm config` prints every setting with its value and source. Lists are comma-separated.',
   '',
-  'A setting has the same name in every command, and times and sizes have units:',
+  'A setting has the same name in every command:',
   '',
   '```sh',
   'swarm start --memory 8GB --max-term 24h',
@@ -108,21 +107,20 @@ function withFieldTables(file: string): string {
   const rowOf = ([name, { kind, meaning, inFiles = name, page, isFlagOnly }]: [string, Field]): string =>
     tableRow(
       isFlagOnly ? '(flag only)' : page === undefined ? `\`${inFiles}\`` : `[\`${inFiles}\`](${page})`,
-      name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\``,
-      name === 'command' || kind.written.type === 'switch' ? '' : kind.repeat,
+      name === 'command' ? 'after `--`' : `\`${flagLabel(name)}\`${kind.repeat === 'adds' ? ' (repeatable)' : ''}`,
       meaning
     )
   const rows = {
     job: Object.entries<Field>(JOB_FIELDS).map(rowOf),
     service: Object.entries<Field>(SERVICE_FIELDS).map(rowOf),
-    phase: Object.entries(PHASES).map(([name, { kind, meaning }]) =>
-      tableRow(`\`${name}\``, `\`--timeout ${name}=…\``, kind.repeat, meaning)
+    phase: Object.entries(PHASES).map(([name, { meaning }]) =>
+      tableRow(`\`${name}\``, `\`--timeout ${name}=…\``, meaning)
     )
   }
   return readOrEmpty(file).replaceAll(
     /(<!-- `npm run gen` writes the fields of a (job|service|phase) .*-->\n\n)(?:\|.*\n)*/g,
     (_, comment: string, tableName: keyof typeof rows) =>
-      `${comment}${['| field | flag | if repeated | description |', '|---|---|---|---|', ...rows[tableName]].join('\n')}\n`
+      `${comment}${['| field | flag | description |', '|---|---|---|', ...rows[tableName]].join('\n')}\n`
   )
 }
 
