@@ -36,18 +36,29 @@ export type DriverVersions = Pick<Versions, 'driver' | 'cuda'>
 export function driverMismatch(
   gpus: GpuRequest | undefined,
   versions: DriverVersions,
-  units: ReadonlyArray<Pick<UnitOffer, 'unit' | 'model'>>
+  units: ReadonlyArray<Pick<UnitOffer, 'unit' | 'model' | 'compute'>>
 ): Mismatch | undefined {
   if (gpus === undefined) return undefined
   const { minDriver = '', minCuda = '', driverIfKnown = false } = gpus
   const { driver = '', cuda = '' } = versions
   if (!(driver === '' && driverIfKnown) && !meetsMinVersion(driver, minDriver))
     return { code: RefusalCode.driver, field: 'driver', asked: minDriver, have: driver || UNSTATED }
+  if (gpus.ptx !== undefined) {
+    const usable = units.filter(({ unit, compute }) => !unit.startsWith('cpu:') && loadsPtx(gpus, compute, driver))
+    if (usable.length < gpus.count)
+      return { code: RefusalCode.driver, field: 'driver', asked: gpus.ptx.driver, have: driver }
+  }
   const isDataCenter = (): boolean =>
     units.every(({ unit, model }) => unit.startsWith('cpu:') || isDataCenterClass(model))
   if (!meetsMinVersion(cuda, minCuda) && !(hasCompatFor(driver, gpus) && isDataCenter()))
     return { code: RefusalCode.driver, field: 'cuda', asked: minCuda, have: cuda || UNSTATED }
   return undefined
+}
+
+/** Whether the driver can compile the PTX that this GPU needs, if any. Unknown versions are accepted. */
+export function loadsPtx({ ptx }: Pick<GpuRequest, 'ptx'>, compute: string | undefined, driver: string): boolean {
+  if (ptx === undefined || driver === '') return true
+  return !meetsMinVersion(compute, ptx.compute) || meetsMinVersion(driver, ptx.driver)
 }
 
 /**

@@ -72,6 +72,11 @@ export interface GpuRequest {
    * has CUDA's forward compatibility libraries for them.
    */
   compatDrivers?: string
+  /**
+   * From this compute capability on, the job's packages have kernels only as PTX, which takes this driver to compile.
+   * It is not sent: the requester checks adverts and bids, so it holds for providers of every version.
+   */
+  ptx?: { compute: string; driver: string }
 }
 
 /** A GPU or CPU that can be leased, as adverts and bids describe it. */

@@ -34,10 +34,16 @@ export const VLLM: Engine = {
         String(count),
         ...words
       ],
-      variables: VLLM_VARIABLES
+      variables: { ...VLLM_VARIABLES, ...quantizationVariable(request) }
     }
     return withStages(service, request)
   }
+}
+
+/** The node reads this variable, because some quantizations need a newer driver. */
+function quantizationVariable(request: ServeRequest): Record<string, string> {
+  const { quant_method: method } = (configOf(request)['quantization_config'] ?? {}) as Record<string, unknown>
+  return typeof method === 'string' ? { MODEL_QUANTIZATION: method } : {}
 }
 
 /** Whether a model takes audio input, for which vLLM needs extra packages. */

@@ -57,3 +57,16 @@ test('a job whose packages need a driver takes providers that do not say theirs,
     ['silent']
   )
 })
+
+test('a pool whose providers bid with a driver that is too old for PTX is not asked for more', (t) => {
+  const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ptx: { compute: '10.0', driver: '595' } }
+  const script = new Script().input(submitOf(specOf({}, { nodes: 1, gpus })))
+  const bid = gpuBid('580.1')
+  const status = { idle: ['p1'], busy: [], room: 4, expectedMs: 1000, timeoutMs: 600_000, pending: '', problem: '' }
+  script.receive('pool', { type: 'poolStatus', job: bid.job, attempt: bid.attempt, ...status })
+  script.receive('p1', { ...bid, units: bid.units.map((unit) => ({ ...unit, compute: '12.0' })) }).pass(5_000)
+  t.like(script.job(), {
+    outcome: { cause: 'no-provider' },
+    funnel: { examples: { driver: 'needs driver 595, has 580.1' } }
+  })
+})

@@ -1,5 +1,5 @@
 /** Asks pools for the providers that a job lacks, and waits for them (README, section 5.4). */
-import type { ReceivedBid } from '../../market/bid.ts'
+import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Funnel } from '../../market/funnel.ts'
 import { type PeerId, RefusalCode } from '../../messages/messages.ts'
 import type { PoolStatus } from '../../messages/pool.ts'
@@ -24,11 +24,13 @@ type Pool = PoolStatus & { peer: PeerId }
 
 /** A pool's providers are alike: if one cannot run the job, starting more is pointless. */
 export function isUnfitPool(transition: Transition, job: Job, pool: PeerId): boolean {
-  const { pools, refused } = transition.live(job.job)
+  const { pools, refused, bids } = transition.live(job.job)
   const { idle = [], busy = [] } = pools?.[pool] ?? {}
-  const hasRefused = (peer: PeerId): boolean =>
-    refused[peer]?.final === true && !TRANSIENT_CODES.includes(refused[peer].code)
-  return [...idle, ...busy].some((peer) => isRuledOut(job, peer)) || (idle.length > 0 && idle.every(hasRefused))
+  // Offers do not carry `gpus.ptx`, so a provider may bid although its driver is too old.
+  const isUnfit = (peer: PeerId): boolean =>
+    (refused[peer]?.final === true && !TRANSIENT_CODES.includes(refused[peer].code)) ||
+    (bids[peer] !== undefined && bidFault(job.spec.needs, bids[peer].bid) === RefusalCode.driver)
+  return [...idle, ...busy].some((peer) => isRuledOut(job, peer)) || (idle.length > 0 && idle.every(isUnfit))
 }
 
 /** The pools that could start providers for the job, best first. The order is the same in each attempt. */

@@ -225,7 +225,7 @@ export function demandsOf(
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
     const baseNeeds = commonNeeds(requirements?.sha256 ?? '')
-    const gpus = needs.gpus && withCuda(needs.gpus, cuda)
+    const gpus = needs.gpus && withCuda(needs.gpus, cuda, submission.env?.['MODEL_QUANTIZATION'])
     return {
       needs: {
         ...baseNeeds,

@@ -2,7 +2,7 @@
  * Determines which CUDA version a requirements file's packages are built for, and which NVIDIA driver and GPUs that
  * requires. Nothing is inferred from a package whose version is not pinned.
  */
-import { hasKernelsFor, isAtLeast, isVersion, meetsMinVersion } from '../../../../protocol/fit/nvidia.ts'
+import { hasKernelsFor, isAtLeast, isVersion, loadsPtx, meetsMinVersion } from '../../../../protocol/fit/nvidia.ts'
 import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Requirement } from './requirements.ts'
@@ -18,7 +18,15 @@ export interface CudaNeed {
   /** The range of compute capabilities that the package is compiled for: at least `codeFrom`, and below `codeBelow`. */
   codeFrom?: string
   codeBelow?: string
+  /** Set if some GPUs need a newer driver than `driver`. */
+  ptx?: { by: string; driver: string; compute: string; marlinCompute: string }
 }
+
+/**
+ * This vLLM is built with CUDA 13.2. It has FlashAttention for Blackwell only as PTX, and likewise Marlin, which loads
+ * AWQ and GPTQ weights, from Hopper on. Minor version compatibility does not cover PTX.
+ */
+const VLLM_PTX = { by: 'vllm 0.35.0', driver: '595', compute: '10.0', marlinCompute: '9.0' }
 
 /**
  * The minimum driver for each major CUDA version, from NVIDIA's minor version compatibility table: a program built for
@@ -78,7 +86,9 @@ export function cudaNeed(
   })
   // Among packages with the same major CUDA version, name torch, which users know best.
   const rank = ({ by, cuda }: CudaNeed): number => Number.parseInt(cuda, 10) + (by.startsWith('torch ') ? 0.5 : 0)
-  return needs.toSorted((a, b) => rank(b) - rank(a))[0]
+  const [need] = needs.toSorted((a, b) => rank(b) - rank(a))
+  const hasPtx = packages.some(({ name, version }) => requiredNames.has(name) && `${name} ${version}` === VLLM_PTX.by)
+  return hasPtx && need !== undefined && isAtLeast(need.cuda, '13') ? { ...need, ptx: VLLM_PTX } : need
 }
 
 /** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
@@ -128,8 +138,12 @@ export function checkGpus(
   }
   if (gpus.minDriver !== '0' && driver !== '' && !meetsMinVersion(driver, need.driver))
     fail({ driverIfKnown: true }, driver)
+  const { ptx, ...kernels } = need
   const unsupported = compute.find((each) => !hasKernelsFor(each, need))
-  if (gpus.minCompute !== '0' && unsupported !== undefined) fail(need, unsupported)
+  if (gpus.minCompute !== '0' && unsupported !== undefined) fail(kernels, unsupported)
+  const isDriverExplicit = Boolean(gpus.minDriver) && gpus.driverIfKnown !== true
+  if (ptx !== undefined && !isDriverExplicit && !gpus.minCuda && !compute.every((each) => loadsPtx(need, each, driver)))
+    fail({ driverIfKnown: true, ptx }, driver)
 }
 
 /**
@@ -137,28 +151,33 @@ export function checkGpus(
  * or newer and compute capability 7.5 or higher`.
  * @param request the GPU request. Only its requirements that derive from the packages are mentioned
  */
-export function cudaReason({ by, cuda, driver }: CudaNeed, request: Partial<GpuRequest>): string {
+export function cudaReason({ by, cuda, driver, ptx }: CudaNeed, request: Partial<GpuRequest>): string {
   const { driverIfKnown, codeFrom = '', codeBelow = '' } = request
   const parts = [
     ...(driverIfKnown === true ? [`driver ${driver} or newer`] : []),
     ...(codeFrom === '' ? [] : [`compute capability ${codeFrom} or higher`]),
     ...(codeBelow === '' ? [] : [`a compute capability below ${codeBelow}`])
   ]
-  return `${by} is built for CUDA ${cuda}, which needs ${parts.join(' and ')}`
+  const reason = `${by} is built for CUDA ${cuda}, which needs ${parts.join(' and ')}`
+  if (ptx === undefined || request.ptx === undefined) return reason
+  return `${reason}; from compute capability ${request.ptx.compute}, ${ptx.by} needs driver ${ptx.driver} to compile its kernels`
 }
 
 /**
  * Adds the driver and compute capability that the packages need to a job's GPU request. A driver version set by the
  * user takes precedence, and 0 means any. A compute capability of 0 also means any. Providers that do not report these
  * values still receive the offer.
+ * @param quantization the served model's quantization method, if any
  */
-export function withCuda(gpus: GpuRequest, need: CudaNeed | undefined): GpuRequest {
+export function withCuda(gpus: GpuRequest, need: CudaNeed | undefined, quantization = ''): GpuRequest {
   if (need === undefined) return gpus
-  const { driver, codeFrom, codeBelow } = need
+  const { driver, codeFrom, codeBelow, ptx } = need
   const added: Partial<GpuRequest> = {
     ...(gpus.minDriver === undefined ? { minDriver: driver, driverIfKnown: true } : {}),
     ...(gpus.minCompute === '0' || codeFrom === undefined ? {} : { codeFrom }),
     ...(gpus.minCompute === '0' || codeBelow === undefined ? {} : { codeBelow })
   }
+  if (ptx !== undefined && gpus.minDriver === undefined && gpus.minCuda === undefined)
+    added.ptx = { driver: ptx.driver, compute: /awq|gptq/i.test(quantization) ? ptx.marlinCompute : ptx.compute }
   return Object.keys(added).length === 0 ? gpus : { ...gpus, ...added }
 }
