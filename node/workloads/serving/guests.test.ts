@@ -53,7 +53,13 @@ test('a key reaches answers and models, and nothing with which an engine is mana
   const { keyOf, askAs, ask, services } = await start(t, polite)
   const key = await keyOf('anna')
   const statusOf = async (path: string) => (await askAs(key, { model: 'tiny-llm' }, path)).status
-  for (const path of ['/v1/chat/completions', '/chat/v1/embeddings', '/v1/audio/speech', '/chat/tokenize'])
+  for (const path of [
+    '/v1/chat/completions',
+    '/chat/v1/embeddings',
+    '/v1/audio/speech',
+    '/chat/tokenize',
+    '/v1/responses/input_tokens'
+  ])
     t.is(await statusOf(path), 200, path)
   const managing = ['v1/unload_lora_adapter', 'v1/load_lora_adapter', 'sleep', 'flush_cache', 'v1/chat/../sleep']
   for (const path of managing.flatMap((one) => [`/chat/${one}`, `/${one}`]))

@@ -4,13 +4,14 @@
  */
 import type * as z from 'zod'
 import type { IncomingMessage } from 'node:http'
+import { ownValue } from '../../../protocol/own-value.ts'
 import type { Invitation } from '../../jobs/invitations/invitation.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Refusal } from '../base/api-errors.ts'
 import { type ReplicaRequest, Connections } from '../base/replicas/connections.ts'
 import type { Backend, Limits } from './gateway/backend.ts'
 import { Load } from '../base/replicas/load.ts'
-import { modelsIn } from '../base/replicas/model-list.ts'
+import { type ContextLengths, modelsIn } from '../base/replicas/model-list.ts'
 import { Prefixes } from './gateway/prefixes.ts'
 import { Spare } from './gateway/spare.ts'
 import type { Served } from './gateway/target.ts'
@@ -41,6 +42,7 @@ export class JoinedService implements Served, Backend {
   readonly #connections: Connections
   readonly #ended = new AbortController()
   #models: string[]
+  #contextLengths: ContextLengths = {}
   #modelsFetchedAt = Number.NEGATIVE_INFINITY
 
   /** @param name the service's local name */
@@ -66,6 +68,11 @@ export class JoinedService implements Served, Backend {
    */
   isGiven(model: string): boolean {
     return model === this.invitation.service
+  }
+
+  contextLengths(): ContextLengths {
+    const length = ownValue(this.#contextLengths, this.invitation.service)
+    return length === undefined ? this.#contextLengths : { [this.name]: length, ...this.#contextLengths }
   }
 
   get view(): JoinedView {
@@ -114,7 +121,9 @@ export class JoinedService implements Served, Backend {
     const headers = { host: 'localhost', accept: 'application/json' }
     const response = await this.ask({ method: 'GET', path: '/v1/models', headers, body: Buffer.alloc(0), signal })
     const { service } = this.invitation
-    this.#models = [service, ...(await modelsIn(response)).filter((id) => id !== service)]
+    const { models, contextLengths } = await modelsIn(response)
+    this.#models = [service, ...models.filter((id) => id !== service)]
+    this.#contextLengths = contextLengths
   }
 
   close(): void {

@@ -13,6 +13,7 @@ import { Spare } from './gateway/spare.ts'
 import { FairQueue } from './gateway/fair-queue.ts'
 import { affordableReplicas } from '../base/replicas/budget.ts'
 import type { Replica, ReplicaNode } from '../base/replicas/replica.ts'
+import type { ContextLengths } from '../base/replicas/model-list.ts'
 import { ReplicaSet } from '../base/replicas/replica-set.ts'
 import { Scaler } from './scaling/scaler.ts'
 import type { Decision } from './scaling/scaling.ts'
@@ -27,6 +28,7 @@ import {
 import {
   applySetupChange,
   rollBackOrFail,
+  knownContextLengths,
   knownModels,
   withObservedState,
   withNewPlan,
@@ -119,6 +121,10 @@ export class Service implements Backends, Workload {
 
   get models(): string[] {
     return knownModels(this.setup, this.ready(), this.#tunedModels)
+  }
+
+  contextLengths(): ContextLengths {
+    return knownContextLengths(this.setup, this.ready())
   }
 
   /** Whether the user configured this model for the service, as opposed to its server merely claiming the name. */

@@ -323,12 +323,14 @@ export class Services extends Workloads<Service, ServiceSetup> {
 
 function servedAs(name: string, backends: Omit<Served, 'name'>): Served {
   const { models, prefixes, queue, spare } = backends
+  let contextLengths: ReturnType<Served['contextLengths']> | undefined
   return {
     name,
     models,
     prefixes,
     queue,
     spare,
+    contextLengths: () => (contextLengths ??= backends.contextLengths()),
     isGiven: (model) => backends.isGiven(model),
     hold: async (signal) => await backends.hold(signal),
     limits: () => backends.limits(),

@@ -4,6 +4,9 @@
  * Each update is a new generation. `earlier` lists the previous generations, `hasAnswered` says whether the current one
  * has ever responded, and `takenBack` records an update that was rolled back.
  */
+import { isDeepStrictEqual } from 'node:util'
+import { ownValue } from '../../../protocol/own-value.ts'
+import type { ContextLengths, ModelList } from '../base/replicas/model-list.ts'
 import type { ServicePlan, ServiceSetup } from './setup.ts'
 
 /** Applies a change, such as a new replica count. Also clears `failure`, so that a failed service is retried. */
@@ -45,17 +48,21 @@ export function withData(
   return { ...plan, job: { ...plan.job, data, origin: { ...plan.job.origin, paths: sourcePaths } } }
 }
 
-/** Records what the ready replicas reveal: the model names, and that the current generation works. */
+/** Records what the ready replicas reveal: the models, their context lengths, and that the current generation works. */
 export function withObservedState(
   setup: ServiceSetup,
-  ready: ReadonlyArray<{ generation: number; models: readonly string[] }>,
+  ready: ReadonlyArray<ModelList & { generation: number }>,
   tunedModels: ReadonlySet<string> | undefined
 ): ServiceSetup | undefined {
   const models = knownModels(setup, ready, tunedModels)
-  const hasAnswered = setup.hasAnswered === true || ready.some(({ generation }) => generation === setup.generation)
+  const current = ready.filter(({ generation }) => generation === setup.generation)
+  const contextLengths = knownContextLengths(setup, current)
+  const hasAnswered = setup.hasAnswered === true || current.length > 0
   const isUnchanged =
-    hasAnswered === (setup.hasAnswered === true) && models.join('\n') === (setup.models ?? []).join('\n')
-  return isUnchanged ? undefined : { ...setup, models, ...(hasAnswered ? { hasAnswered } : {}) }
+    hasAnswered === (setup.hasAnswered === true) &&
+    models.join('\n') === (setup.models ?? []).join('\n') &&
+    isDeepStrictEqual(contextLengths, setup.contextLengths ?? {})
+  return isUnchanged ? undefined : { ...setup, models, contextLengths, ...(hasAnswered ? { hasAnswered } : {}) }
 }
 
 /**
@@ -72,6 +79,19 @@ export function knownModels(
   const isMissing = (name: string): boolean =>
     isTuned(name) && tunedModels?.has(name) !== false && !currentModels.includes(name)
   return [...currentModels, ...models.filter(isMissing)]
+}
+
+/** The shortest context length of each model and of the service's name, since a request may go to any replica. */
+export function knownContextLengths(setup: ServiceSetup, ready: readonly ModelList[]): ContextLengths {
+  if (ready.length === 0) return setup.contextLengths ?? {}
+  const shortest = new Map<string, number>()
+  for (const { models, contextLengths } of ready)
+    for (const name of [setup.name, ...models]) {
+      const usesFirstModel = !models.includes(name) || isTuned(name)
+      const length = ownValue(contextLengths, usesFirstModel ? (models[0] ?? '') : name)
+      if (length !== undefined) shortest.set(name, Math.min(length, shortest.get(name) ?? length))
+    }
+  return Object.fromEntries(shortest)
 }
 
 /**

@@ -41,6 +41,8 @@ export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
   takenBack?: { generation: number; failure: string }
   /** The model names from when a replica was last ready. Requests can use them even while no replica runs. */
   models?: string[]
+  /** The context lengths that this generation last reported, by model and service name. */
+  contextLengths?: Readonly<Record<string, number>>
 }
 
 /** The minimum and maximum replica count of a plan. */

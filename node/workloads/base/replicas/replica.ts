@@ -13,7 +13,7 @@ import {
   isConnectionLimitError,
   isAttachRefusedError
 } from './connections.ts'
-import { modelsIn } from './model-list.ts'
+import { type ContextLengths, modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
 import { isPlaced, ReplicaProgress } from './replica-progress.ts'
 import type { ReplicaPlan, ReplicaView } from './plan.ts'
@@ -82,6 +82,7 @@ export class Replica {
   readonly generation: number
   /** The names of its models, if it implements OpenAI's API. */
   models: string[] = []
+  contextLengths: ContextLengths = {}
   /** Its providers' prices, once it runs. */
   billing: readonly Billing[] | undefined
   readonly #options: ReplicaOptions
@@ -361,9 +362,10 @@ export class Replica {
 
   async #fetchModels(): Promise<void> {
     try {
-      const models = await modelsIn(await this.#get('/v1/models'))
+      const { models, contextLengths } = await modelsIn(await this.#get('/v1/models'))
       if (models.length === 0) return
       this.models = models
+      this.contextLengths = contextLengths
       this.#options.onChange()
     } catch {
       // The program does not implement OpenAI's API.

@@ -8,7 +8,7 @@
 const INFERENCE_PATHS = [
   String.raw`chat/completions(?:/batch)?`,
   'completions?',
-  String.raw`responses(?:/[\w-]+/cancel)?`,
+  String.raw`responses(?:/input_tokens|/[\w-]+/cancel)?`,
   'embeddings?|embed|pooling|classify',
   'score|rerank|reranking',
   'audio/(?:transcriptions|translations|speech)',
@@ -32,7 +32,7 @@ const GUEST_GET_PATTERN = patternOf(READ_ONLY_PATHS)
 const NON_TEXT_PATTERN =
   /\/(?:embed\w*|pooling|classify|score|rerank\w*|moderations|speech|generations|edits|variations)\/?(?:\?|$)/
 /** Paths that run no model, such as those that only tokenize or format a prompt. */
-const NO_INFERENCE_PATTERN = /\/(?:count_tokens|tokenize|detokenize|apply-template|cancel)\/?(?:\?|$)/
+const NO_INFERENCE_PATTERN = /\/(?:count_tokens|input_tokens|tokenize|detokenize|apply-template|cancel)\/?(?:\?|$)/
 
 /** @param path the path that the replica receives */
 export function isForGuests(method: string, path: string): boolean {

@@ -14,7 +14,7 @@ import { BodyMemoryBudget } from './body-room.ts'
 import { type Callers, type ListenerKind, findCaller } from './callers.ts'
 import type { ServiceMetrics } from '../metrics.ts'
 import type { Guest } from '../guest.ts'
-import { namesOf, type Served, servicesFor, normalizeUrl, unknownService } from './target.ts'
+import { contextLengthOf, namesOf, type Served, servicesFor, normalizeUrl, unknownService } from './target.ts'
 import { CorsPolicy } from './web-pages.ts'
 
 /** The caller of an `ApiRoute`. */
@@ -177,7 +177,12 @@ export class Gateway {
 
 /** @param encodedId the URL-encoded model ID, or '' to list all models */
 function sendModels(res: ServerResponse, services: readonly Served[], encodedId: string): void {
-  const modelOf = (id: string): object => ({ id, object: 'model', created: 0, owned_by: 'swarm' })
+  const modelOf = (id: string): object => {
+    const length = contextLengthOf(id, services)
+    // OpenAI has no such field, so clients read that of vLLM, OpenRouter, Anthropic or llama.cpp.
+    const context = { max_model_len: length, context_length: length, max_input_tokens: length, meta: { n_ctx: length } }
+    return { id, object: 'model', created: 0, owned_by: 'swarm', ...(length !== undefined && context) }
+  }
   const names = namesOf(services)
   const id = decodeLeniently(encodedId)
   if (id !== '' && !names.includes(id)) return refuse(res, { ...unknownService(id, services), param: 'model' })

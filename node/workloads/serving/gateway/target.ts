@@ -1,4 +1,6 @@
 /** Finds the service that a request is for. */
+import { ownValue } from '../../../../protocol/own-value.ts'
+import type { ContextLengths } from '../../base/replicas/model-list.ts'
 import type { Refusal } from '../../base/api-errors.ts'
 import { withSingleSlashes } from '../../../core/text/single-slashes.ts'
 import type { Guest } from '../guest.ts'
@@ -11,6 +13,7 @@ export interface Served extends Backends {
   name: string
   /** The models that its replicas report. */
   models: readonly string[]
+  contextLengths: () => ContextLengths
   /** Whether the user configured this model for the service. Other names are only claimed by its server. */
   isGiven: (model: string) => boolean
   /** Whether it belongs to another node. Only this node was invited, so guests may not use it. */
@@ -94,6 +97,12 @@ export function normalizeUrl(url: string): string {
 /** All service and model names, deduplicated because a service is often named after its model. */
 export function namesOf(services: ReadonlyArray<Pick<Served, 'name' | 'models'>>): string[] {
   return [...new Set(services.flatMap(({ name, models }) => [name, ...models]))]
+}
+
+/** The context length that a request for this service or model gets, if it is known. */
+export function contextLengthOf(model: string, services: readonly Served[]): number | undefined {
+  const served = services.find(({ name }) => name === model) ?? findByModel(model, services)
+  return 'status' in served ? undefined : ownValue(served.contextLengths(), model)
 }
 
 export function unknownService(requestedName: string, services: readonly Served[]): Refusal {
