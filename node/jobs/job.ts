@@ -348,3 +348,6 @@ export interface ReceiptVerdict {
   problems: string[]
   receipt: ReceiptView | undefined
 }
+
+/** The fields that decide which providers may run a job. */
+export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'datasets' | 'origin'>>

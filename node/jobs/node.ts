@@ -38,6 +38,7 @@ import type {
   JobSubmission,
   JobView,
   LogChunk,
+  Placement,
   PortTarget,
   ResultOptions,
   ReceiptQuery,
@@ -176,10 +177,10 @@ export interface SwarmNode {
   /** Lets jobs wait for maps, which a layer above manages. */
   useMaps(maps: MapSource): void
   /**
-   * Resolves a container image to a pinned name that is unaffected by later changes to its tag. Rejects with
-   * ImageError.
+   * Resolves a container image to a pinned name that is unaffected by later changes to its tag. The providers that
+   * fit the job decide its CPU architecture. Rejects with ImageError.
    */
-  pinImage(reference: string): Promise<string>
+  pinImage(reference: string, job?: Placement): Promise<string>
   /** Like `pinImage`, for Debian packages. Rejects with PackageError. */
   pinPackages(reference: string): Promise<string>
   /**

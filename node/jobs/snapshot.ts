@@ -10,7 +10,7 @@ import { jobAddress, jobInAddress } from '../files/data/address.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
 import { isHubAddress } from '../files/models/address.ts'
 import { readRequirementsFile } from '../lease/environment/packages/requirements-file.ts'
-import type { JobSubmission } from './job.ts'
+import type { JobSubmission, Placement } from './job.ts'
 import type { SwarmNode } from './node.ts'
 
 export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'quote' | 'findNamed' | 'result'> & {
@@ -18,7 +18,7 @@ export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'quote' |
 }
 
 type RequirementsFile = Pick<JobSubmission, 'requirements' | 'requirementsText'>
-type Pinnable = RequirementsFile & Pick<JobSubmission, 'command' | 'image' | 'apt' | 'data'>
+type Pinnable = RequirementsFile & Placement & Pick<JobSubmission, 'command' | 'image' | 'apt' | 'data'>
 type Priceable = Pick<JobSubmission, 'needs' | 'command' | 'split' | 'only' | 'origin' | 'prices'>
 
 /**
@@ -35,7 +35,7 @@ export async function pinJob<Job extends Pinnable>(
   const job = await withRequirementsText(original)
   const sets: RequestedData[] = []
   for (const set of job.data ?? []) sets.push(isWrittenLater(set) ? set : await pinDataset(node, set, job.command))
-  const image = job.image && (await node.pinImage(job.image))
+  const image = job.image && (await node.pinImage(job.image, job))
   const apt = job.apt && (await node.pinPackages(job.apt))
   return { ...job, ...omitUndefined({ image, apt, data: job.data && sets }) }
 }

@@ -150,6 +150,9 @@ function adviceFor(code: string, host: string): string {
   return 'check the name, or save the image with `docker save` and pass the file'
 }
 
+/** Asked only if an image from this registry has variants for both x86-64 and arm64. */
+export type NeedsArm = (host: string) => Promise<boolean>
+
 /** An image as currently resolved by a registry. */
 interface ListedImage {
   /** `sha256:…` of the image's own manifest. */
@@ -166,15 +169,21 @@ interface ListedImage {
  * manifest requests, so this makes only one, or two for a multi-platform image.
  * @throws ImageError
  */
-export async function resolveImage(registry: Registry, image: ImageName, signal: AbortSignal): Promise<ListedImage> {
+export async function resolveImage(
+  registry: Registry,
+  image: ImageName,
+  signal: AbortSignal,
+  needsArm?: NeedsArm
+): Promise<ListedImage> {
   const name = imageNameText(image)
   const reader = new ImageReader(registry, image, signal)
   const first = await reader.manifest(image.digest ?? image.tag)
   let { digest } = first
   let parsedManifest = readManifest(first.bytes, name)
   if ('index' in parsedManifest) {
-    const chosen = choosePlatform(parsedManifest.index, name)
-    digest = chosen.digest
+    const usual = choosePlatform(parsedManifest.index, name)
+    const arm = parsedManifest.index.find(({ os, architecture }) => os === 'linux' && architecture === 'arm64')
+    digest = arm !== undefined && arm !== usual && (await needsArm?.(image.host)) === true ? arm.digest : usual.digest
     parsedManifest = readManifest((await reader.manifest(digest)).bytes, name)
   }
   if ('index' in parsedManifest) throw unsupportedImageError(name, 'has a nested image index')

@@ -13,7 +13,7 @@ import { ImageError, ImageErrorCode } from './errors.ts'
 import { buildImage, type BuildOptions, needsImageBuild } from './file/build.ts'
 import { importImageFile } from './file/image-file.ts'
 import type { ImageConfig } from './image-manifest.ts'
-import { resolveImage } from './image-reader.ts'
+import { type NeedsArm, resolveImage } from './image-reader.ts'
 import { imageNameText, parseImageName, parsePinnedAddress } from './name.ts'
 import { OwnRegistries } from './own-registries.ts'
 import { Registry } from './registry.ts'
@@ -87,11 +87,11 @@ export class Images {
   }
 
   /** Resolves a name or path to its current image. @throws ImageError with advice for the user */
-  async resolve(reference: string, signal = new AbortController().signal): Promise<PinnedImage> {
+  async resolve(reference: string, signal = new AbortController().signal, needsArm?: NeedsArm): Promise<PinnedImage> {
     if (isAbsolute(reference)) return pinLocalImage(reference, await this.#loadLocal(reference, signal))
     const name = parseImageName(reference)
     const registry = this.#ownRegistries.get(name.host)
-    const image = await resolveImage(registry, name, signal).catch((error: unknown) => {
+    const image = await resolveImage(registry, name, signal, needsArm).catch((error: unknown) => {
       // Reset the clients, because the user may change settings or certificates before retrying.
       this.#ownRegistries.resetClients()
       throw error

@@ -7,6 +7,7 @@ import { basename, isAbsolute } from 'node:path'
 import type { Dataset, Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { ServedBlob } from '../blob/source.ts'
 import type { Manifest } from '../blob/manifest.ts'
+import type { NeedsArm } from './image-reader.ts'
 import type { Images, PinnedImage } from './images.ts'
 
 /** Stored with the job, so that the image can be reopened after a restart. */
@@ -58,16 +59,18 @@ export class OwnImages {
   }
 
   /** Resolves a name to its current image. @throws ImageError with advice for the user */
-  async resolve(reference: string, signal?: AbortSignal): Promise<PinnedImage> {
-    const image = await this.#images.resolve(reference, signal)
+  async resolve(reference: string, signal?: AbortSignal, needsArm?: NeedsArm): Promise<PinnedImage> {
+    const image = await this.#images.resolve(reference, signal, needsArm)
     this.#holdings.set(image.list.digest, Promise.resolve(image.holding))
     return image
   }
 
   /** Returns a digest-pinned reference to the current image. @throws ImageError */
-  async pin(reference: string): Promise<string> {
-    const image = await this.resolve(reference)
-    return image.host === '' ? `${image.root}@${image.digest}` : fullName(image)
+  async pin(reference: string, needsArm?: NeedsArm): Promise<string> {
+    const image = await this.resolve(reference, undefined, needsArm)
+    if (image.host === '') return `${image.root}@${image.digest}`
+    // The user's digest may be that of an index, which would resolve to the x86-64 variant later.
+    return fullName(image.config.architecture === 'arm64' ? { ...image, name: image.name.replace(/@.*/, '') } : image)
   }
 
   /** Resolves package names to their current files. @throws PackageError with advice for the user */

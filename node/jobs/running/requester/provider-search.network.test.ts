@@ -1,7 +1,12 @@
 /** What a job that finds no provider learns about the nodes that there are. */
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import test from 'ava'
+import { NO_REQUIREMENTS } from '../../../../protocol/messages/messages.ts'
 import { scratch, writeSet } from '../../../files/data/_sets.ts'
+import { digestOf, layerOf, miniImage } from '../../../files/images/_mini-image.ts'
+import { testRegistry } from '../../../files/images/_registry.ts'
+import { pinJob } from '../../snapshot.ts'
 import { writeProgram } from '../../../files/images/file/_builder.ts'
 import type { JobFunnel, JobSubmission } from '../../job.ts'
 import { needs, TestNetwork, unit } from '../_network.ts'
@@ -42,4 +47,40 @@ test.serial('a Dockerfile is built for the architecture of the providers that th
   process.env['PATH'] = join(folder, 'bin')
   t.teardown(() => void (process.env['PATH'] = PATH))
   await t.throwsAsync(requester.pinImage(folder), { message: /: --platform=linux\/arm64\n/ })
+})
+
+test('jobs and workloads get the arm64 variant of an image only if no x86-64 provider fits', async (t) => {
+  const registry = await testRegistry()
+  t.teardown(() => registry.close())
+  const x64 = miniImage([layerOf({ a: '' })])
+  const arm = miniImage([layerOf({ a: '' })], { architecture: 'arm64' })
+  const image = registry.push('both', arm, x64)
+  const network = await TestNetwork.create(t, { program: async () => 0 })
+  const provide = async (arch: string, cpus: number) => {
+    const versions = { swarm: '0.1.0', ray: '2.60.0', python: '3.11', arch, images: true }
+    return await network.start(arch, 'provider', {
+      settings: { units: [{ ...unit, cpus }], diskMib: 10_000, versions }
+    })
+  }
+  await provide('x64', 2)
+  const { peer } = await provide('arm64', 8)
+  const requester = await network.start('asker', 'requester')
+  while ((await requester.providers(NO_REQUIREMENTS)).providers.length < 2) await delay(100)
+  const rows = [
+    { cpus: 1, variant: x64 },
+    { cpus: 4, variant: arm },
+    { cpus: 16, variant: x64 },
+    { cpus: 1, variant: arm, more: { only: peer } }
+  ]
+  for (const { cpus, variant, more } of rows) {
+    const job = await network.submission(undefined, {
+      needs: { ...needs, nodes: 1, cpus },
+      image,
+      dryRun: true,
+      ...more
+    })
+    const digest = new RegExp(digestOf(variant.manifest))
+    t.regex((await pinJob(requester, job)).image ?? '', digest)
+    t.regex(JSON.stringify((await requester.submit(job)).image), digest)
+  }
 })

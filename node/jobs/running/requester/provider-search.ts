@@ -3,7 +3,10 @@
  * node can use there with priority over strangers, `known` has statistics from past jobs, `broken` is a proof that it
  * leased a unit twice at once, and `measured` is its benchmark result.
  */
-import type { PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
+import { advertMismatch } from '../../../../protocol/fit/advert.ts'
+import type { AudienceRule } from '../../../../protocol/job-spec.ts'
+import { NO_REQUIREMENTS, type PeerId, type Requirements } from '../../../../protocol/messages/messages.ts'
+import { isInAudience } from '../../../../protocol/requester/audience.ts'
 import { allowanceAt } from '../../../../protocol/reputation/ledger.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { type KnownProvider, knownProviders, MAX_RECENT_RECEIPTS } from '../../history/known-providers.ts'
@@ -66,6 +69,25 @@ export async function findProviders(
     seen: counts.seen - goneCount,
     matched: counts.matched - goneCount
   }
+}
+
+/** Whether enough arm64 providers fit a job with an image from this registry, and too few x86-64 ones do. */
+export async function fitsOnlyArm(
+  { p2p, people, tokens }: Pick<NodeParts, 'p2p' | 'people' | 'tokens'>,
+  requested: Partial<Requirements> | undefined,
+  only: AudienceRule[],
+  host: string
+): Promise<boolean> {
+  // DHT servers see the query, and a dataset's rule may yet restrict who learns of the job.
+  const { candidates } = await p2p.lookup(NO_REQUIREMENTS, MIN_COUNTED, AbortSignal.timeout(LOOKUP_TIMEOUT_MS))
+  const allowed = candidates.filter(({ peer }) => !tokens.isGone(peer) && isInAudience(people.contacts, only, peer))
+  const hasEnough = (arch: string): boolean => {
+    const image = { list: '', sizeBytes: 0, diskBytes: 0, host, arch }
+    const needs = { ...NO_REQUIREMENTS, ...requested, ray: '', python: '', image }
+    const fitting = allowed.filter(({ advert }) => advertMismatch(needs, advert.body) === undefined)
+    return fitting.reduce((sum, { advert }) => sum + (poolMaxOf(advert.body) ?? 1), 0) >= needs.nodes
+  }
+  return !hasEnough('x64') && hasEnough('arm64')
 }
 
 /** Statistics on providers from this node's own jobs. */

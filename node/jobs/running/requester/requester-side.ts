@@ -25,7 +25,7 @@ import type { NodeParts } from '../parts.ts'
 import { attachTo, JobPorts } from './ports.ts'
 import { memberToReplace } from './replacement.ts'
 import { EarlierJobs } from './earlier-jobs.ts'
-import { findProviders, type ProviderSearch } from './provider-search.ts'
+import { findProviders, fitsOnlyArm, type ProviderSearch } from './provider-search.ts'
 import { reportPastFailures } from './past-failures.ts'
 import { jobResult } from './results/results.ts'
 import { trackStoredResult } from './results/stored-result.ts'
@@ -89,6 +89,7 @@ export class RequesterSide {
       earlier: this.#earlierJobs,
       lineage: this.#lineage,
       rulesOf: this.#rulesOf,
+      needsArm: this.#needsArm,
       beforeOffer: async (spec) => await this.#reportProviderHistory(spec)
     })
     const unsubscribe = parts.events.subscribe(({ event, job = '' }) => {
@@ -157,10 +158,13 @@ export class RequesterSide {
     return await this.#earlierJobs.named(nameOrId)
   }
 
-  async pinImage(image: string): Promise<string> {
+  async pinImage(image: string, job: Job.Placement = {}): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
-    return await this.parts.ownImages.pin(image)
+    return await this.parts.ownImages.pin(image, async (host) => await this.#needsArm(job, host))
   }
+
+  readonly #needsArm = async (job: Job.Placement, host: string): Promise<boolean> =>
+    await fitsOnlyArm(this.parts, job.needs, this.#rulesOf(job), host)
 
   async pinPackages(packages: string): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()

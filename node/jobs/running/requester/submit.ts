@@ -65,6 +65,8 @@ export interface SubmitOptions
   secret?: Uint8Array
   /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
+  /** Whether the job needs the arm64 variant of an image from this registry. */
+  needsArm?: ((job: JobSubmission, host: string) => Promise<boolean>) | undefined
 }
 
 /**
@@ -117,7 +119,10 @@ async function packAndStore(
   const packing = packSource(requested, tempDir, options, { signal: cancelPacking.signal, mayPatch: isCached })
   const packingSettled = Promise.allSettled([packing])
   try {
-    const image = requested.image === undefined ? undefined : await ownImages.resolve(requested.image, signal)
+    // A workload has chosen the variant for all its jobs.
+    const needsArm = async (host: string): Promise<boolean> =>
+      requested.origin?.setting === undefined && (await options.needsArm?.(requested, host)) === true
+    const image = requested.image === undefined ? undefined : await ownImages.resolve(requested.image, signal, needsArm)
     if (image !== undefined && requested.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
     const packages = requested.apt === undefined ? undefined : await ownImages.resolvePackages(requested.apt, signal)
     const submission =
