@@ -7,6 +7,7 @@ import { type NatMix, natsOf, planHomes } from './homes-plan.ts'
 import { HOST_NAMESPACE } from './namespaces.ts'
 import { type NetworkHost, type NetworkPlan, planNetwork } from './network.ts'
 import { TestnetError } from './command.ts'
+import { otherClone } from './process.ts'
 
 /** Options for a testnet. */
 export interface TestnetOptions {
@@ -168,7 +169,7 @@ export function planTestnet(options: TestnetOptions): TestnetPlan {
       ...(host.router === undefined ? { SWARM_MDNS: 'false' } : {}),
       ...roleSettings,
       // Older releases lack these settings.
-      ...(main === undefined && role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
+      ...((main ?? otherClone) === undefined && role === 'provider' ? { SWARM_SHARED_DIRS: 'anyone' } : {}),
       ...(main === undefined ? confineSetting(role) : {}),
       ...options.env?.(index, role)
     }
