@@ -7,6 +7,8 @@ import { shownName } from '../../../files/archive/byte-names.ts'
 import { askGit, git, isRepository } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import type { Missing, ShellProject } from './missing.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 
 const MAX_NAMES = 3
 const BUILD_PRODUCT = /(\/(build|dist)|\.egg-info)\/$/
@@ -22,7 +24,7 @@ export async function missingRepository(project: ShellProject): Promise<Missing[
   if (project.fields.repository !== undefined || !isRepository(project.root)) return []
   const dir = await realpath(project.dir)
   const root = await realpath(project.root)
-  if ([INSTALLED_IN, CODE_FOLDER].some((own) => `${dir}/`.startsWith(`${own}/`))) return []
+  if ([INSTALLED_IN, CODE_FOLDER].some((own) => isWithin(dir, own))) return []
   const above = await namesAbove(root, dir)
   if (above === undefined || (above.length === 0 && !(await asksForCommit(root, project.command)))) return []
   const label = root === dir ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES) || 'for its commit'})`
@@ -42,7 +44,7 @@ async function namesAbove(root: string, dir: string): Promise<string[] | undefin
   for (const name of relative(root, dir).split('/')) {
     if (rules.ignores(name, true)) return undefined
     for (const entry of await readdir(folder, { withFileTypes: true })) {
-      const isOther = entry.name !== name && entry.name !== 'swarm-results' && !entry.name.startsWith('.')
+      const isOther = entry.name !== name && entry.name !== RESULTS_FOLDER && !entry.name.startsWith('.')
       if (isOther && !rules.ignores(entry.name, entry.isDirectory()))
         names.push(shownName(relative(dir, join(folder, entry.name))) + (entry.isDirectory() ? '/' : ''))
     }
