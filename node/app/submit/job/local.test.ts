@@ -419,6 +419,15 @@ test("a GPU job keeps torch's CUDA build", async (t) => {
   t.regex(project.packages?.text ?? '', /^torch==2\.9\.0\+cu126\n--extra-index-url \S+\/whl\/cu126$/m)
 })
 
+for (const version of ['2.6.0+cu124', '2.9.0+cu128', '2.13.0+cu130'])
+  test(`torch ${version} needs no other index, since PyPI has that build`, async (t) => {
+    const { root, base } = desk(t, [{ name: 'torch', version }])
+    const job = { command: ['make'], needs: { gpus: { count: 1 } }, ...readExtras(LOCAL) }
+    const { project } = await withProject(job, join(root, 'p'), false, base)
+    t.regex(project.packages?.text ?? '', /^torch==[\d.]+$/m)
+    t.notRegex(project.packages?.text ?? '', /index-url/)
+  })
+
 test("conda's packages are matched to their wheels, or named", async (t) => {
   const names = ['opencv_python', 'opencv_python_headless', 'faiss', 'solver']
   const installed = names.map((name) => ({ name, version: '4.1.0', installer: 'conda', files: [] }))

@@ -52,7 +52,7 @@ export async function findOffer(request: OfferRequest): Promise<{ count: number;
     })
     const { file, from, local } = choice
     const torch = relevant.find(({ name }) => name === 'torch')
-    const build = torch && !isCpuOnly ? cudaBuild(torch) : undefined
+    const build = torch && !isCpuOnly ? cudaBuild(torch, all) : undefined
     const differs =
       !isDefault ||
       local?.differs === true ||

@@ -41,6 +41,7 @@ const PYPI_TORCH_CUDA: ReadonlyArray<readonly [torch: string, cuda: string]> = [
   ['2.11', '13'],
   ['2.8', '12.8'],
   ['2.7', '12.6'],
+  ['2.5', '12.4'],
   ['2.1', '12.1'],
   ['2.0', '11.7']
 ]
@@ -109,6 +110,12 @@ function cudaOf({ name, version, text = '' }: CudaPackage, indexCuda: string | u
 export function cudaOfBuild(build: string): string {
   const [, major, minor] = /^cu(\d\d)(\d)$/.exec(build) ?? []
   return major === undefined ? '' : `${major}.${minor}`
+}
+
+/** Whether PyPI's wheels of this torch release are the given build, such as `cu128`. */
+export function isPypiBuild(version: string, build: string): boolean {
+  const cuda = cudaOf({ name: 'torch', version }, undefined)
+  return cuda !== '' && cuda === cudaOfBuild(build).replace(/\.0$/, '')
 }
 
 /** A provider's driver and GPUs. Empty values mean unknown. */

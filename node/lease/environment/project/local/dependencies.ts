@@ -4,6 +4,7 @@ import { exclusionOverride } from '../../packages/optional-requirements.ts'
 import { TORCH } from '../declared.ts'
 import { evaluateMarker, PLATFORMS } from '../platforms.ts'
 import type { Dependency, Distribution, Distributions } from './distributions.ts'
+import { isPypiBuild } from '../../packages/cuda.ts'
 
 /** The distributions that provide one of these modules or commands. Several can share a namespace such as `google`. */
 export function distributionsProviding(all: Distributions, uses: Iterable<string>): Distribution[] {
@@ -79,9 +80,14 @@ export function publicVersion({ name, version }: Distribution): string {
   return version.replace(TORCH.test(name) ? /\.?[a-z+].*/ : /\+.*/, '')
 }
 
-/** The CUDA build of a PyTorch release, such as `cu126`. */
-export function cudaBuild({ name, version }: Distribution): string | undefined {
-  return TORCH.test(name) ? /^[\d.]+\+(cu\d{2,3})$/.exec(version)?.[1] : undefined
+/**
+ * The CUDA build of a PyTorch release, such as `cu126`. Undefined if PyPI has the same build of the environment's
+ * torch, so that providers without PyTorch's index can take the job.
+ */
+export function cudaBuild({ name, version }: Distribution, all: Distributions): string | undefined {
+  const build = TORCH.test(name) ? /^[\d.]+\+(cu\d{2,3})$/.exec(version)?.[1] : undefined
+  const torch = all.get('torch')
+  return build !== undefined && torch !== undefined && isPypiBuild(publicVersion(torch), build) ? undefined : build
 }
 
 export function isCpuBuild({ name, version }: Distribution): boolean {

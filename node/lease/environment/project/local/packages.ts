@@ -228,11 +228,11 @@ class IndexedPackages {
   /** As in a lock, hashes prevent other packages with the same name from being installed. */
   #toDeclaredPackage(distribution: Distribution): DeclaredPackage {
     const { name } = distribution
-    const { torchBuild } = this.#request
+    const { all, torchBuild } = this.#request
     if (torchBuild === 'cpu' && isCpuBuild(distribution))
       return { name, line: `${name}==${publicVersion(distribution)}`, indexes: { pinned: CPU_INDEX } }
     // The build decides which drivers and GPUs fit.
-    const build = torchBuild === 'cuda' ? cudaBuild(distribution) : undefined
+    const build = torchBuild === 'cuda' ? cudaBuild(distribution, all) : undefined
     if (build !== undefined)
       return {
         name,
