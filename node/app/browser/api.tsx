@@ -34,18 +34,24 @@ export async function apiRequest<T>(method: string, path: string, body?: unknown
 
 async function fetchJson<T>(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<T> {
   const json = body === undefined ? {} : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }
-  const response = await fetch(`v1/${path}`, { method, ...json, ...(signal && { signal }) }).catch((error: unknown) => {
-    if (signal?.aborted === true) throw error
+  const response = await apiFetch(`v1/${path}`, { method, ...json, ...(signal && { signal }) })
+  return (await response.json()) as T
+}
+
+/** Every request goes through here, so that no view takes an error's body for data. @throws Failure */
+export async function apiFetch(url: string, init: RequestInit = {}): Promise<Response> {
+  const response = await fetch(url, init).catch((error: unknown) => {
+    if (init.signal?.aborted === true) throw error
     throw new Failure(0, {
       message: 'the node is not responding',
       hint: 'check that it is running, or start it with `swarm start`'
     })
   })
   if (!response.ok) throw await failureOf(response)
-  return (await response.json()) as T
+  return response
 }
 
-export async function failureOf(response: Response): Promise<Failure> {
+async function failureOf(response: Response): Promise<Failure> {
   const text = await response.text()
   if (response.status === 401)
     return new Failure(401, {
@@ -55,7 +61,7 @@ export async function failureOf(response: Response): Promise<Failure> {
   try {
     return new Failure(response.status, JSON.parse(text) as ErrorBody)
   } catch {
-    return new Failure(response.status, { message: text.trim(), hint: '' })
+    return new Failure(response.status, { message: text.trim() || `HTTP error ${response.status}`, hint: '' })
   }
 }
 
@@ -84,7 +90,8 @@ export function useLive<T>(path: string | undefined, intervalMs: number, search?
         const data = await fetchJson<T>(search === undefined ? 'GET' : 'POST', path, search, signal)
         if (!signal.aborted) setLive({ data, path })
       } catch (error) {
-        if (!signal.aborted) setLive((previous) => ({ ...previous, failure: error as Failure }))
+        if (!signal.aborted)
+          setLive((previous) => ({ ...(previous.path === path && previous), path, failure: error as Failure }))
       }
       clearTimeout(timer)
       if (!signal.aborted) timer = setTimeout(() => void update(), intervalMs)
@@ -99,5 +106,5 @@ export function useLive<T>(path: string | undefined, intervalMs: number, search?
     }
   }, [path, intervalMs, searchKey])
   // Never return stale data from a previous path, such as the job viewed before.
-  return live.path === path || live.path === undefined ? live : {}
+  return live.path === path ? live : {}
 }

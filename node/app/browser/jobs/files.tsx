@@ -1,9 +1,9 @@
 /** A job's result files, with downloads and with previews of images, tables and text. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { bytes } from '../../format/units.ts'
-import { useLive } from '../api.tsx'
-import { DialogButton, Button } from '../parts/controls.tsx'
+import { apiFetch, useLive } from '../api.tsx'
+import { DialogButton, Button, useAsyncAction } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
 
 interface ResultDir {
@@ -70,16 +70,20 @@ export function Files({ job }: { job: string }): JSX.Element {
 }
 
 function FilePreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
-  if (IMAGE_FILE.test(path)) return <img src={fileUrl} alt={path} />
+  const [isBroken, setBroken] = useState(false)
+  if (isBroken) return <Empty>This image could not be loaded. Open it again, or download it.</Empty>
+  if (IMAGE_FILE.test(path)) return <img src={fileUrl} alt={path} onError={() => setBroken(true)} />
   return <TextPreview path={path} address={fileUrl} />
 }
 
 function TextPreview({ path, address: fileUrl }: { path: string; address: string }): JSX.Element {
   const [text, setText] = useState<string>()
-  if (text === undefined) {
-    void fetch(`${fileUrl}&limit=${PREVIEW_BYTES}`).then(async (response) => setText(await response.text()))
-    return <p>…</p>
-  }
+  const { failure, run } = useAsyncAction()
+  useEffect(() => {
+    run(async () => setText(await (await apiFetch(`${fileUrl}&limit=${PREVIEW_BYTES}`)).text()))
+  }, [fileUrl])
+  if (failure !== undefined) return <ErrorNotice failure={failure} />
+  if (text === undefined) return <p>…</p>
   if (text.includes('\0')) return <Empty>This is not a text file. Download it to open it.</Empty>
   const [head = '', ...rows] = text.split(/\r?\n/).filter((line) => line !== '')
   if (!TABLE_FILE.test(path) || rows.length === 0) return <pre class="text">{text}</pre>

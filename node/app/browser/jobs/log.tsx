@@ -5,6 +5,7 @@ import type { JobView } from '../../../jobs/job.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { labelLine } from '../../job-text/labels.ts'
+import { apiFetch, Failure } from '../api.tsx'
 import { Card, Empty } from '../parts/layout.tsx'
 import { LogLines } from './log-lines.ts'
 import { LogCursor } from '../../../core/text/log-gap.ts'
@@ -71,28 +72,35 @@ function useLog({ job, phase }: JobView): { lines: { current: LogLines; version:
   const hasEnded = phase === 'ended'
   useEffect(() => {
     const controller = new AbortController()
+    const { signal } = controller
     let timer: ReturnType<typeof setTimeout> | undefined
     const read = async (): Promise<void> => {
-      if (!document.hidden) {
-        const response = await fetch(`v1/jobs/${job}/logs?offset=${cursor.current.offset}`, {
-          signal: controller.signal
-        })
-        if (!response.ok) setError(((await response.json()) as { message: string }).message)
-        const reader = response.ok ? response.body?.getReader() : undefined
-        let sliceStart = performance.now()
-        for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {
-          cursor.current.advance(part.value)
-          lines.current.add(decoder.current.decode(part.value, { stream: true }))
-          if (performance.now() - sliceStart < TIME_SLICE_MS) continue
-          setVersion(cursor.current.offset)
-          await yieldToEventLoop()
-          sliceStart = performance.now()
-        }
+      const response = await apiFetch(`v1/jobs/${job}/logs?offset=${cursor.current.offset}`, { signal })
+      setError('')
+      const reader = response.body?.getReader()
+      let sliceStart = performance.now()
+      for (let part = await reader?.read(); part?.value !== undefined; part = await reader?.read()) {
+        cursor.current.advance(part.value)
+        lines.current.add(decoder.current.decode(part.value, { stream: true }))
+        if (performance.now() - sliceStart < TIME_SLICE_MS) continue
         setVersion(cursor.current.offset)
+        await yieldToEventLoop()
+        sliceStart = performance.now()
       }
-      if (!hasEnded) timer = setTimeout(() => void read().catch(() => {}), POLL_INTERVAL_MS)
     }
-    void read().catch(() => {})
+    const poll = async (): Promise<void> => {
+      // An ended job's log is read until it is complete, or the node refuses it.
+      let isDone = hasEnded && !document.hidden
+      try {
+        if (!document.hidden) await read()
+      } catch (error) {
+        if (!signal.aborted) setError((error as Error).message)
+        isDone &&= error instanceof Failure && error.status >= 400 && error.status < 500
+      }
+      setVersion(cursor.current.offset)
+      if (!isDone && !signal.aborted) timer = setTimeout(() => void poll(), POLL_INTERVAL_MS)
+    }
+    void poll()
     return () => {
       controller.abort()
       clearTimeout(timer)

@@ -1,14 +1,14 @@
 /** Charts of the metrics that a program reports or logs. Earlier runs with the same name can be overlaid. */
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useMemo, useRef, useState } from 'preact/hooks'
 import type { Report } from '../../../jobs/history/reports.ts'
 import type { JobPage, JobView } from '../../../jobs/job.ts'
 import type { LoggedCurve } from '../../../jobs/history/scalars.ts'
 import { runLabel } from '../../format/scalars.ts'
 import { ago } from '../../format/units.ts'
-import { apiRequest, useLive } from '../api.tsx'
+import { apiRequest, type Failure, useLive } from '../api.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
-import { Card } from '../parts/layout.tsx'
+import { Card, ErrorNotice } from '../parts/layout.tsx'
 import { causeText } from '../../../core/text/end-cause.ts'
 
 const MAX_COMPARED_RUNS = 8
@@ -135,20 +135,16 @@ function CompareRunsMenu(props: {
   chosen: ReadonlyMap<string, Run>
   onChange: (runs: ReadonlyMap<string, Run>) => void
 }): JSX.Element | null {
-  const [jobs, setJobs] = useState<JobView[]>([])
-  useEffect(() => {
-    const query = new URLSearchParams({
-      name: props.name,
-      plans: 'false',
-      limit: String(MAX_COMPARED_RUNS + 1)
-    }).toString()
-    void apiRequest<JobPage>('GET', `jobs?${query}`).then(
-      (page) => setJobs(page.jobs.filter(({ job }) => job !== props.job)),
-      () => {}
-    )
-  }, [props.job])
+  const query = new URLSearchParams({ name: props.name, plans: 'false', limit: String(MAX_COMPARED_RUNS + 1) })
+  const { data } = useLive<JobPage>(`jobs?${query.toString()}`, REPORTS_POLL_MS)
+  const [failure, setFailure] = useState<Failure>()
+  // The first answer stays, or a new run could push a chosen one out of the menu.
+  const page = useRef(data)
+  page.current ??= data
+  const jobs = page.current?.jobs.filter(({ job }) => job !== props.job) ?? []
   if (jobs.length === 0) return null
   const toggle = async (job: JobView, isOn: boolean): Promise<void> => {
+    setFailure(undefined)
     const runs = new Map(props.chosen)
     if (isOn) {
       const { reports, scalars } = await apiRequest<Metrics>('GET', `jobs/${job.job}/reports`)
@@ -160,9 +156,13 @@ function CompareRunsMenu(props: {
     <details class="menu">
       <summary>Compare with</summary>
       <div>
+        <ErrorNotice failure={failure} />
         {jobs.map((job) => (
           <label class="choice">
-            <input type="checkbox" onChange={({ currentTarget }) => void toggle(job, currentTarget.checked)} />
+            <input
+              type="checkbox"
+              onChange={({ currentTarget }) => void toggle(job, currentTarget.checked).catch(setFailure)}
+            />
             {ago(job.submittedAt, Date.now())}{' '}
             <span class="muted">{job.outcome === undefined ? job.phase : causeText(job.outcome)}</span>
           </label>

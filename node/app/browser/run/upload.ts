@@ -1,5 +1,5 @@
 /** Reads dropped files and directories, and uploads them to the node. */
-import { apiRequest, failureOf } from '../api.tsx'
+import { apiFetch, apiRequest } from '../api.tsx'
 import type { DroppedFile } from './choose.ts'
 
 const UPLOAD_CONCURRENCY = 4
@@ -52,8 +52,7 @@ export async function upload(files: readonly DroppedFile[], onSent: (count: numb
   const uploadWorker = async (): Promise<void> => {
     for (let item = files[next++]; item !== undefined; item = files[next++]) {
       const query = new URLSearchParams({ path: item.path }).toString()
-      const response = await fetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: item.file })
-      if (!response.ok) throw await failureOf(response)
+      await apiFetch(`v1/uploads/${upload}/file?${query}`, { method: 'PUT', body: item.file })
       onSent(++sent)
     }
   }

@@ -1,13 +1,18 @@
 /** A chat box for a served model. The conversation is kept only in the browser tab's memory. */
 import type { JSX } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { failureOf } from '../api.tsx'
+import { apiFetch, Failure } from '../api.tsx'
 import { useAsyncAction } from '../parts/controls.tsx'
 import { ErrorNotice } from '../parts/layout.tsx'
 
 interface Message {
   role: 'user' | 'assistant'
   content: string
+}
+
+interface Chunk {
+  choices?: Array<{ delta?: { content?: string | null } }>
+  error?: { message: string } | null
 }
 
 export function ChatBox({ service, models }: { service: string; models: readonly string[] }): JSX.Element {
@@ -53,12 +58,12 @@ export function ChatBox({ service, models }: { service: string; models: readonly
  * @throws Failure
  */
 async function* streamCompletion(service: string, model: string, messages: readonly Message[]): AsyncGenerator<string> {
-  const response = await fetch(`v1/services/${service}/chat`, {
+  const response = await apiFetch(`v1/services/${service}/chat`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ model, messages })
   })
-  if (!response.ok || response.body === null) throw await failureOf(response)
+  if (response.body === null) return
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
   let partialLine = ''
   for (let part = await reader.read(); part.value !== undefined; part = await reader.read()) {
@@ -66,7 +71,8 @@ async function* streamCompletion(service: string, model: string, messages: reado
     partialLine = lines.pop() ?? ''
     for (const line of lines) {
       if (!line.startsWith('data: {')) continue
-      const { choices } = JSON.parse(line.slice(6)) as { choices?: Array<{ delta?: { content?: string | null } }> }
+      const { choices, error } = JSON.parse(line.slice(6)) as Chunk
+      if (error) throw new Failure(response.status, { message: error.message, hint: 'the reply is incomplete' })
       yield choices?.[0]?.delta?.content ?? ''
     }
   }

@@ -16,14 +16,14 @@ const MAX_ROWS = 30
 
 export function Studies(): JSX.Element {
   const { data, failure } = useLive<{ studies: StudyView[] }>('studies', POLL_INTERVAL_MS)
-  const { data: mapList } = useLive<{ maps: MapView[] }>('maps', POLL_INTERVAL_MS)
+  const { data: mapList, failure: mapFailure } = useLive<{ maps: MapView[] }>('maps', POLL_INTERVAL_MS)
   const studies = data?.studies ?? []
   const maps = mapList?.maps ?? []
   return (
     <>
       <h1>Studies and maps</h1>
-      <ErrorNotice failure={failure} />
-      {data !== undefined && studies.length + maps.length === 0 && (
+      <ErrorNotice failure={failure ?? mapFailure} />
+      {data !== undefined && mapList !== undefined && studies.length + maps.length === 0 && (
         <Card title="Your studies and maps">
           <Empty>
             None yet. <code>swarm tune study.yaml</code> runs a hyperparameter search, and <code>swarm map</code> runs a
