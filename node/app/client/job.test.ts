@@ -7,7 +7,7 @@ import { fileListText, fileText } from '../mcp/files.ts'
 import { apiClient, type ApiClient } from '../http/client.ts'
 import { makePlace } from '../cli/_harness.ts'
 import { jobOf } from './job.ts'
-import { mapOf } from './work.ts'
+import { mapOf, serviceOf } from './work.ts'
 
 test('the client and MCP name the URL of a result that is only in a bucket', async (t) => {
   const url = `s3://lab/${'runs/'.repeat(20)}42`
@@ -23,6 +23,17 @@ test('the client and MCP name the URL of a result that is only in a bucket', asy
   t.regex(await fileListText(client, 'job'), new RegExp(url))
   t.regex(await fileText(client, 'job', 'model.pt', 0), new RegExp(url))
 })
+
+for (const [view, message] of [
+  [{ state: 'ready', takenBack: 'exit code 3' }, /^chat keeps running its previous version .*: exit code 3$/],
+  [{ state: 'failed', note: 'no memory' }, /^chat is not running: no memory$/],
+  [{ state: 'failed', note: 'no memory', takenBack: 'exit code 3' }, /^chat is not running: no memory$/]
+] as const)
+  test(`wait() tells a rollback from an outage: ${JSON.stringify(view)}`, async (t) => {
+    const $get = async () => Response.json({ name: 'chat', replicas: [], ...view })
+    const client = { services: { ':service': { $get } } } as unknown as ApiClient
+    await t.throwsAsync(serviceOf(client, 'chat', () => {}).wait(), { code: 'ERR_NOT_READY', message })
+  })
 
 test('files() waits for a job that is stopping, and warns of lost files', async (t) => {
   const folder = makePlace(t).workDir

@@ -1,6 +1,6 @@
 /** The client's handles for maps, studies and services. */
 import { SwarmError } from '../../../protocol/errors.ts'
-import { isSettled } from '../format/service.ts'
+import { isSettled, rolloutFailure } from '../format/service.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { changesOfJobs, changeWarnings } from '../job-text/package-changes.ts'
 import type { Warn } from './job.ts'
@@ -99,9 +99,8 @@ export function serviceOf(client: ApiClient, name: string, warn: Warn): Work<Ser
       const next = async (query: { since: string }) => await responseJson(api.wait.$get({ param, query }))
       const state = await pollUntil({ now, next }, isSettled)
       warn(changeWarnings(await changesOfJobs(client, state.replicas)))
-      const { takenBack, note } = state
-      if (state.state === 'failed' || takenBack !== undefined)
-        throw new SwarmError('WorkError', 'ERR_NOT_READY', `${name} is not running: ${takenBack ?? note}`)
+      const failure = rolloutFailure(state)
+      if (failure !== undefined) throw new SwarmError('WorkError', 'ERR_NOT_READY', failure)
       return await withAddress(state)
     },
     stop: async () => void (await responseJson(api.$delete({ param })))

@@ -14,6 +14,13 @@ export function isSettled({ state, replicas, generation, wanted, takenBack }: Se
   return state === 'failed' || takenBack !== undefined || ready.length >= wanted
 }
 
+/** Why a settled rollout did not succeed, or undefined if it did. */
+export function rolloutFailure({ name, state, note, takenBack }: ServiceView): string | undefined {
+  if (state === 'failed') return `${plain(name)} is not running: ${plain(note)}`
+  if (takenBack === undefined) return undefined
+  return `${plain(name)} keeps running its previous version because the new one failed to run: ${plain(takenBack)}`
+}
+
 /** A short description of a replica: where it runs, and its state if it is not ready. */
 export function replicaText({ job, providers, state }: ReplicaView): string {
   const where = providers.length === 0 ? job : providers.map(plain).join(' and ')

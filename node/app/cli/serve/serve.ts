@@ -17,7 +17,7 @@ import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { failureLines, printPackageChanges } from '../../job-text/summary.ts'
 import { createSteps } from '../../format/steps.ts'
 import { fetchModelMetadata } from '../../engines/service/model.ts'
-import { isSettled, serviceActivityText, printAddress, replicaText } from '../../format/service.ts'
+import { isSettled, rolloutFailure, serviceActivityText, printAddress, replicaText } from '../../format/service.ts'
 import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
@@ -150,14 +150,10 @@ async function untilReady(
   }
   const { address, key } = await responseJson(client.services.$get())
   if (output.json) printJson(output, { address, key, ...view })
-  if (view.state === 'failed' || view.takenBack !== undefined) {
-    const { takenBack } = view
-    const failureText =
-      takenBack === undefined
-        ? 'is not running'
-        : 'keeps running its previous version because the new one failed to run'
+  const failure = rolloutFailure(view)
+  if (failure !== undefined) {
     if (!output.json) {
-      err.line(err.colors.red(`${plain(view.name)} ${failureText}: ${plain(takenBack ?? view.note)}`))
+      err.line(err.colors.red(failure))
       await printFailure(client, err, view.failedJob)
       if (view.failedJob !== undefined) err.line('→ fix the program and run the same command again')
     }
