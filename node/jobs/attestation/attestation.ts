@@ -72,14 +72,16 @@ export class Attestation {
     return this.verdicts.find((verdict) => verdict.peer === peer)
   }
 
-  /** @throws AttestationError */
-  addImage(name: string, { pcr4, pcr11 }: Measurements): void {
+  /** Listing an image again adds the measurements that 0.6.0 did not predict. @throws AttestationError */
+  addImage(name: string, { pcr4, pcr4WithoutAction, pcr11 }: Measurements): void {
+    const listed = { name, pcr4, ...(pcr4WithoutAction && { pcr4WithoutAction }), pcr11 }
     const { images } = this.#stored
     const duplicate = images.find((image) => image.pcr11 === pcr11 && image.pcr4.join() === pcr4.join())
-    if (duplicate?.name === name) return
+    if (duplicate?.name === name)
+      return this.#save({ images: images.with(images.indexOf(duplicate), { ...duplicate, ...listed }) })
     if (duplicate !== undefined) throw new AttestationError(`this image is already listed as ${duplicate.name}`)
     this.#checkUnused(name)
-    this.#save({ images: [...images, { name, pcr4, pcr11 }] })
+    this.#save({ images: [...images, listed] })
   }
 
   /** @throws AttestationError */

@@ -46,7 +46,11 @@ export function verifyAttestation(
   if (sameKernel.length === 0) throw mismatch(11, 'is not that of a listed image')
   // PCR 11 alone proves nothing, because any program can extend it to the expected value. Only PCR 4, which the
   // firmware measures, shows what has booted.
-  const image = sameKernel.find(({ pcr4 }) => pcr4.includes(pcrs[4]))
-  if (image === undefined) throw mismatch(4, 'shows that the listed image was not booted directly')
-  return { machine: machine.name, image: image.name }
+  const image = sameKernel.find(({ pcr4, pcr4WithoutAction = [] }) => [...pcr4, ...pcr4WithoutAction].includes(pcrs[4]))
+  if (image !== undefined) return { machine: machine.name, image: image.name }
+  const older = sameKernel.find(({ pcr4WithoutAction }) => pcr4WithoutAction === undefined)
+  const otherCause = older
+    ? `its entry lacks this firmware's values; add them with: swarm attest add-image ${older.name} FILE`
+    : 'the firmware ran another program first'
+  throw mismatch(4, `shows that the listed image was not booted directly, or that ${otherCause}`)
 }

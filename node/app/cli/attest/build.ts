@@ -46,10 +46,11 @@ export async function buildImage({ args, flags, output }: Invocation<BuildFlags>
         step(title, () => quietly('unshare', commandArgs, { ...options, ...limits }))
     })
     if (output.json) return printJson(output, built)
+    const { pcr4, pcr4WithoutAction = [], pcr11 } = built.measurements
     output.out.line(`disk    ${built.disk}`)
     output.out.line(`image   ${built.image}`)
-    output.out.line(`PCR 4   ${built.measurements.pcr4.join('\n     or ')}`)
-    output.out.line(`PCR 11  ${built.measurements.pcr11}`)
+    output.out.line(`PCR 4   ${[...pcr4, ...pcr4WithoutAction].join('\n     or ')}`)
+    output.out.line(`PCR 11  ${pcr11}`)
     output.err.line(`a requester accepts it with: swarm attest add-image NAME ${shellWord(built.image)}`)
   } catch (error) {
     if (!interrupt.signal.aborted) throw error

@@ -12,7 +12,7 @@ export function addAttestCommands(program: Command): void {
     .option('--package <FILE>', "Swarm's npm package (default: this installation)")
     .option('--mirror <URL>', 'Debian archive or snapshot to build from (default: deb.debian.org)')
     .option('--nvidia <FILE...>', "Debian packages of NVIDIA's driver, with its DKMS package (untested)")
-  add('identify', "print this machine's TPM key and firmware measurements, for `swarm attest add-machine`").runs(
+  add('identify', "print this machine's TPM key and firmware measurements, as the image does at enrolment").runs(
     () => import('./identify.ts'),
     'identify'
   )

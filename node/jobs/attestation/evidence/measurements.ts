@@ -37,18 +37,17 @@ export function measurementsOf(image: Buffer): Measurements {
     const name = unknown.name.replace(/[^!-~]/g, '?')
     throw new AttestationError(`Swarm cannot predict how the section ${name} is measured; build the image without it`)
   }
-  const firmware = [
-    hash('sha256', 'Calling EFI Application from Boot Option', 'buffer'),
-    hash('sha256', Buffer.alloc(4), 'buffer'),
-    digest
-  ]
+  const action = hash('sha256', 'Calling EFI Application from Boot Option', 'buffer')
+  const firmware = [hash('sha256', Buffer.alloc(4), 'buffer'), digest]
   const stub = MEASURED_SECTIONS.flatMap((name) => {
     const content = contentOf(sections, name)
     return content ? [hash('sha256', `${name}\0`, 'buffer'), hash('sha256', content, 'buffer')] : []
   })
   // Up to systemd 257, the stub loads the kernel through the firmware, which then measures the kernel too.
+  const boots = [[...firmware, parseExecutable(kernel).digest], firmware]
   return {
-    pcr4: [extendPcr([...firmware, parseExecutable(kernel).digest]), extendPcr(firmware)],
+    pcr4: boots.map((events) => extendPcr([action, ...events])),
+    pcr4WithoutAction: boots.map(extendPcr),
     pcr11: extendPcr(stub)
   }
 }

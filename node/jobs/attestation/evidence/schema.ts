@@ -14,6 +14,11 @@ const Key = z.base64().max(1024).describe("the TPM's attestation key: RSA, as SP
 
 export const MeasurementsSchema = z.object({
   pcr4: z.array(Pcr).min(1).max(2).describe("with and without the kernel's own digest, which depends on the stub"),
+  pcr4WithoutAction: z
+    .array(Pcr)
+    .max(2)
+    .optional()
+    .describe('the same for firmware that omits the optional event "Calling EFI Application from Boot Option"'),
   pcr11: Pcr
 })
 export type Measurements = z.infer<typeof MeasurementsSchema>

@@ -60,16 +60,25 @@ real(`${reason}quotes have the enrolled key, follow the registers, and pass tpm2
   )
 })
 
-real(`${reason}Azure's key and report are used where they exist`, async (t) => {
+real(`${reason}Azure's key and report are used where they exist, unless the key could forge quotes`, async (t) => {
   const { folder, run } = await startTpm(t)
   const own = await readIdentity()
   const report = Buffer.alloc(2048, 'report')
   await writeFile(join(folder, 'report'), report)
-  await run(`tpm2_createprimary -G rsa2048:rsassa-sha256:null -a 'sensitivedataorigin|userwithauth|restricted|sign' -c key
-    tpm2_evictcontrol -c key 0x81000003
-    tpm2_flushcontext -t
-    tpm2_nvdefine -s ${report.length} 0x01400001
+  const createKey = (attributes: string) =>
+    run(`tpm2_createprimary -G rsa2048:rsassa-sha256:null -a 'sensitivedataorigin|userwithauth|sign|${attributes}' -c key
+      tpm2_evictcontrol -c key 0x81000003
+      tpm2_flushcontext -t`)
+  await run(`tpm2_nvdefine -s ${report.length} 0x01400001
     tpm2_nvwrite -C o -i report 0x01400001`)
+  const weakKeys = { restricted: /lacks fixedtpm, fixedparent, so/, 'fixedtpm|fixedparent': /lacks restricted, so/ }
+  for (const [attributes, message] of Object.entries(weakKeys)) {
+    await createKey(attributes)
+    await t.throwsAsync(readIdentity(), { instanceOf: AttestationError, message })
+    await t.throwsAsync(takeQuote(qualifying, never), { instanceOf: AttestationError, message })
+    await run('tpm2_evictcontrol -c 0x81000003')
+  }
+  await createKey('fixedtpm|fixedparent|restricted|noda')
   const identity = await readIdentity()
   t.not(identity.key, own.key)
   t.is(identity.hardwareReport, report.toString('base64'))

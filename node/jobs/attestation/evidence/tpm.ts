@@ -11,6 +11,8 @@ const TIMEOUT_MS = 60_000
 const PCR_BYTES = 32
 const AZURE_KEY = '0x81000003'
 const AZURE_REPORT = '0x1400001'
+/** Such a key was created inside the TPM, cannot leave it, and signs no quote that the TPM did not make. */
+const REQUIRED_ATTRIBUTES = ['fixedtpm', 'fixedparent', 'sensitivedataorigin', 'restricted', 'sign']
 /**
  * The TPM derives the same key from this template each time. `restricted` prevents it from signing forged quotes.
  * Without `noda`, the TPM would count each power loss as a failed password attempt, and lock the key after a few.
@@ -55,6 +57,16 @@ export async function readIdentity(): Promise<Identity> {
   return { ...identity, hardwareReport: await tools.readBase64('report') }
 }
 
+/** A TPM's owner can put any key at Azure's handle. `publicArea` is the YAML that tpm2_readpublic prints. */
+function checkAzureKey(publicArea: string): void {
+  const attributes = /^attributes:\s+value: (\S+)/m.exec(publicArea)?.[1]?.split('|') ?? []
+  const missing = REQUIRED_ATTRIBUTES.filter((attribute) => !attributes.includes(attribute))
+  if (missing.length > 0)
+    throw new AttestationError(
+      `the TPM's key at Azure's handle ${AZURE_KEY} lacks ${missing.join(', ')}, so its quotes prove nothing; remove that key, or use a new VM`
+    )
+}
+
 /** Runs tpm2-tools in a folder, where they exchange data through files. */
 class TpmTools {
   readonly #folder: string
@@ -69,7 +81,7 @@ class TpmTools {
   async loadKey(): Promise<{ handle: string; key: string }> {
     const isAzure = (await this.#has('nv-index', AZURE_REPORT)) && (await this.#has('persistent', AZURE_KEY))
     const output = ['--format=der', '--output=key']
-    if (isAzure) await this.run('tpm2_readpublic', [`--object-context=${AZURE_KEY}`, ...output])
+    if (isAzure) checkAzureKey(await this.run('tpm2_readpublic', [`--object-context=${AZURE_KEY}`, ...output]))
     else await this.runAndFlush('tpm2_createprimary', [...KEY_TEMPLATE, '--key-context=key.ctx', ...output])
     return { handle: isAzure ? AZURE_KEY : 'key.ctx', key: await this.readBase64('key') }
   }
