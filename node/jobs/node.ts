@@ -253,6 +253,9 @@ export interface SwarmNode {
   /** The queued jobs for which a map could return this worker, if there are any. */
   contestedLease(job: JobId): WorkerLease | undefined
 
+  /** The names of a job's members that must be attested, and are not at this moment. */
+  unattestedMembers(job: JobId): string[]
+
   /** This machine's named datasets. */
   readonly data: DataNode
   /** The audit trail of which providers have held this node's jobs and datasets. */

@@ -23,6 +23,11 @@ export function needsAttested(contacts: Contacts, rules: readonly AudienceRule[]
   return rules.some(({ names }) => names.some((name) => meansAttested(contacts, name)))
 }
 
+/** Whether the rules demand an attested machine, and this peer is none. */
+export function lacksAttestation(contacts: Contacts, rules: readonly AudienceRule[], peer: PeerId): boolean {
+  return rules.some((rule) => needsAttested(contacts, [rule]) && !peersOf(contacts, rule).has(peer))
+}
+
 /** The facts that a plan records about a provider: its relation to this node, and its attested image. */
 export function classify(
   contacts: Contacts,

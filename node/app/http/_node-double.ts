@@ -255,6 +255,7 @@ export function createNodeDouble(): NodeDouble {
     },
     notebook: async (job) => await node.dashboard(job),
     foundWrong: () => {},
+    unattestedMembers: () => [],
     contestedLease: () => undefined,
     trust: { view: () => ({ newcomerMicro: 1, providers: [] }), set: () => node.trust.view() },
     async openPort(_job, target) {

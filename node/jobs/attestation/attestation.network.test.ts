@@ -101,6 +101,34 @@ test('removing the image blocks new jobs and names the running one; listing it a
   await soon(() => attested(owner).includes(rack.peer))
 })
 
+test('a member is unattested as soon as it is de-listed, its verdict expires or its quote fails', async (t) => {
+  const done = Promise.withResolvers<number>()
+  const { owner, tpm, time, boot, submit, soon } = await setUp(t, async () => await done.promise)
+  t.teardown(() => done.resolve(0))
+  const { peer } = await boot('rack')
+  await soon(() => attested(owner).length === 1)
+  const { job } = await submit('attested')
+  await owner.wait(job, { until: 'running' })
+  const wrongQuote = await tpm.quote(Buffer.alloc(32))
+  const causes = {
+    'de-listed': () => owner.attestation.remove('v1'),
+    expired: () => (time.aheadMs = VALID_MS),
+    failed: () => {
+      time.aheadMs = RENEW_MS
+      owner.attestation.challenge(peer)
+      time.aheadMs = 0
+      owner.attestation.verifyEvidence(peer, wrongQuote)
+    }
+  }
+  for (const [title, cause] of Object.entries(causes)) {
+    cause()
+    t.deepEqual(owner.unattestedMembers(job), ['rack'], title)
+    time.aheadMs = 0
+    owner.attestation.addImage('v1', tpm.measurements)
+    await soon(() => owner.unattestedMembers(job).length === 0)
+  }
+})
+
 test('a verdict is renewed hourly, expires without a quote, and ends with its token', async (t) => {
   const { owner, tpm, time, boot, soon } = await setUp(t)
   let hasTpm = true

@@ -71,6 +71,9 @@ export class FakeNode implements ReplicaNode {
   refusal: TransferErrorCode | undefined
   /** Jobs whose providers cannot be reached. */
   readonly away = new Set<string>()
+  /** Jobs whose providers are no longer attested. */
+  readonly unattested = new Set<string>()
+  unattestedMembers = (job: string): string[] => (this.unattested.has(job) ? ['rack'] : [])
   contestedLease = (_job: string): WorkerLease | undefined => undefined
   readonly #running = new Map<string, Running>()
   #stopping = Promise.withResolvers<never>()

@@ -271,3 +271,17 @@ test('a batch waits while its service finds all providers busy, and says so', as
   t.is(batch.status, 'completed')
   t.false('waits' in batch)
 })
+
+test('a batch sends nothing to an unattested replica, and completes on the next one', async (t) => {
+  const asked = new Set<string>()
+  const program = engine((id, res, body) => {
+    asked.add(id)
+    echo(res, body)
+  })
+  const { node, clientOf } = await setUp(t, program)
+  node.unattested.add('j-1')
+  const client = await clientOf()
+  const { id } = await create(client, [line('a'), line('b')])
+  t.like(await ended(client, id), { request_counts: { completed: 2, failed: 0 } })
+  t.deepEqual([...asked], ['j-2'])
+})

@@ -10,7 +10,7 @@ import type { JobId } from '../../../protocol/messages/messages.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
-import { Connections } from '../base/replicas/connections.ts'
+import { checkAttested, Connections, type PortNode } from '../base/replicas/connections.ts'
 import type { Services } from '../serving/services.ts'
 import type { ReplicaView } from '../base/replicas/plan.ts'
 import { type ServiceSetup, TuningEngine } from '../serving/setup.ts'
@@ -24,7 +24,7 @@ const RETRY_MS = 5_000
 const LOAD_MS = 600_000
 
 export type TunedServices = Pick<Services, 'get' | 'setups' | 'wait' | 'damage'>
-export type AdapterNode = Pick<SwarmNode, 'attach' | 'openPort' | 'datasetRules'>
+export type AdapterNode = PortNode & Pick<SwarmNode, 'attach' | 'datasetRules'>
 
 /** The fine-tuning jobs that produce the adapters. */
 interface AdapterSource {
@@ -168,7 +168,8 @@ export class Adapters {
     // Each of the engine's processes reads the adapter on its own provider.
     const ranks: Array<number | undefined> = perNode ? Array.from({ length: nodes }, (_, rank) => rank) : [undefined]
     try {
-      await this.#node.datasetRules.admit(job, [folder])
+      // This check's error replaces a refusal, which would be final although the next replica can take the adapter.
+      await this.#node.datasetRules.admit(job, [folder]).finally(() => checkAttested(this.#node, job))
       const send = async (rank: number | undefined): Promise<string> =>
         await sendFolder(this.#node, { job, rank }, folder, this.#closed.signal)
       const [path = ''] = await Promise.all(ranks.map(send))

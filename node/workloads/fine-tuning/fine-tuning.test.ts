@@ -549,3 +549,12 @@ test('a fine-tuning waits a day for busy providers, and says so', async (t) => {
   t.like(await client.fineTuning.jobs.retrieve(id), { status: 'queued', waits: why })
   t.is(node.submitted.find(({ name }) => name.startsWith('tune-'))?.waitMs, 86_400_000)
 })
+
+test('an adapter is not copied to an unattested replica, but to the next one', async (t) => {
+  const { node, client } = await setUp(t, engine('/v1/load_lora_adapter'))
+  node.datasetRules = { ...node.datasetRules, admit: async () => void node.unattested.add('j-1') }
+  const openai = await client()
+  const { id } = await openai.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(openai)).id })
+  t.like(await ended(openai, id), { status: 'succeeded' })
+  t.deepEqual([...new Set(node.copied.map((copy) => copy.job))], ['j-3'])
+})

@@ -390,3 +390,17 @@ test('a worker that is returned finishes the piece that it runs, and gives back 
   t.like(await ended(), { state: 'completed', done: 4, failed: 0 })
   t.is(readFileSync(join(dir, 'j-1'), 'utf8'), '1\n')
 })
+
+test('the pieces of an unattested worker go to another, even if its provider ignores the stop', async (t) => {
+  const { begin, until, ended, node, dir, write } = setUp(t)
+  const script = 'echo $1 >> "$0/$(basename "$PWD")"; for i in $(seq 600); do [ -e "$0/go" ] && break; sleep 0.1; done'
+  await begin(['1..20'], ['sh', '-c', script, dir, '{}'])
+  await until(() => existsSync(join(dir, 'j-1')))
+  node.stop = async (job) => (job === 'j-1' ? undefined : node.end(job, 'stopped'))
+  node.unattested.add('j-1')
+  write({ go: '' })
+  await until(({ done }) => done === 20)
+  node.end('j-1', 'stopped')
+  t.like(await ended(), { state: 'completed', failed: 0 })
+  t.true(readFileSync(join(dir, 'j-1'), 'utf8').trim().split('\n').length <= 2, 'only the pieces that it had')
+})

@@ -110,3 +110,18 @@ for (const title of ['service', 'map', 'study', 'pipeline'])
     const runsThere = ({ phase, members }: JobView): boolean => phase === 'running' && members[0]?.peer === peer
     t.true(await until(() => node.jobs().some(runsThere), TIMEOUT_MS, 20))
   })
+
+for (const [title, status] of Object.entries({ service: 'serve list --json', map: 'map list --json' }))
+  test.serial(`${title}: it leaves a de-listed machine, says why, and returns when it is listed again`, async (t) => {
+    const { node, boot, swarm } = await setUp(t)
+    await boot('rack')
+    for (const command of ROWS[title]?.commands ?? []) await swarm(command)
+    const running = () => node.jobs().find(({ phase }) => phase === 'running')?.job
+    t.true(await until(() => running() !== undefined, TIMEOUT_MS, 20))
+    await swarm('attest remove v1')
+    t.true(await until(() => running() === undefined, TIMEOUT_MS, 20))
+    t.regex(await swarm(status), /rack is no longer attested/)
+    await swarm('attest add-image v1 image.efi')
+    node.tokens.promptAll()
+    t.true(await until(() => running() !== undefined, TIMEOUT_MS, 20))
+  })

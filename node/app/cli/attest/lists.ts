@@ -47,7 +47,7 @@ export async function addMachine(invocation: Invocation<{ amdChain?: string }>):
   const [name = '', file = ''] = args
   const { data: identity } = IdentitySchema.safeParse(tryParseJsonObject(readTextFile(file)))
   if (identity === undefined)
-    throw new UsageError(`${file} is not a machine's identity`, 'give the machine.json of `swarm attest identify`')
+    throw new UsageError(`${file} is not a machine's identity`, 'give the machine.json that the image wrote')
   const amdChain = flags.amdChain === undefined ? undefined : readTextFile(flags.amdChain)
   const client = await clientOf(invocation)
   const json = { identity, amdChain }
@@ -58,7 +58,9 @@ export async function remove(invocation: Invocation<object>): Promise<void> {
   const [name = ''] = invocation.args
   const client = await clientOf(invocation)
   print(invocation.output, await responseJson(client.attestation[':name'].$delete({ param: { name } })))
-  await warnOfRunningJobs(client, invocation.output.err)
+  const { err } = invocation.output
+  if (await warnOfRunningJobs(client, err))
+    err.line('replicas and map workers with --only attested get nothing more there, and stop by themselves')
 }
 
 function print(output: Output, view: AttestationView): void {

@@ -6,11 +6,13 @@ import { responseJson, type ApiClient } from '../../http/client.ts'
 import { plain } from '../../format/text.ts'
 import type { Sink } from '../../terminal/output.ts'
 
-export async function warnOfRunningJobs(client: ApiClient, err: Sink): Promise<void> {
+/** @returns whether there are any */
+export async function warnOfRunningJobs(client: ApiClient, err: Sink): Promise<boolean> {
   const { jobs } = await responseJson(client.jobs.$get({ query: {} }))
   for (const { job, name, noLongerAllowed } of jobs)
     if (noLongerAllowed !== undefined)
       err.line(
         `warning: your job ${plain(name)} is still running on ${plain(noLongerAllowed.join(', '))}, which is no longer allowed; stop it with: swarm job stop ${job}`
       )
+  return jobs.some(({ noLongerAllowed }) => noLongerAllowed !== undefined)
 }

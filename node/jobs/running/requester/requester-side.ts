@@ -35,6 +35,8 @@ import { jobView, jobViews } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
+import { lacksAttestation, needsAttested } from '../../../../protocol/requester/audience.ts'
+import { gangOf } from '../../../../protocol/requester/job.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
@@ -195,6 +197,17 @@ export class RequesterSide {
 
   contestedLease(job: JobId): WorkerLease | undefined {
     return contestedLease(this.#state.requester, job)
+  }
+
+  unattestedMembers(id: JobId): string[] {
+    const { requester } = this.#state
+    const job = requester.jobs[id]
+    const rules = job && rulesOf(requester, job)
+    if (job === undefined || rules === undefined || !needsAttested(requester.contacts, rules)) return []
+    // The scheduler must learn of an expired verdict now, or it could place a replacement on the same machine.
+    this.parts.attestation.sweep()
+    const { contacts } = this.parts.people
+    return gangOf(job)?.members.flatMap(({ peer, name }) => (lacksAttestation(contacts, rules, peer) ? name : [])) ?? []
   }
 
   /** Marks a provider as having returned wrong results. See `SwarmNode.foundWrong`. */

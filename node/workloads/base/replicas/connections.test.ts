@@ -119,6 +119,7 @@ test.serial('in a burst, requests wait in line as long as connections are opened
 test('if every provider of a replica runs the program, that of rank 0 is asked, and else the only one', async (t) => {
   const ranks: Array<number | undefined> = []
   const node: Parameters<typeof Connections.toReplica>[0] = {
+    unattestedMembers: () => [],
     openPort: async (_job, { rank }) => {
       ranks.push(rank)
       return await Promise.reject(new Error('closed'))

@@ -24,6 +24,7 @@ const MAX_OPENING = 12
 const MAX_IDLE = 32
 
 type Plan = Pick<ReplicaSetPlan, 'port' | 'job'>
+export type PortNode = Pick<SwarmNode, 'openPort' | 'unattestedMembers'>
 
 /** An HTTP request to a replica. */
 export interface ReplicaRequest {
@@ -39,21 +40,33 @@ export interface ReplicaRequest {
 /** The connections to one HTTP server, each a stream through another node. */
 export class Connections {
   readonly #agent: ReplicaAgent
+  readonly #check: () => void
 
-  /** @param waitMs the connect timeout */
-  constructor(connect: () => Promise<Duplex>, waitMs = CONNECT_MS) {
+  /**
+   * @param waitMs the connect timeout
+   * @param check throws if the server must get nothing
+   */
+  constructor(connect: () => Promise<Duplex>, waitMs = CONNECT_MS, check = (): void => {}) {
+    this.#check = check
     this.#agent = new ReplicaAgent(connect, waitMs)
   }
 
   /** Creates the pool for a replica. If the program runs on each of its providers, rank 0 serves all requests. */
-  static toReplica(node: Pick<SwarmNode, 'openPort'>, job: JobId, { port, job: { needs, split } }: Plan): Connections {
+  static toReplica(node: PortNode, job: JobId, { port, job: { needs, split } }: Plan): Connections {
     const rank = needs.perNode || split !== undefined ? 0 : undefined
-    return new Connections(async () => await node.openPort(job, { port, rank, waitMs: CONNECT_MS }))
+    const check = (): void => checkAttested(node, job)
+    const connect = async (): Promise<Duplex> => {
+      // A request can wait long for its turn to connect.
+      check()
+      return await node.openPort(job, { port, rank, waitMs: CONNECT_MS })
+    }
+    return new Connections(connect, CONNECT_MS, check)
   }
 
   /** Sends a request, and resolves once the response headers arrive. The caller must read or destroy the body. */
   async ask(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
     for (;;) {
+      this.#check()
       try {
         return await this.#send(replicaRequest)
       } catch (error) {
@@ -128,6 +141,14 @@ export class Connections {
     outgoing.end(body)
     return await promise
   }
+}
+
+export class UnattestedError extends Error {}
+
+/** Everything for a replica or a map's worker passes this check first. @throws UnattestedError */
+export function checkAttested(node: PortNode, job: JobId): void {
+  const [name] = node.unattestedMembers(job)
+  if (name !== undefined) throw new UnattestedError(`${name} is no longer attested (see \`swarm attest\`)`)
 }
 
 /** Whether the provider's limit on connections from this node is reached. Open connections keep working. */

@@ -104,7 +104,7 @@ export class ReplicaSet {
 
   /** The reason for the most recent unexpected end of a replica. Empty if there is none. */
   get trouble(): string {
-    return this.#lastError
+    return this.all.find(({ unattested }) => unattested !== undefined)?.unattested ?? this.#lastError
   }
 
   /** The last replica whose program failed. */
@@ -317,8 +317,9 @@ export class ReplicaSet {
   async #onEnded(replica: Replica, end: ReplicaEnd): Promise<void> {
     const { outcome, reason } = end
     if (replica.state === ReplicaState.leaving && reason === '') return
-    // A new dataset restriction stops many replicas at once. That is not a failure of their program.
-    if (outcome?.cause === EndCause.stopped && reason === '') {
+    // A new dataset restriction or a lost attestation stops many replicas at once. Their program has not failed.
+    if (replica.unattested !== undefined || (outcome?.cause === EndCause.stopped && reason === '')) {
+      this.#wasPlaced ||= replica.unattested !== undefined
       this.#lastError = detailOf(end, replica.job)
       this.#earlyExits ||= 1
       return

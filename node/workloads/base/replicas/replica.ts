@@ -11,7 +11,8 @@ import {
   isProviderUnreachableError,
   isConnectionBrokenError,
   isConnectionLimitError,
-  isAttachRefusedError
+  isAttachRefusedError,
+  UnattestedError
 } from './connections.ts'
 import { type ContextLengths, modelsIn } from './model-list.ts'
 import { Load } from './load.ts'
@@ -26,7 +27,7 @@ import type { Currency } from '../../../../protocol/messages/payment.ts'
 /** The part of a node that replicas use. */
 export type ReplicaNode = Pick<
   SwarmNode,
-  'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'noteEvent' | 'costs'
+  'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'unattestedMembers' | 'noteEvent' | 'costs'
 >
 
 /** The default health check path. A program without this path counts as ready too, as long as it responds. */
@@ -85,6 +86,8 @@ export class Replica {
   contextLengths: ContextLengths = {}
   /** Its providers' prices, once it runs. */
   billing: readonly Billing[] | undefined
+  /** The reason for its stop, if one of its providers is no longer attested. */
+  unattested: string | undefined
   readonly #options: ReplicaOptions
   readonly #connections: Connections
   /** Aborted when its job has ended, or this node stops tracking it. */
@@ -194,6 +197,7 @@ export class Replica {
       providers: this.#providers,
       ...(this.#providers.length > 1 && splitView(this.job, knownJob(this.#options.node, this.id))),
       ...this.#progress.view,
+      ...(this.unattested !== undefined && { doing: `stopping, because ${this.unattested}` }),
       ...(this.#othersWaiting !== undefined && { othersWaiting: this.#othersWaiting }),
       outstanding,
       answered: this.#responseCount,
@@ -218,7 +222,7 @@ export class Replica {
 
   /** Sends a request, and resolves once the response headers arrive. */
   async ask(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
-    const response = await this.#connections.ask(replicaRequest)
+    const response = await this.#send(replicaRequest)
     this.#responseCount += 1
     return response
   }
@@ -250,6 +254,20 @@ export class Replica {
     if (reason === '' && this.#options.beforeStop !== undefined) await this.#options.beforeStop(this.id)
     // This fails if the job ends on its own at the same moment.
     if (!this.#ended.signal.aborted) await this.#options.node.stop(this.id).catch(() => {})
+  }
+
+  /** Health checks pass here too, so an idle replica also stops when its provider is no longer attested. */
+  async #send(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
+    try {
+      return await this.#connections.ask(replicaRequest)
+    } catch (error) {
+      if (error instanceof UnattestedError && this.unattested === undefined) {
+        this.unattested = error.message
+        this.#connections.close()
+        void this.leave(error.message)
+      }
+      throw error
+    }
   }
 
   #setState(state: ReplicaState): void {
@@ -375,6 +393,6 @@ export class Replica {
   async #get(path: string): Promise<IncomingMessage> {
     const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
     const headers = { host: 'localhost', accept: 'application/json' }
-    return await this.#connections.ask({ method: 'GET', path, headers, body: Buffer.alloc(0), signal })
+    return await this.#send({ method: 'GET', path, headers, body: Buffer.alloc(0), signal })
   }
 }

@@ -197,7 +197,7 @@ export class Workers {
     const { dispatcher, now } = this.#options
     for (const replica of this.#replicas.ready) if (!this.#linked.has(replica.id)) this.#link(replica)
     for (const linked of this.#linked.values()) {
-      if (!this.#replicas.all.includes(linked.replica)) this.#unlink(linked)
+      if (!this.#replicas.all.includes(linked.replica) || linked.replica.unattested !== undefined) this.#unlink(linked)
       else if (linked.replica.state === ReplicaState.leaving) dispatcher.drain(linked.replica.id)
     }
     for (const { worker, pieces } of dispatcher.cancelFinished()) this.#linked.get(worker)?.link.drop(pieces)
