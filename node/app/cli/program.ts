@@ -317,7 +317,7 @@ function addDataCommands(program: Command): void {
     .argument('<path>', 'file or directory')
     .option(
       '--only <who>',
-      "providers that may get it and results derived from it: mine, friends, or friends' names",
+      "providers that may get it and results derived from it: mine, friends, friends' names, or attested",
       rejectRepeatedList('--only', only.isAsStrict)
     )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')

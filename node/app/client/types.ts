@@ -36,7 +36,7 @@ export interface JobFields {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone) */
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, attested, or anyone (default: the only setting, or else anyone) */
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
@@ -2669,6 +2669,8 @@ export interface Operations {
       images: Array<{
         /** with and without the kernel's own digest, which depends on the stub */
         pcr4: Array<string>
+        /** the same for firmware that omits the optional event "Calling EFI Application from Boot Option" */
+        pcr4WithoutAction?: Array<string> | undefined
         /** SHA-256, in hex */
         pcr11: string
         name: string
@@ -2714,6 +2716,8 @@ export interface Operations {
     body: {
       /** with and without the kernel's own digest, which depends on the stub */
       pcr4: Array<string>
+      /** the same for firmware that omits the optional event "Calling EFI Application from Boot Option" */
+      pcr4WithoutAction?: Array<string> | undefined
       /** SHA-256, in hex */
       pcr11: string
     }
@@ -2721,6 +2725,8 @@ export interface Operations {
       images: Array<{
         /** with and without the kernel's own digest, which depends on the stub */
         pcr4: Array<string>
+        /** the same for firmware that omits the optional event "Calling EFI Application from Boot Option" */
+        pcr4WithoutAction?: Array<string> | undefined
         /** SHA-256, in hex */
         pcr11: string
         name: string
@@ -2787,6 +2793,8 @@ export interface Operations {
       images: Array<{
         /** with and without the kernel's own digest, which depends on the stub */
         pcr4: Array<string>
+        /** the same for firmware that omits the optional event "Calling EFI Application from Boot Option" */
+        pcr4WithoutAction?: Array<string> | undefined
         /** SHA-256, in hex */
         pcr11: string
         name: string
@@ -2833,6 +2841,8 @@ export interface Operations {
       images: Array<{
         /** with and without the kernel's own digest, which depends on the stub */
         pcr4: Array<string>
+        /** the same for firmware that omits the optional event "Calling EFI Application from Boot Option" */
+        pcr4WithoutAction?: Array<string> | undefined
         /** SHA-256, in hex */
         pcr11: string
         name: string

@@ -14,7 +14,7 @@ import type { Session } from './session.ts'
 export const PrivacyShape = {
   ...fileShape(
     withDescriptions({
-      only: "providers that may see it: mine, friends, or friends' names. It cannot widen the user's setting"
+      only: "providers that may see it: mine, friends, friends' names, or attested. It cannot widen the user's setting"
     })
   ),
   forget: z.boolean().optional().describe('whether providers must delete its data and logs afterwards (default: false)')

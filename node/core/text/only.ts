@@ -11,7 +11,7 @@ export const ANYONE = 'anyone'
 export const ONLY_KEYWORDS: readonly string[] = ['mine', 'friends', ANYONE]
 
 /** Describes the accepted values in error messages. */
-export const ONLY = "mine, friends, anyone, or friends' names and peer IDs separated by commas"
+export const ONLY = "mine, friends, attested, anyone, or friends' names and peer IDs separated by commas"
 
 /** Comma-separated entries. The node checks that each one is a keyword, a friend or a peer ID. */
 export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/

@@ -136,7 +136,7 @@ export const MACHINE_FIELDS = {
 export const PROGRAM_FIELDS = {
   only: field(
     kinds.only,
-    "providers that may see the job: mine, friends, friends' names like anna,ben, or anyone (default: the only setting, or else anyone)",
+    "providers that may see the job: mine, friends, friends' names like anna,ben, attested, or anyone (default: the only setting, or else anyone)",
     { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
   forget: field(

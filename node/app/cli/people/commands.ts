@@ -64,7 +64,7 @@ function addPrivacyCommands(program: Command): void {
   const load = () => import('./privacy.ts')
   subcommandAdder(program)('only', 'show or change which providers may see your jobs by default')
     .runs(load, 'only')
-    .argument('[who]', "mine, friends, friends' names like anna,ben, or anyone")
+    .argument('[who]', "mine, friends, friends' names like anna,ben, attested, or anyone")
   const add = subcommandAdder(
     subcommandAdder(program)('own', 'list or mark your own machines, for --only mine').runs(load, 'listOwn')
   )

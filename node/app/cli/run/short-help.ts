@@ -12,7 +12,7 @@ Runs a program on providers, and downloads the files that it writes:
   -e, --env <K=V>     environment variable; K alone copies it from this shell
   --data <NAME=PATH>  dataset or model, read from $SWARM_DATA/NAME
   --with <PACKAGE>    package to install in addition to the project's
-  --only <WHO>        whose machines may see the job: mine, friends or anyone
+  --only <WHO>        who may see the job: mine, friends, attested or anyone
   --wait <TIME>       queue for this long if providers are busy
   --max-time <TIME>   stop the job after this time (default: 24h)
   --name <NAME>       job name

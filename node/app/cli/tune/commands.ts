@@ -26,7 +26,8 @@ export function addTuneCommands(program: Command): void {
     maxPrice: { kind: MACHINE_FIELDS.maxPrice.kind, meaning: 'maximum price per GPU hour (overrides the file)' },
     only: {
       kind: JOB_FIELDS.only.kind,
-      meaning: "providers that may see the trials: mine, friends, friends' names, or anyone (overrides the file)"
+      meaning:
+        "providers that may see the trials: mine, friends, friends' names, attested, or anyone (overrides the file)"
     },
     forget: { kind: JOB_FIELDS.forget.kind, meaning: JOB_FIELDS.forget.meaning },
     ...Object.fromEntries(
