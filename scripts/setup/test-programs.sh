@@ -37,11 +37,13 @@ declare -A PACKAGES=(
   [strace]=strace
   [swtpm]=swtpm
   [systemd]=systemd-analyze
+  [tcsh]=tcsh
   [tini]=/usr/bin/tini
   [tinyproxy]=tinyproxy
   [tpm2-tools]=tpm2_quote
   [ufw]=ufw
   [xz-utils]=xz
+  [zsh]=zsh
 )
 # Debian enables a server of the same name with each of these. Tests start their own.
 SERVERS=' containerd docker-registry prometheus tinyproxy '

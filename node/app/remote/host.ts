@@ -3,20 +3,25 @@ import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
 import { connect } from 'node:net'
+import { hostname } from 'node:os'
 import { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { otherClaimant } from '../../core/disk/shared-folder.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import type { Invocation } from '../command/command.ts'
 import { describeFailure } from '../command/errors.ts'
+import { ExitCode } from '../command/exit-codes.ts'
 import { ensureNode, waitForProviders } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
 import { tokenHeaders } from '../http/api-token.ts'
 import { nodeRequest } from '../http/client.ts'
+import { isAlive } from '../http/socket.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
+  ELSEWHERE,
   type FileEntry,
   GREETING,
   type Greeting,
@@ -34,11 +39,18 @@ interface RequestContext {
   url: URL
 }
 
-export async function serveRemote(invocation: Invocation<object>): Promise<void> {
+export async function serveRemote(invocation: Invocation<object>): Promise<number | void> {
   const nodeLocation = await findNode(invocation.flags, invocation.env)
   const { socket } = nodeLocation
   const { err } = invocation.output
   const output = { ...invocation.output, err: { ...err, line: (text = '') => err.line(`on the host: ${text.trim()}`) } }
+  const claimant = await otherClaimant(nodeLocation.dataDir)
+  if (claimant !== undefined && !(await isAlive(socket))) {
+    // This line is all that a client of 0.6.0 shows.
+    output.err.line(`this is ${hostname()}, and your node runs on ${claimant}`)
+    process.stdout.write(`${ELSEWHERE}${claimant}\n`)
+    return ExitCode.internal
+  }
   const client = await ensureNode(nodeLocation, { ...invocation, output })
   await waitForProviders(client, nodeLocation, output.err)
   const status = await client.status.$get()
@@ -49,7 +61,7 @@ export async function serveRemote(invocation: Invocation<object>): Promise<void>
   const root = `${nodeLocation.dataDir}-remote`
   const store = new SnapshotStore(root)
   await store.open()
-  process.stdout.write(`${GREETING}${JSON.stringify({ version, root } satisfies Greeting)}\n`)
+  process.stdout.write(`${GREETING}${JSON.stringify({ version, root, machine: hostname() } satisfies Greeting)}\n`)
   // The client reads the greeting as text, so wait for its first bytes before sending any HTTP/2 frames.
   await once(process.stdin, 'readable')
   // Other commands exit at once on a closed pipe. This one must still record or release its claim, which keeps a

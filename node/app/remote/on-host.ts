@@ -16,7 +16,7 @@ import { withHost } from './commands.ts'
 import { LocalRules } from './local-rules.ts'
 import { HostProxy } from './proxy.ts'
 import { Results } from './results.ts'
-import { SshLink } from './ssh-link.ts'
+import { machineAdvice, SshLink } from './ssh-link.ts'
 
 /**
  * How long to wait for the host to delete unused snapshots (copies of uploaded files). After that, it finishes in the
@@ -34,12 +34,20 @@ export async function runOnHost(
   const { err } = invocation.output
   pinNodeFlags(flags)
   const rules = new LocalRules(await findNode(flags, env), { ...invocation, env: { ...env } })
-  using link = await SshLink.open(host)
+  using link = await SshLink.open(host, (text) => warn(err, text))
   const note = (text: string): void => {
     // On a terminal, clear the progress line first.
     if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)
   }
   const results = new Results(link, join(stateDir(), 'remote'), { note, warn: (text) => warn(err, plain(text)) })
+  const last = results.lastMachine(host)
+  if (last !== undefined && link.machine !== undefined && last !== link.machine)
+    warn(
+      err,
+      plain(
+        `${host} led to ${link.machine}, but your last submission went to ${last}; if work is missing, ${machineAdvice(host, last)}`
+      )
+    )
   const proxy = new HostProxy({ link, rules, results, note })
   const folder = await mkdtemp(join(tmpdir(), 'swarm-on-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))

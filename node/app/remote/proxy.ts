@@ -2,13 +2,12 @@
  * A local proxy for the host's node: uploads the files that a request refers to, forwards the request, and downloads
  * the results that the response refers to.
  */
-import { createReadStream, existsSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { checkResultFolder } from '../../core/disk/folder.ts'
-import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
@@ -16,11 +15,12 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
 import type { JobContents } from '../http/exposure.ts'
+import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { SshLink } from './ssh-link.ts'
 import { unsupportedWithOnError, partsOf, type Submission, Upload } from './upload.ts'
-import { type FileEntry, SUBMISSION, transferAll, withArgument } from './wire.ts'
+import { type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
@@ -114,6 +114,7 @@ export class HostProxy {
     }
     const view = JSON.parse(await text(hostResponse.body)) as View
     if (upload !== undefined) {
+      if (hostResponse.status < 400) await this.#options.results.saveMachine(link.host, link.machine)
       const notes = view.archive ?? view
       notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
@@ -154,12 +155,12 @@ export class HostProxy {
     const upload = new Upload(link.root, signal)
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
-    const missing = await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
+    const claim = async () => await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
+    const missing = await claim()
     const size = bytes(missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
-    await transferAll(missing, async (file) => {
-      await link.call('PUT', withArgument('/file', file), createReadStream(bytesOf(file.path), { signal }))
-    })
+    const sendFile: SendFile = async (file, content) => await link.call('PUT', withArgument('/file', file), content)
+    if (await upload.send(body, missing, sendFile)) await claim()
     return upload
   }
 

@@ -50,6 +50,15 @@ export class Results {
     return isRequested ? path : resolve('swarm-results', `${basename(resolve(hostPath))}-${idOf(hostPath).slice(0, 6)}`)
   }
 
+  /** The machine that got the last submission to this ssh name. A cluster's name leads to several. */
+  lastMachine(host: string): string | undefined {
+    return this.#load<string>(`${idOf(host)}.machine`)
+  }
+
+  async saveMachine(host: string, machine: string | undefined): Promise<void> {
+    if (machine !== undefined && machine !== this.lastMachine(host)) await this.#save(`${idOf(host)}.machine`, machine)
+  }
+
   /** Downloads new and changed files, and the backups of earlier results that the host keeps beside the directory. */
   async download(hostPath: string): Promise<void> {
     const folder = this.localFolder(hostPath)

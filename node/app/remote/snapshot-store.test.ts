@@ -1,10 +1,13 @@
 import { once } from 'node:events'
 import {
-  createReadStream,
+  appendFileSync,
+  existsSync,
   lstatSync,
   lutimesSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
+  rmSync,
   symlinkSync,
   utimesSync,
   writeFileSync
@@ -27,24 +30,56 @@ async function openStore(t: ExecutionContext) {
   const dir = await scratch(t)
   const store = new SnapshotStore(root)
   await store.open()
-  const send = async (text: string, time = 1000) => {
+  const send = async (text: string, time = 1000, meanwhile = (_file: string) => {}, isData = false) => {
     writeFileSync(join(dir, 'file'), text)
     utimesSync(join(dir, 'file'), time, time)
     const upload = new Upload(root)
-    await upload.add({ command: ['true'], source: { dir }, env: {}, output: join(dir, 'out') })
+    const data = isData ? [{ name: 'set', path: join(dir, 'file') }] : []
+    const body = { command: ['true'], source: { dir }, data, env: {}, output: join(dir, 'out') }
+    await upload.add(body)
     const missing = await store.begin(upload.snapshots)
-    for (const file of missing) await store.receive(file, createReadStream(file.path))
-    return { ids: Object.keys(upload.snapshots), missing }
+    meanwhile(join(dir, 'file'))
+    if (await upload.send(body, missing, store.receive.bind(store))) await store.begin(upload.snapshots)
+    return { ids: Object.keys(upload.snapshots), missing, file: join(body.source.dir, 'file') }
   }
   return { root, dir, store, send, list: (folder = SNAPSHOTS_FOLDER) => readdirSync(join(root, folder)) }
 }
 
-test('a touched file keeps its snapshot and is not uploaded again', async (t) => {
-  const { send } = await openStore(t)
-  const { ids } = await send('one')
-  t.deepEqual(await send('one', 2000), { ids, missing: [] })
+const accept = async () => ({ owner: '/v1/maps/each' })
+
+test('a touched or reverted file gets its new time, keeps its snapshot and is not uploaded again', async (t) => {
+  const { store, send } = await openStore(t)
+  const { ids, file } = await send('one')
+  await store.submit(accept)
   t.notDeepEqual((await send('two')).ids, ids)
+  await store.submit(accept)
+  for (const time of [2000.0625, 500]) {
+    t.deepEqual(await send('one', time), { ids, file, missing: [] })
+    await store.submit(accept)
+    t.is(lstatSync(file).mtimeMs, time * 1000)
+  }
 })
+
+const CHANGES: Array<{ what: string; before?: string; change: (file: string) => void; sent?: string }> = [
+  { what: 'grows', change: (file) => appendFileSync(file, ' more'), sent: 'one' },
+  { what: 'gets its first line', before: '', change: (file) => appendFileSync(file, 'line'), sent: '' },
+  { what: 'is truncated', change: (file) => writeFileSync(file, ''), sent: '' },
+  { what: 'is rewritten', change: (file) => writeFileSync(file, 'another'), sent: 'another' },
+  { what: 'is deleted', change: (file) => rmSync(file) }
+]
+
+for (const { what, before = 'one', change, sent } of CHANGES)
+  test(`a file that ${what} during the upload stops it only if it is data`, async (t) => {
+    const { store, send, list } = await openStore(t)
+    await t.throwsAsync(send(before, 1000, change, true))
+    const { file } = await send(before, 1000, change)
+    await store.submit(accept)
+    t.is(existsSync(file) ? readFileSync(file, 'utf8') : undefined, sent)
+    t.is(list('claims').length, 1)
+    const unchanged = await send(before)
+    await store.submit(accept)
+    t.is(readFileSync(unchanged.file, 'utf8'), before)
+  })
 
 test('directories and links keep their times, so that an unchanged project packs the same', async (t) => {
   const { root, dir, store, send } = await openStore(t)
@@ -62,7 +97,6 @@ test('directories and links keep their times, so that an unchanged project packs
 
 test('a workload that has ended keeps only the snapshots of its last run', async (t) => {
   const { store, send, list } = await openStore(t)
-  const accept = async () => ({ owner: '/v1/maps/each' })
   await send('one')
   await store.submit(accept)
   const { ids } = await send('two')

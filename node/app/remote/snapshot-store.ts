@@ -5,7 +5,7 @@
  */
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
-import { chmod, link, lutimes, mkdir, readdir, rename, rm, stat, symlink, utimes } from 'node:fs/promises'
+import { chmod, link, lstat, lutimes, mkdir, readdir, rename, rm, stat, symlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -13,10 +13,11 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { UsageError } from '../command/errors.ts'
-import type { Entry, FileEntry, Snapshots } from './wire.ts'
+import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 
 /** How long to keep unused files for a re-run, and an interrupted upload for a retry. */
 const UNUSED_TTL_MS = 3 * 86_400_000
+const TIME_PRECISION_MS = 0.002
 
 interface Claim {
   snapshots: string[]
@@ -48,6 +49,7 @@ export class SnapshotStore {
     const file = join(this.#root, 'claims', `${randomUUID()}.json`)
     const claim = { snapshots: Object.keys(snapshots), claimedAt: Date.now() }
     await replaceFile(file, JSON.stringify(claim))
+    await this.close()
     this.#pending = { file, claim, snapshots }
     const files = Object.values(snapshots).flatMap((entries) => entries.filter((entry) => entry.type === 'file'))
     const distinct = new Map(files.map((entry) => [this.#cachePath(entry), entry]))
@@ -63,7 +65,6 @@ export class SnapshotStore {
       if (digest.digest('hex') !== entry.sha256)
         throw new UsageError(`${entry.path} changed while it was uploaded`, 'run the command again')
       await chmod(partial, entry.mode | 0o400)
-      await utimes(partial, new Date(), new Date(entry.mtimeMs))
       await rename(partial, this.#cachePath(entry))
     } finally {
       await rm(partial, { force: true })
@@ -79,6 +80,7 @@ export class SnapshotStore {
     if (this.#pending === undefined) return await send()
     const { file, claim, snapshots } = this.#pending
     await this.#build(snapshots)
+    await this.#setTimes(snapshots)
     this.#pending = undefined
     const sent = await send()
     if (sent.owner === undefined) await rm(file, { force: true })
@@ -98,10 +100,6 @@ export class SnapshotStore {
       const partial = this.#newPartialPath()
       try {
         for (const entry of entries) await this.#createEntry(entry, join(partial, entry.path))
-        // Archives include these mtimes. Set them last, since adding a file changes its directory's mtime.
-        for (const { type, path, mtimeMs } of entries)
-          if (type !== 'file' && mtimeMs !== undefined)
-            await lutimes(bytesOf(join(partial, path)), new Date(), new Date(mtimeMs))
         await rename(partial, snapshot)
       } catch (error) {
         await rm(partial, { recursive: true, force: true })
@@ -109,6 +107,20 @@ export class SnapshotStore {
         if (!existsSync(snapshot)) throw error
       }
     }
+  }
+
+  /**
+   * Gives reused files the times of this submission, on which `make` relies. Earlier work keeps its own, because the
+   * node packs a project when it is submitted.
+   */
+  async #setTimes(snapshots: Snapshots): Promise<void> {
+    for (const [id, entries] of Object.entries(snapshots))
+      await transferAll(entries, async ({ path, mtimeMs }) => {
+        const target = bytesOf(join(this.#root, SNAPSHOTS_FOLDER, id, path))
+        // Setting a time changes the ctime, after which the node hashes the file again.
+        if (mtimeMs === undefined || Math.abs((await lstat(target)).mtimeMs - mtimeMs) < TIME_PRECISION_MS) return
+        await lutimes(target, new Date(), Math.max(0, mtimeMs) / 1000)
+      })
   }
 
   /** Removes the snapshots that no owner needs, and files that have long been unused. */
@@ -155,7 +167,7 @@ export class SnapshotStore {
     if (entry.type === 'file') await link(this.#cachePath(entry), bytesOf(path))
   }
 
-  /** Hard links share their mode, so it is part of the cache key. A file keeps the mtime of its first upload. */
+  /** Hard links share their mode, so it is part of the cache key. */
   #cachePath({ path, sha256, mode }: FileEntry): string {
     return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
   }

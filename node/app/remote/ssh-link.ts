@@ -1,5 +1,5 @@
 /** One ssh session to the host, which carries all requests of a command. */
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
 import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
 import { json } from 'node:stream/consumers'
@@ -8,19 +8,17 @@ import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
 import { NodeAnswerError } from '../http/client.ts'
 import type { ErrorBody } from '../schema/errors.ts'
-import { GREETING, type Greeting, SESSION_OPTIONS, WINDOW_BYTES } from './wire.ts'
+import { HOST_COMMAND, LOGIN_MARK } from './host-command.ts'
+import { ELSEWHERE, GREETING, type Greeting, SESSION_OPTIONS, WINDOW_BYTES } from './wire.ts'
 
-/**
- * The only command that the host's shell runs. It falls back to a login shell, because many accounts set their PATH
- * only there.
- */
-const HOST_COMMAND = `sh -c 'command -v swarm >/dev/null && exec swarm remote-host; PATH="$PATH:$HOME/.local/bin" exec "$SHELL" -lc "swarm remote-host"'`
 const SSH_OPTIONS = ['ConnectTimeout=30', 'ServerAliveInterval=15', 'RemoteCommand=none', 'ClearAllForwardings=yes']
 /** Runs ssh with SIGINT ignored: Ctrl+C reaches ssh too, but the command still needs the connection to finish. */
 const SSH_WRAPPER =
   'command -v ssh >/dev/null || { echo "ssh is not installed" >&2; exit 255; }; trap "" INT; exec ssh "$@"'
 /** Allows time to type a password, and for the host's node to start. */
 const GREETING_TIMEOUT_MS = 5 * 60_000
+const SLOW_LOGIN_MS = 30_000
+const STARTUP_ADVICE = "check that your shell's startup files there neither wait for input nor start another shell"
 /** A node ignores job fields that it does not know, so `http/newer-fields.ts` checks for newer ones. */
 const OLDEST_HOST = '0.6.0'
 
@@ -34,12 +32,14 @@ export class SshLink implements Disposable {
   readonly host: string
   /** The host's directory for uploaded files and results. */
   readonly root: string
+  readonly machine: string | undefined
   readonly #session: ClientHttp2Session
   readonly #endSsh: () => void
 
-  private constructor(host: string, root: string, connection: Duplex, endSsh: () => void) {
+  private constructor(host: string, { root, machine }: Greeting, connection: Duplex, endSsh: () => void) {
     this.host = host
     this.root = root
+    this.machine = machine
     this.#endSsh = endSsh
     this.#session = connect('http://localhost', { ...SESSION_OPTIONS, createConnection: () => connection })
     this.#session.once('connect', () => this.#session.setLocalWindowSize(WINDOW_BYTES))
@@ -49,29 +49,20 @@ export class SshLink implements Disposable {
   }
 
   /** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
-  static async open(host: string): Promise<SshLink> {
+  static async open(host: string, warn: (text: string) => void): Promise<SshLink> {
     const args = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
     const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
     const endSsh = (): void => void ssh.kill()
-    const greeting = Promise.withResolvers<string>()
-    let output = ''
-    const onData = (chunk: Buffer): void => {
-      output += chunk.toString()
-      const line = new RegExp(`${GREETING}(.*)\n`).exec(output)?.[1]
-      if (line !== undefined) greeting.resolve(line)
-    }
-    ssh.stdout.on('data', onData)
-    ssh.on('error', greeting.reject)
-    ssh.on('exit', (code) => greeting.reject(startFailure(host, code)))
-    const deadline = setTimeout(endSsh, GREETING_TIMEOUT_MS)
-    const line = await greeting.promise.finally(() => clearTimeout(deadline))
-    ssh.stdout.off('data', onData).pause()
-    const { version, root } = JSON.parse(line) as Greeting
+    const greeting = await readGreeting(ssh, host, warn).catch((error: unknown) => {
+      endSsh()
+      throw error
+    })
+    const { version } = greeting
     if (!isAtLeast(releaseOf(version), OLDEST_HOST)) {
       endSsh()
       throw hostTooOldError(host, `its node runs ${plain(version)}, and this command needs ${OLDEST_HOST}`)
     }
-    return new SshLink(host, root, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
+    return new SshLink(host, greeting, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
   }
 
   get isBroken(): boolean {
@@ -114,18 +105,62 @@ export class SshLink implements Disposable {
   }
 }
 
+async function readGreeting(
+  ssh: ChildProcess & { stdout: Readable },
+  host: string,
+  warn: (text: string) => void
+): Promise<Greeting> {
+  const { promise, resolve, reject } = Promise.withResolvers<string>()
+  const deadline = setTimeout(() => {
+    const hint = `answer ssh's prompts, or ${STARTUP_ADVICE}`
+    reject(internalError('ERR_HOST_UNREACHABLE', `Swarm on ${host} did not respond in time`, hint))
+  }, GREETING_TIMEOUT_MS)
+  let slowLogin: NodeJS.Timeout | undefined
+  let output = ''
+  const lineAfter = (prefix: string): string | undefined => new RegExp(`${prefix}(.*)\n`).exec(output)?.[1]
+  const onData = (chunk: Buffer): void => {
+    output += chunk.toString()
+    const line = lineAfter(GREETING)
+    if (line !== undefined) resolve(line)
+    if (output.includes(LOGIN_MARK))
+      slowLogin ??= setTimeout(warn, SLOW_LOGIN_MS, `still waiting for Swarm on ${host}; ${STARTUP_ADVICE}`)
+  }
+  ssh.stdout.on('data', onData)
+  ssh.on('error', reject)
+  // The last output can follow the exit. A shared ssh connection may keep the pipe open, so 'close' is not enough.
+  const fail = (code: number | null): void => reject(startFailure(host, code, lineAfter(ELSEWHERE)))
+  ssh.on('close', fail).on('exit', (code) => setTimeout(fail, 1000, code).unref())
+  try {
+    return JSON.parse(await promise) as Greeting
+  } finally {
+    clearTimeout(deadline)
+    clearTimeout(slowLogin)
+    ssh.stdout.off('data', onData).pause()
+  }
+}
+
+/** How to reach one of the machines behind an ssh name. */
+export function machineAdvice(host: string, machine: string): string {
+  const user = host.slice(0, host.lastIndexOf('@') + 1)
+  return `use --on ${user}${machine}; if ssh cannot reach that name, give it \`ProxyJump ${host}\` in ~/.ssh/config`
+}
+
 /** `0.6.0` for `0.6.0-dev`. */
 function releaseOf(version: string): string {
   return version.replace(/-.*/, '')
 }
 
-function startFailure(host: string, code: number | null): CliError {
+function startFailure(host: string, code: number | null, machine: string | undefined): CliError {
+  if (machine !== undefined) {
+    const problem = `${host} leads to several machines, and your work is on ${plain(machine)}`
+    return internalError('ERR_HOST_START', problem, machineAdvice(host, plain(machine)))
+  }
   if (code === 2) return hostTooOldError(host, 'it does not know --on')
   if (code === 127)
     return internalError(
       'ERR_HOST_NO_SWARM',
       `Swarm is not installed on ${host}, or not on the PATH of its login shell`,
-      `install it there, or add its directory and that of Node.js to PATH in ~/.profile on ${host}`
+      `install it there, or add its directory and that of Node.js to PATH at the top of ~/.profile on ${host}`
     )
   if (code === 255 || code === null)
     return internalError(

@@ -6,7 +6,6 @@
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join, relative } from 'node:path'
-import { digestOfFile } from '../../core/disk/file-bytes.ts'
 import { type Included, includedOf, type Placement } from '../../files/archive/include/included.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
@@ -26,8 +25,9 @@ import {
 } from '../../workloads/maps/inputs/sources.ts'
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
-import { entriesBelow, entryAt } from './entries.ts'
-import type { Entry, Snapshots } from './wire.ts'
+import { entriesBelow } from './entries.ts'
+import { LocalFiles, type SendFile } from './local-files.ts'
+import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
 export interface Job {
@@ -93,12 +93,13 @@ export class Upload {
   /** Notes about files that were excluded from the upload. */
   readonly leftOut = new Set<string>()
   readonly warnings = new Set<string>()
-  readonly #digests = new Map<string, string>()
+  readonly #local: LocalFiles
   readonly #root: string
   readonly #signal: AbortSignal | undefined
 
   constructor(root: string, signal?: AbortSignal) {
     this.#root = root
+    this.#local = new LocalFiles(this.leftOut, signal)
     this.#signal = signal
   }
 
@@ -135,6 +136,20 @@ export class Upload {
       )
         body.file = join(folder.dir.slice(0, -dir.length) || this.#root, pipelineFile)
     }
+  }
+
+  /** Sends the files that the host lacks. Returns whether that changed a snapshot, whose new path is then in `body`. */
+  async send(body: Submission, missing: readonly FileEntry[], sendFile: SendFile): Promise<boolean> {
+    await transferAll(missing, async (file) => await this.#local.send(file, sendFile))
+    let hasChanged = false
+    for (const [id, entries] of Object.entries(this.snapshots)) {
+      delete this.snapshots[id]
+      const sentId = this.#record(this.#local.asSent(entries))
+      if (sentId === id) continue
+      Object.assign(body, JSON.parse(JSON.stringify(body).replaceAll(id, sentId)))
+      hasChanged = true
+    }
+    return hasChanged
   }
 
   async #addProject(workingDir: string, { repository }: Job, without: string[], included: Included): Promise<string> {
@@ -225,25 +240,25 @@ export class Upload {
   }
 
   /** Records a snapshot. Returns its root on the host, which corresponds to the local `/`. */
-  async #snapshot(folders: string[], paths: string[], followsLinks = true): Promise<string> {
-    const entries: Entry[] = folders.map((path) => ({ type: 'folder', path }))
+  async #snapshot(folders: string[], paths: string[], isData = true): Promise<string> {
+    const entries: Entry[] = folders.map((path) => ({
+      type: 'folder',
+      path,
+      mtimeMs: lstatSync(bytesOf(path)).mtimeMs
+    }))
     for (const path of new Set(paths)) {
-      const entry = await entryAt(path, followsLinks)
-      entries.push(entry.type === 'file' ? { ...entry, sha256: await this.#digestOf(path) } : entry)
-      if (entry.type === 'file') this.files.add(path)
+      const entry = await this.#local.describe(path, isData)
+      if (entry !== undefined) entries.push(entry)
+      if (entry?.type === 'file') this.files.add(path)
     }
-    for (const entry of entries) entry.mtimeMs ??= Math.round(lstatSync(bytesOf(entry.path)).mtimeMs)
+    return join(this.#root, SNAPSHOTS_FOLDER, this.#record(entries))
+  }
+
+  /** Returns the snapshot's ID. It ignores times, because a step runs again if the path of its inputs changes. */
+  #record(entries: Entry[]): string {
     const content = entries.map((entry) => ({ ...entry, mtimeMs: undefined }))
     const id = hash('sha256', JSON.stringify(content)).slice(0, 32)
     this.snapshots[id] = entries
-    return join(this.#root, SNAPSHOTS_FOLDER, id)
-  }
-
-  async #digestOf(path: string): Promise<string> {
-    const cached = this.#digests.get(path)
-    if (cached !== undefined) return cached
-    const sha256 = await digestOfFile(bytesOf(path), this.#signal)
-    this.#digests.set(path, sha256)
-    return sha256
+    return id
   }
 }

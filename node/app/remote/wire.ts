@@ -2,12 +2,16 @@
 
 /** Begins the host's first line. Anything before it comes from the shell's startup files. */
 export const GREETING = 'swarm-remote-1 '
+/** Comes instead of the greeting, before the name of the login node that runs the account's node. */
+export const ELSEWHERE = 'swarm-remote-elsewhere '
 
 export interface Greeting {
   /** The version of the host's running node. */
   version: string
   /** The directory for snapshots and results. */
   root: string
+  /** The hostname. 0.6.0 does not send it. */
+  machine?: string
 }
 
 /** Large enough to fill a fast link with a long round trip. */

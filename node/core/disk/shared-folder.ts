@@ -19,13 +19,19 @@ class SharedFolderError extends errorsWith('SharedFolderError', 'ERR_NODE_RUNS')
 
 const claimFile = (dataDir: string): string => join(dataDir, 'host', 'machine')
 
-/** @throws SharedFolderError if a node on another machine uses this data directory */
-export async function checkUnclaimed(dataDir: string, localHostname = hostname()): Promise<void> {
+/** The other machine whose node uses this data directory, if any. */
+export async function otherClaimant(dataDir: string, localHostname = hostname()): Promise<string | undefined> {
   const file = claimFile(dataDir)
   const claimant = await readFile(file, 'utf8').catch(() => localHostname)
-  if (claimant === localHostname) return
+  if (claimant === localHostname) return undefined
   const { mtimeMs } = await stat(file).catch(() => ({ mtimeMs: 0 }))
-  if (Math.abs(Date.now() - mtimeMs) > CLAIM_TTL_MS) return
+  return Math.abs(Date.now() - mtimeMs) > CLAIM_TTL_MS ? undefined : claimant
+}
+
+/** @throws SharedFolderError if a node on another machine uses this data directory */
+export async function checkUnclaimed(dataDir: string, localHostname = hostname()): Promise<void> {
+  const claimant = await otherClaimant(dataDir, localHostname)
+  if (claimant === undefined) return
   throw new SharedFolderError(
     `the data directory ${dataDir} is in use by a node on the machine ${claimant}, or was a minute ago; each machine needs its own: ${USE_LOCAL_DISK}`
   )

@@ -13,6 +13,7 @@ import { digestOfFile, writeAll } from '../../core/disk/file-bytes.ts'
 import { digestOfGroups } from './patch/archive-digest.ts'
 import { shownName } from './byte-names.ts'
 import { ArchiveError, ArchiveErrorCode } from './errors.ts'
+import { originalPath } from './ignore-files.ts'
 import { archiveBytesOf, groupListOf, lengthOf } from './patch/group-list.ts'
 import { ARCHIVE_LIMITS, type ArchiveLimits, formatMib, limitsFor } from './limits.ts'
 import { BaseArchive, CachedArchive, GroupFile, type PackCache, type PackedGroup } from './pack-cache.ts'
@@ -158,14 +159,15 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
 }
 
 async function contentWarnings(dir: string, entries: SelectedEntry[], options: PasswordOptions): Promise<string[]> {
+  const localDir = originalPath(dir)
   const paths: string[] = []
   const alsoFinds = (path: string, text: string): boolean => {
-    const isFound = hasLocalPath(dir, path, text)
+    const isFound = hasLocalPath(localDir, path, text)
     if (isFound) paths.push(path)
     return isFound
   }
   const passwords = await passwordWarnings(dir, entries, { ...options, alsoFinds })
-  return [...passwords, ...localPathWarnings(dir, paths)]
+  return [...passwords, ...localPathWarnings(localDir, paths)]
 }
 
 interface PackedGroups extends Pick<CachedArchive, 'clean'> {

@@ -137,7 +137,7 @@ async function openFile(dir: string, path: string): Promise<FileHandle> {
 }
 
 /** The next bytes of a file, fewer than `length` only at its end. */
-async function readChunk(handle: FileHandle, length: number): Promise<Buffer> {
+export async function readChunk(handle: FileHandle, length: number): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(length)
   let totalRead = 0
   while (totalRead < length) {
@@ -162,7 +162,7 @@ async function* streamContent(handle: FileHandle, path: string, size: number): A
 }
 
 /** Returns a warning if the file was modified while it was packed, otherwise ''. */
-function changeWarning(before: Stats, packedBytes: number, after: Stats): string {
+export function changeWarning(before: Stats, packedBytes: number, after: Stats): string {
   if (after.size > packedBytes) return FILE_GREW_WARNING
   if (after.mtimeMs !== before.mtimeMs) return FILE_MODIFIED_WARNING
   return ''

@@ -196,6 +196,8 @@ withSshd('other commands, and hosts without a current Swarm, are refused by name
   t.regex((await run(2, 'serve', 'list')).stderr, /SWARM_ON does not apply/)
   t.regex((await run(2, '--on=-V', 'ps')).stderr, /'-V' is not a host/)
   t.false(existsSync(`${dir}/ssh.pid`))
+  write(dir, { 'host/host/machine': 'login7' })
+  t.regex((await run(120, '--on', 'root@lab', 'ps')).stderr, /use --on root@login7/)
   write(dir, { 'host-bin/swarm': '#!/bin/sh\nexit 2' })
   t.regex((await run(120, 'ps')).stderr, /Swarm on lab is too old/)
   write(dir, { 'host-bin/swarm': '#!/bin/sh\nexec no-such-program' })

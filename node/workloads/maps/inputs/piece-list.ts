@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, openSync, readSync, type Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
+import { originalPath } from '../../../files/archive/ignore-files.ts'
 import type { WorkloadError } from '../../base/errors.ts'
 import { type Encoding, encodingOf, type LineFinder, lineFinder } from './line-ends.ts'
 import { type InputFile, isTable, type Source, mapInputError } from './sources.ts'
@@ -195,7 +196,9 @@ class LineReader {
     // A worker can request its next piece while the map is ending. A file opened then would never be closed.
     if (this.#isClosed) throw mapInputError('the map has ended')
     this.#fd ??= openSync(this.#file.path, 'r')
-    if (fstatSync(this.#fd).mtimeMs !== this.#file.changedAt) throw fileChangedError(this.#file)
+    const { path, changedAt } = this.#file
+    // In a snapshot of `--on`, a later submission can change a file's time, but never its content.
+    if (fstatSync(this.#fd).mtimeMs !== changedAt && originalPath(path) === path) throw fileChangedError(this.#file)
     const raw = Buffer.concat([headerBytes], headerBytes.length + bytes)
     readSync(this.#fd, raw, headerBytes.length, bytes, start)
     const text = this.#encoding === 'utf-8' ? raw : this.#asUtf8(raw)
