@@ -1479,6 +1479,8 @@ export interface StudyState extends WorkloadState {
     step: number
     /** of the last report; absent if it was not finite */
     value?: number | undefined
+    /** set if the last report was NaN or infinity */
+    isNotFinite?: true | undefined
     reports: Array<{
       step: number
       value: number | null
@@ -3087,6 +3089,8 @@ export interface Operations {
         step: number
         /** of the last report; absent if it was not finite */
         value?: number | undefined
+        /** set if the last report was NaN or infinity */
+        isNotFinite?: true | undefined
         reports: Array<{
           step: number
           value: number | null
@@ -4697,6 +4701,7 @@ export interface Operations {
           }>
         | undefined
       file: string
+      chat?: true | undefined
       epochs?: string | undefined
       maxCost?: string | undefined
     }
@@ -4725,6 +4730,7 @@ export interface Operations {
           }>
         | undefined
       file: string
+      chat?: true | undefined
       epochs?: string | undefined
       maxCost?: string | undefined
     }

@@ -21,6 +21,7 @@ export const TrialSchema = z.object({
   providers: z.array(z.string()).describe('names of the providers that ran the trial, in order'),
   step: z.number().describe('of the last report'),
   value: z.number().optional().describe('of the last report; absent if it was not finite'),
+  isNotFinite: z.literal(true).optional().describe('set if the last report was NaN or infinity'),
   reports: z.array(z.object({ step: z.number(), value: z.number().nullable() })),
   rungs: z.array(z.object({ rung: z.number(), value: z.number().nullable(), verdict: z.enum(['continue', 'stop']) })),
   startedAt: Count.optional(),

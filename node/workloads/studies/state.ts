@@ -15,3 +15,6 @@ export function trialState<Phase extends string>(trial: {
 }): Phase | 'waiting' {
   return trial.waits === undefined ? trial.phase : 'waiting'
 }
+
+/** Shown in place of a trial's value. Reports are stored as JSON, which does not tell the two apart. */
+export const NOT_FINITE = 'NaN or inf'

@@ -1,7 +1,7 @@
 /** Writes a study's trials as CSV and as a table in Markdown. */
 import { csvLine } from '../../core/text/csv.ts'
 import type { StudyView, TrialView } from './view.ts'
-import { trialState } from './state.ts'
+import { NOT_FINITE, trialState } from './state.ts'
 
 /** The names of the parameters, in the order of the study file. */
 export function parameterNames({ trials }: Pick<StudyView, 'trials'>): string[] {
@@ -11,6 +11,12 @@ export function parameterNames({ trials }: Pick<StudyView, 'trials'>): string[] 
 /** Formats a number. Non-integers get six significant digits, which is precise enough for any metric. */
 export function shortNumber(value: number): string {
   return Number.isInteger(value) ? String(value) : String(Number(value.toPrecision(6)))
+}
+
+/** A trial's last value. Empty if it has reported none. */
+export function valueText({ value, isNotFinite }: TrialView): string {
+  if (isNotFinite === true) return NOT_FINITE
+  return value === undefined ? '' : shortNumber(value)
 }
 
 /** RFC 4180 CSV with one row per trial, ordered by trial number. Values keep their full precision. */
@@ -27,7 +33,7 @@ export function studyCsv(view: StudyView): string {
     String(trial.losses),
     trial.job ?? '',
     seconds(trial),
-    trial.reason
+    trial.reason || (trial.isNotFinite === true ? `reported ${NOT_FINITE}` : '')
   ])
   return `${[header, ...rows].map(csvLine).join('\r\n')}\r\n`
 }
@@ -59,7 +65,7 @@ export function studyMarkdown(view: StudyView): string {
   const header = ['trial', view.metric, 'steps', 'end', ...names, 'provider']
   const rows = ranked(view).map((trial) => [
     `${trial.number}${trial.number === view.best ? ' (best)' : ''}`,
-    trial.value === undefined ? '' : shortNumber(trial.value),
+    valueText(trial),
     String(trial.step),
     trial.losses > 0 ? `${trialState(trial)}, ${trial.losses} lost` : trialState(trial),
     ...names.map((name) => cell(trial.params[name])),
@@ -96,6 +102,8 @@ export function summary(view: StudyView): string {
     best === undefined ? 'none with a value' : `best is trial ${best.number} with ${shortNumber(best.value ?? 0)}`,
     `${countOf('completed')} completed, ${countOf('stopped')} stopped early, ${countOf('failed')} failed`
   ]
+  const notFiniteCount = trials.filter(({ isNotFinite }) => isNotFinite === true).length
+  if (notFiniteCount > 0) parts.push(`${notFiniteCount} reported ${NOT_FINITE}`)
   if (asha !== undefined) parts.push(`${steps} of ${trials.length * asha.max} steps done`)
   const lostProviderCount = trials.reduce((sum, { losses }) => sum + losses, 0)
   if (lostProviderCount > 0)

@@ -86,7 +86,7 @@ function stateOf({ study: { end }, endedAt }: JournalState): StudyState {
   return endedAt === undefined ? StudyState.interrupted : (end ?? StudyState.completed)
 }
 
-function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
+export function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
   const value = lastValue(trial)
   const { number, params, phase, job, providers, reports, rungs, losses, redone, reason } = trial
   return {
@@ -100,6 +100,7 @@ function trialView(trial: Trial, times: TrialTimes | undefined): TrialView {
     step: reports.at(-1)?.step ?? 0,
     reports: reports.map((one) => ({ step: one.step, value: finiteOrNull(one.value) })),
     rungs: rungs.map((one) => ({ rung: one.rung, value: finiteOrNull(one.value), verdict: one.verdict })),
+    ...(value !== undefined && !Number.isFinite(value) && { isNotFinite: true }),
     ...omitUndefined({ job, value: Number.isFinite(value) ? value : undefined, ...times })
   }
 }

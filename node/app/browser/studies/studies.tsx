@@ -9,7 +9,7 @@ import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card, Empty, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
 import { MapCard } from './maps.tsx'
 import { CostLine } from '../parts/cost.tsx'
-import { trialState } from '../../../workloads/studies/state.ts'
+import { NOT_FINITE, trialState } from '../../../workloads/studies/state.ts'
 
 const POLL_INTERVAL_MS = 4000
 const MAX_ROWS = 30
@@ -44,6 +44,7 @@ export function Studies(): JSX.Element {
 function Study({ study }: { study: StudyView }): JSX.Element {
   const { name, state, trials, best, wanted: targetTrials, metric, mode, note, reason } = study
   const endedCount = trials.filter(({ endedAt }) => endedAt !== undefined).length
+  const notFiniteCount = trials.filter(({ isNotFinite }) => isNotFinite === true).length
   const sorted = trials.toSorted((a, b) => score(b, mode) - score(a, mode))
   return (
     <Card
@@ -67,6 +68,11 @@ function Study({ study }: { study: StudyView }): JSX.Element {
       }
     >
       {(note || reason) !== '' && <p class="notice warn">{note || reason}</p>}
+      {notFiniteCount > 0 && (
+        <p class="notice warn">
+          {count(notFiniteCount, 'trial')} reported {NOT_FINITE}.
+        </p>
+      )}
       <CostLine of={study} />
       <Chart title={metric} curves={sorted.slice(0, 4).flatMap(curveOf)} />
       <Table
@@ -77,13 +83,18 @@ function Study({ study }: { study: StudyView }): JSX.Element {
           Object.entries(trial.params)
             .map(([param, value]) => `${param} ${typeof value === 'number' ? Number(value.toPrecision(4)) : value}`)
             .join(', '),
-          trial.value === undefined ? '–' : String(Number(trial.value.toPrecision(5))),
+          valueCell(trial),
           trial.step,
           trial.number === best ? <span class="state good">best</span> : trialState(trial)
         ])}
       />
     </Card>
   )
+}
+
+function valueCell({ value, isNotFinite }: TrialView): string {
+  if (isNotFinite === true) return NOT_FINITE
+  return value === undefined ? '–' : String(Number(value.toPrecision(5)))
 }
 
 function score({ value }: TrialView, mode: StudyView['mode']): number {

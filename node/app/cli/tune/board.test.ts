@@ -1,5 +1,7 @@
 import test from 'ava'
-import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
+import { applyStudy, EMPTY_STUDY, type StudyRecord } from '../../../../protocol/tune/study.ts'
+import { studyCsv, studyMarkdown } from '../../../workloads/studies/tables.ts'
+import { type StudyView, type TrialView, trialView } from '../../../workloads/studies/view.ts'
 import type { Sink } from '../../terminal/output.ts'
 import { changes, createBoard } from './board.ts'
 import { headline, studySummary } from './table.ts'
@@ -77,4 +79,22 @@ test('on a terminal, ended trials make room for those that run', (t) => {
     return (written.pop() ?? '').split('\n').filter((line) => /(completed|running) /.test(line)).length
   }
   t.deepEqual([1, 14, 15, 18].map(rowsOf), [16, 16, 16, 19])
+})
+
+test('a trial whose last value is not finite says so, also after the journal has made it null', (t) => {
+  for (const value of [Number.NaN, -Infinity, null as unknown as number])
+    for (const as of ['completed', 'stopped'] as const) {
+      const records: StudyRecord[] = [
+        { type: 'trial/asked', trial: 0, params: {} },
+        { type: 'trial/started', trial: 0, job: 'j-1' },
+        { type: 'trial/reported', trial: 0, attempt: 1, number: 1, step: 2, value },
+        { type: 'trial/halted', trial: 0, ends: as, reason: '' },
+        { type: 'trial/ended', trial: 0, as, reason: '' }
+      ]
+      const view = viewOf(records.reduce(applyStudy, EMPTY_STUDY).trials.map((trial) => trialView(trial, undefined)))
+      t.like(view.trials, [{ phase: as, isNotFinite: true, value: undefined }])
+      t.regex(changes(sink, viewOf([]), view).join(), /loss NaN or inf/)
+      for (const text of [studySummary(sink, view), studyMarkdown(view)]) t.regex(text, /NaN or inf[ |]+2/)
+      for (const text of [studyMarkdown(view), studyCsv(view)]) t.regex(text, /reported NaN or inf/)
+    }
 })

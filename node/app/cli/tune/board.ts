@@ -2,7 +2,7 @@
  * The board displays a running study: on a terminal as a table that is updated in place, elsewhere as a line for each
  * change.
  */
-import { shortNumber } from '../../../workloads/studies/tables.ts'
+import { shortNumber, valueText } from '../../../workloads/studies/tables.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { plain } from '../../format/text.ts'
 import { liveLines } from '../../terminal/live-lines.ts'
@@ -83,12 +83,14 @@ function parameters({ params }: TrialView): string {
     .join(', ')
 }
 
-function endText({ metric, best }: StudyView, { phase, number, value, step, reason }: TrialView): string {
-  const result = value === undefined ? '' : `${plain(metric)} ${shortNumber(value)}`
+function endText({ metric, best }: StudyView, trial: TrialView): string {
+  const { phase, number, step, reason } = trial
+  const value = valueText(trial)
+  const result = value === '' ? '' : `${plain(metric)} ${value}`
   if (phase === 'completed') return `completed: ${result} at step ${step}${number === best ? ', the best so far' : ''}`
   if (phase === 'stopped') {
     const why = reason === '' ? '' : ` (${plain(reason)})`
-    return value === undefined ? `stopped before its first report${why}` : `stopped at step ${step}: ${result}${why}`
+    return value === '' ? `stopped before its first report${why}` : `stopped at step ${step}: ${result}${why}`
   }
   return phase === 'failed' ? `failed: ${plain(reason)}` : ''
 }

@@ -1,6 +1,6 @@
 /** Shows a study: its trials as a table, its progress in one line, and a summary. */
 
-import { parameterNames, ranked, shortNumber, summary } from '../../../workloads/studies/tables.ts'
+import { parameterNames, ranked, shortNumber, summary, valueText } from '../../../workloads/studies/tables.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
 import { fieldList, tableOf } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
@@ -19,7 +19,7 @@ export function trialTable(sink: Sink, view: StudyView, trials: readonly TrialVi
     {
       head: plain(view.metric).toUpperCase(),
       right: true,
-      cell: ({ value }) => (value === undefined ? '' : shortNumber(value))
+      cell: valueText
     },
     { head: 'STEP', leaveOut: 2, right: true, cell: ({ step }) => step || '' },
     ...parameterNames(view).map((name) => ({
