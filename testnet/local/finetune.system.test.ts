@@ -125,6 +125,19 @@ for (const model of OTHER_ARCHITECTURES)
     }
   })
 
+it(`${NEEDS} a finished training is exported later as it would have been at once`, async (t) => {
+  t.timeout(DOWNLOAD_MS)
+  const { adapter } = await resultOf(t, finetune(HUBS.medium, '--epochs', '1', '--export', 'merged'))
+  const args = ['finetune', '--resume', 'finetune', '--export', 'merged']
+  const hub = { SWARM_MODEL_HUB: `http://127.0.0.1:${HUBS.medium.port}` }
+  const { code, stdout, stderr } = await stage.start(stage.requester, args, lab.data, hub).ended
+  t.is(code, 0, stderr)
+  t.notRegex(stdout, /step 1\//)
+  const weights = (folder: string): Buffer => readFileSync(join(folder, 'model.safetensors'))
+  const later = join(lab.data, /load it with transformers: (\S+)/.exec(stderr)?.[1] ?? '')
+  t.true(weights(later).equals(weights(join(adapter, '../merged'))))
+})
+
 it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of an uninterrupted run`, async (t) => {
   t.timeout(DOWNLOAD_MS)
   const { requester } = stage

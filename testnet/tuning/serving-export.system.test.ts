@@ -1,5 +1,5 @@
 /** Merged models and the exports of the fine-tuning program answer as PEFT does with the adapter. */
-import { existsSync, globSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { execa } from 'execa'
@@ -11,7 +11,7 @@ import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { pythonWith } from '../examples/serve/hub.ts'
 import { NEEDS, test as it } from '../local/_stage.ts'
 import type { Rank, Ranks } from '../sync/ranks.ts'
-import { openRanks, TUNING_PROGRAM_DIR, TuningLab } from './lab.ts'
+import { callPython, openRanks, TUNING_PROGRAM_DIR, TuningLab } from './lab.ts'
 
 const EXACT = 1e-4
 const ANSWERS = ['A pirate, arr, arr, arr', 'To the island']
@@ -104,6 +104,17 @@ withOllama(`${NEEDS}${away} [needs ollama] the Modelfile gives Ollama the model'
   t.deepEqual(ollama.prompts, ollama.templated)
   t.true(ollama.prompts.length > 40)
   t.deepEqual(ollama.answers, ANSWERS)
+})
+
+it(`${NEEDS} a chat model that learned plain prompts is exported with a template that passes them on`, async (t) => {
+  const lab = await labOf('llama', 'pass')
+  writeFileSync(join(lab.data, 'model/chat_template.jinja'), '{% for m in messages %}99{{ m.content }}{% endfor %}')
+  const { output } = await lab.tune({ env: { EXPORT: 'merged,gguf', PLAIN_PROMPTS: '1', N_EPOCHS: '1' } })
+  const { asked, trained } = await callPython<Record<string, number[]>>(ranks, 'tuning_reference', 'prompt_tokens', [
+    join(output, 'merged')
+  ])
+  t.deepEqual(asked, trained)
+  t.regex(readFileSync(join(output, 'gguf/Modelfile'), 'utf8'), /"\^u" }}{{ "" }}/)
 })
 
 it(`${NEEDS} a split of a multimodal model exports the adapters of all members`, async (t) => {

@@ -10,7 +10,7 @@ from typing import Any
 import torch
 from peft import LoraConfig, PeftModel, get_peft_model, get_peft_model_state_dict
 from torch.nn.utils.rnn import pad_sequence
-from transformers import AutoModelForCausalLM, BitsAndBytesConfig
+from transformers import AutoModelForCausalLM, AutoTokenizer, BitsAndBytesConfig
 from tuning_data import BOS, EOS
 
 STEPS = 4
@@ -63,3 +63,9 @@ def train(data: str, bits: int, rank: int, alpha: int) -> list[dict[str, float]]
             progress = {"done": step, "tokens": 0, "epochs_kept": {step: adapter}, "metrics": metrics}
             torch.save({"weights": adapter, "optimizer": optimizer.state_dict(), **progress}, path)
     return metrics
+
+
+def prompt_tokens(model: str) -> dict[str, list[int]]:
+    """The tokens of a prompt when it is asked in a chat, and when it was trained."""
+    asked: Any = AutoTokenizer.from_pretrained(model).apply_chat_template([{"role": "user", "content": "12"}], add_generation_prompt=True)
+    return {"asked": asked["input_ids"], "trained": [BOS, 1, 2]}

@@ -3,7 +3,7 @@
  * served without parsers.
  */
 import { type KnownModel, modelConfigIn } from '../../files/models/known-model.ts'
-import { chatTemplateOf } from './chat-template.ts'
+import { chatTemplateOf } from '../../files/models/chat-template.ts'
 
 interface Family {
   /** The `model_type` in config.json. */

@@ -28,6 +28,7 @@ export const FinetuneSchema = ModelSchema.extend({
     .string()
     .max(255)
     .regex(/^[^/\0]+$/, 'must be the name of a file in the upload'),
+  chat: z.literal(true).optional(),
   epochs: Flag,
   maxCost: Flag
 })

@@ -1,9 +1,11 @@
 /** Describes the base model of a service's fine-tuning job, so that its memory can be estimated. */
+import { existsSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isLocalDataPath } from '../../files/data/address.ts'
 import type { DataNode } from '../../files/data/data-node.ts'
 import { isHubAddress, isRepository } from '../../files/models/address.ts'
+import { chatTemplateOf } from '../../files/models/chat-template.ts'
 import type { TuningPlan } from '../serving/setup.ts'
 import type { ModelFiles } from './memory.ts'
 
@@ -23,8 +25,16 @@ export async function describeBase(
   return isLocalDataPath(path) ? await describeFolder(path).catch(() => undefined) : undefined
 }
 
+/** The base model's chat template: empty if it has none, undefined if it is unknown. */
+export async function baseTemplate(data: Pick<DataNode, 'describe'>, plan: TuningPlan): Promise<string | undefined> {
+  const model = await describeBase(data, plan).catch(() => undefined)
+  return model && chatTemplateOf(model)
+}
+
 async function describeFolder(dir: string): Promise<ModelFiles> {
   const texts = new Map([['config.json', await readFile(join(dir, 'config.json'), 'utf8')]])
+  for (const name of ['tokenizer_config.json', 'chat_template.json', 'chat_template.jinja'])
+    if (existsSync(join(dir, name))) texts.set(name, await readFile(join(dir, name), 'utf8'))
   const files = (await readdir(dir)).map(async (path) => ({ path, sizeBytes: (await stat(join(dir, path))).size }))
   return { texts, files: await Promise.all(files) }
 }

@@ -31,6 +31,8 @@ export const CreateSchema = z
       .regex(/^[A-Za-z0-9._-]{0,64}$/, 'must be up to 64 letters, digits, dots, dashes or underscores')
       .nullish(),
     seed: z.number().int().min(0).max(2_147_483_647).nullish(),
+    // Not in OpenAI's API: as `swarm finetune --chat`.
+    chat: z.boolean().nullish(),
     integrations: z.array(z.unknown()).max(0, 'must be empty: integrations are not supported').nullish(),
     metadata: z.record(z.string().max(64), z.string().max(512)).nullish()
   })

@@ -15,17 +15,33 @@ export const checkUpload: Check = async (path, { filename, purpose }) => {
   })
 }
 
+interface JobRules {
+  /** The service's `fineTuning` section. Its `program` is set if the service has a custom training script. */
+  plan: TuningPlan
+  chat: boolean
+  /** Finds the model's chat template, which can take a request to its hub. */
+  template: () => Promise<string | undefined>
+}
+
 /**
  * Validates a file for a fine-tuning job, and resolves with warnings.
  * @param param the request field that refers to the file
- * @param plan the service's `fineTuning` section. Its `program` is set if the service has a custom training script
  * @throws RefusedError
  */
-export async function checkForJob(files: ClientFiles, id: string, param: string, plan: TuningPlan): Promise<string[]> {
+export async function checkForJob(
+  files: ClientFiles,
+  id: string,
+  param: string,
+  { plan, chat, template }: JobRules
+): Promise<string[]> {
   const file = await uploadedFile(files, id, param)
   try {
-    const { warnings } = await checkExamples(file)
-    return plan.program === undefined ? warnings.map((warning) => `${file.name}: ${warning}`) : []
+    const findings = await checkExamples(file, chat ? { chat, template: await template() } : {})
+    if (plan.program !== undefined) return []
+    const { warnings } = findings
+    if (findings.plainPrompts > 0)
+      warnings.push(...findings.plainPromptWarnings(await template(), 'create the job with "chat": true'))
+    return warnings.map((warning) => `${file.name}: ${warning}`)
   } catch (error) {
     const problem = describeExamplesError(error)
     if (plan.program === undefined) throw new RefusedError(400, 'invalid_file', problem, param)

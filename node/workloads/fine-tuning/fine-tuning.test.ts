@@ -475,7 +475,7 @@ test("a job on any GPU is sized by its model and may be split, unless its progra
 })
 
 /** Runs a job, and returns what its program got, and its warnings. */
-async function trainOn(t: ExecutionContext, content: string, program?: string) {
+async function trainOn(t: ExecutionContext, content: string, program?: string, extra: object = {}) {
   const got: string[] = []
   const {
     dir,
@@ -492,7 +492,8 @@ async function trainOn(t: ExecutionContext, content: string, program?: string) {
   const client = await connect()
   const { id } = await client.fineTuning.jobs.create({
     model: 'other',
-    training_file: (await upload(client, content)).id
+    training_file: (await upload(client, content)).id,
+    ...extra
   })
   await ended(client, id)
   const { data } = await client.fineTuning.jobs.listEvents(id)
@@ -504,6 +505,17 @@ test('other layouts are converted, and unused keys and lost examples become even
     got: [`${JSON.stringify(EXAMPLE)}\n`],
     warnings: ['The training examples: 2 used, 1 truncated, 3 dropped', 'pirate.jsonl: these keys are not used: id']
   })
+})
+
+test('a prompt and completion get a warning, or become a conversation with `chat`', async (t) => {
+  const pair = '{"prompt": "Hi", "completion": "Arr!"}'
+  const plain = await trainOn(t, pair)
+  t.deepEqual(plain.got, [pair])
+  t.regex(plain.warnings.join(), /without the model's chat template.*"chat": true/)
+  const chat = await trainOn(t, pair, undefined, { chat: true })
+  t.deepEqual(chat.got, [`${JSON.stringify(EXAMPLE)}\n`])
+  t.notRegex(chat.warnings.join(), /template/)
+  t.like(await t.throwsAsync(trainOn(t, pair, 'main.py', { chat: true })), { status: 400, param: 'chat' })
 })
 
 test("preference pairs are refused for Swarm's program, and reach a service's own program unchanged", async (t) => {

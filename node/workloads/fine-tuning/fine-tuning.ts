@@ -9,6 +9,7 @@ import { RefusedError } from '../base/api-errors.ts'
 import { Workloads } from '../base/workloads.ts'
 import { baseOf, type ServiceSetup } from '../serving/setup.ts'
 import { type AdapterNode, Adapters, type TunedServices } from './adapters.ts'
+import { baseTemplate } from './base-model.ts'
 import type { CreateRequest } from './create-request.ts'
 import { checkForJob } from './examples.ts'
 import { JobFolder } from './job-folder.ts'
@@ -50,10 +51,16 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
     await this.open()
     const { training_file, validation_file, hyperparameters, metadata, suffix } = request
     const { name, tuning } = this.#serviceOf(request.model)
-    const { files } = this.#options
-    const warnings = await checkForJob(files, training_file, 'training_file', tuning)
+    const { files, node } = this.#options
+    const chat = request.chat === true
+    if (chat && tuning.program !== undefined) {
+      const message = `chat does not apply to ${name}, whose own program gets the file unchanged; leave it out`
+      throw new RefusedError(400, 'invalid_value', message, 'chat')
+    }
+    const rules = { plan: tuning, chat, template: async () => await baseTemplate(node.data, tuning) }
+    const warnings = await checkForJob(files, training_file, 'training_file', rules)
     if (validation_file !== null)
-      warnings.push(...(await checkForJob(files, validation_file, 'validation_file', tuning)))
+      warnings.push(...(await checkForJob(files, validation_file, 'validation_file', rules)))
     const job: TuningJob = {
       object: 'fine_tuning.job',
       id: newId('ftjob-'),
@@ -74,6 +81,7 @@ export class FineTuning extends Workloads<TuningRun, TuningRecord> {
       estimated_finish: null,
       integrations: [],
       metadata,
+      ...(chat && { chat }),
       ...pricesOf(tuning.job)
     }
     const record: TuningRecord = {

@@ -66,7 +66,7 @@ export async function submitTraining(parts: TuningParts, folder: JobFolder, reco
 async function submit(
   { node, services, files }: TuningParts,
   folder: JobFolder,
-  { job: { hyperparameters, seed, training_file, validation_file }, service: name }: TuningRecord,
+  { job: { hyperparameters, seed, training_file, validation_file, chat }, service: name }: TuningRecord,
   scratch: string
 ): Promise<JobId> {
   const output = join(folder.dir, 'result')
@@ -94,7 +94,7 @@ async function submit(
   for (const [setName, id] of ids)
     sets.push(
       plan.program === undefined
-        ? await prepareExampleSet(files, setName, id, scratch)
+        ? await prepareExampleSet(files, setName, id, scratch, chat)
         : { data: { name: setName, path: files.path(id) } }
     )
   const submission: JobSubmission = {
@@ -119,12 +119,19 @@ async function submit(
 }
 
 /** Validates an uploaded file, and converts it to the built-in program's format if necessary. */
-async function prepareExampleSet(files: ClientFiles, name: string, id: string, scratch: string): Promise<ExampleSet> {
+async function prepareExampleSet(
+  files: ClientFiles,
+  name: string,
+  id: string,
+  scratch: string,
+  chat?: boolean
+): Promise<ExampleSet> {
   const file = await uploadedFile(files, id, `${name}_file`)
-  const { path, findings } = await prepareExamples(file, async () => {
+  const target = async (): Promise<string> => {
     await makeFolder(scratch, 0o700)
     return join(scratch, `${name}.jsonl`)
-  })
+  }
+  const { path, findings } = await prepareExamples(file, target, { chat })
   const data = path === file.path ? { name, path } : { name, path, convertedFrom: file.path }
   return { data, longestBytes: findings.longestBytes }
 }

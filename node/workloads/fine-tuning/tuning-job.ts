@@ -35,6 +35,8 @@ export interface TuningJob {
   estimated_finish: number | null
   integrations: never[]
   metadata: Record<string, string> | null
+  /** Not in OpenAI's API: prompts and completions are trained as conversations. */
+  chat?: true
   /** Not in OpenAI's API: why the job is currently blocked, such as a full disk. */
   waits?: string
   /** Not in OpenAI's API: how far a stopped job got. Its adapter is listed as a checkpoint. */

@@ -28,6 +28,9 @@ export function Finetune(): JSX.Element {
               Conversations, prompts with completions, or text, as JSONL, CSV or Parquet
             </span>
           </p>
+          <label class="choice">
+            <input type="checkbox" name="chat" /> Train prompts and completions as a chat (--chat)
+          </label>
           <Field name="epochs" label="Epochs (optional)" type="number" min="1" max="1000" />
           <Field name="maxCost" label="Maximum cost (optional)" hint="For example 5USD. The job stops before it." />
         </ModelForm>
@@ -46,7 +49,7 @@ async function requestQuote(flags: object, form: FormData): Promise<QuotedAction
   if (pendingUploadId !== undefined) await apiRequest('DELETE', `uploads/${pendingUploadId}`)
   const id = await upload([{ path: file.name, file }], () => {})
   pendingUploadId = id
-  const request = { ...flags, file: file.name }
+  const request = { ...flags, file: file.name, ...(form.has('chat') && { chat: true }) }
   const quote = await apiRequest<Quote>('POST', `uploads/${id}/finetune/quote`, request)
   const start = async (): Promise<void> => {
     await submitAndShow(`uploads/${id}/finetune`, { ...request, prices: quote.prices })

@@ -27,7 +27,10 @@ export function addFinetuneCommand(program: Command): void {
     .argument('[examples]', 'JSONL, JSON, CSV, Parquet or text file, or hf:datasets/OWNER/NAME[/SUBSET][/SPLIT]')
     .addHelpText('after', '\nExample:\n  swarm finetune hf:Qwen/Qwen3-0.6B examples.jsonl --gpus 1')
     .optionsGroup('Training:')
-    .option('--resume <JOB>', 'continue a stopped fine-tuning, with its model, examples and flags')
+    .option(
+      '--resume <JOB>',
+      'continue a stopped fine-tuning, with its model, examples and flags; with --export, also export a finished one'
+    )
     .option(
       '--validation <FILE|N%>',
       'held-out examples, whose loss is reported during training: a file, a hub dataset, or a share of the examples like 5%',
@@ -38,6 +41,7 @@ export function addFinetuneCommand(program: Command): void {
       'your names of the columns, like instruction=question,output=answer; NAME= ignores the column NAME',
       rejectRepeatedList('--columns')
     )
+    .option('--chat', "train each prompt and completion as a conversation, with the model's chat template")
     .option(
       '--row-per-answer',
       'train each answer in a row of its own, with exactly the history that a service sends; slower'

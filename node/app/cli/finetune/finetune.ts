@@ -26,7 +26,7 @@ import type { ExampleSet, ExamplesContext } from '../../engines/training/example
 import { exportLines, withExport } from './export.ts'
 import type { FinetuneFlags } from '../../engines/training/flags.ts'
 import { placeTraining } from '../../engines/training/placement.ts'
-import { readTraining } from '../../engines/training/request.ts'
+import { readExport, readTraining } from '../../engines/training/request.ts'
 import { prepareResume } from './resume.ts'
 import { Scratch } from '../../engines/training/scratch.ts'
 
@@ -42,6 +42,7 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
     throw new UsageError(`'${plain(modelArgument)}' is not the address of a model`, USAGE)
   const resumedRun = invocation.flags.resume === undefined ? undefined : await prepareResume(invocation)
   const { flags: userFlags, args } = resumedRun ?? invocation
+  const trained = resumedRun?.trained
   const [address, file] = args
   if (address === undefined || file === undefined)
     throw new UsageError(`missing required argument '${address === undefined ? 'model' : 'examples'}'`, USAGE)
@@ -50,14 +51,11 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   using scratch = new Scratch(join(cacheFolder(env), 'swarm', 'finetune'))
   const err = userFlags.quiet === true ? undefined : output.err
   const training = await withProgress(err, async (progress) => {
-    const prepared = await readTraining(
-      address,
-      file,
-      userFlags,
-      { ...progress, scratch, env, modelHub: config.modelHub },
-      model
-    )
-    await resumedRun?.checkExamples(prepared.sets)
+    const context = { ...progress, scratch, env, modelHub: config.modelHub }
+    const prepared = await (trained === undefined
+      ? readTraining(address, file, userFlags, context, model)
+      : readExport(trained, address, file, userFlags, context, model))
+    await resumedRun?.checkExamples?.(prepared.sets)
     return await withExport(prepared, { ...progress, typed: userFlags, model, config, env })
   })
   if (training === undefined) {
@@ -70,16 +68,17 @@ export async function finetune(invocation: Invocation<FinetuneFlags>): Promise<n
   for (const warning of warnings) warn(output.err, warning)
   const converted = sets.filter(({ source, path }) => source !== path)
   return await submitAndFollow(
-    { ...invocation, flags, args: ['python', 'finetune.py'] },
+    { ...invocation, flags, args: ['python', trained === undefined ? 'finetune.py' : 'export_adapter.py'] },
     {
       ...resumedRun?.options,
       variables,
       hasOwnVariables: true,
       hasOwnProgram: true,
-      ownFlags: omitUndefined({ export: userFlags.export, columns: userFlags.columns }),
+      // `chat` is always stored: a later export tells by it that the job has recorded the format of its examples.
+      ownFlags: omitUndefined({ export: userFlags.export, columns: userFlags.columns, chat: userFlags.chat === true }),
       convertedFrom: Object.fromEntries(converted.map(({ name, source }) => [name, source])),
       onSubmitted: async () => scratch.remove(),
-      typedCommand: ['swarm', 'finetune', address, file],
+      typedCommand: ['swarm', 'finetune', ...(trained === undefined ? [address, file] : ['--resume', trained.job])],
       revise: async (submission, { client, note, left }) => {
         const job = withTimeLimit(submission)
         if (memory === undefined || job.needs.gpus === undefined) return job

@@ -6,6 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../command/errors.ts'
 import type { FinetuneFlags } from '../../engines/training/flags.ts'
 import { readTraining } from '../../engines/training/request.ts'
+import { exportArguments } from './export-later.ts'
 import { buildResumeCommand } from './resume.ts'
 import { Scratch } from '../../engines/training/scratch.ts'
 
@@ -144,4 +145,20 @@ test('a linked checkpoint is refused', (t) => {
   rmSync(checkpoint)
   symlinkSync(file, checkpoint)
   t.throws(resume, { message: /has no checkpoint/ })
+})
+
+test('--chat is recovered, and cannot be added', (t) => {
+  const { earlier, resume } = stoppedJob(t)
+  t.throws(() => resume({ chat: true }), { message: /--chat was not set$/ })
+  Object.assign(earlier.flags, { chat: true })
+  t.true(resume().flags.chat)
+})
+
+test('a finished job is exported with the commit that it trained, and takes no training flags', (t) => {
+  const { earlier, file } = stoppedJob(t)
+  const view = { data: [{ name: 'model', path: `hf:a/b@${COMMIT}`, sizeBytes: 1, members: [] }] }
+  t.deepEqual(exportArguments(earlier, view, { flags: {}, args: [] }), [`hf:a/b@${COMMIT}`, file])
+  t.throws(() => exportArguments(earlier, view, { flags: { epochs: '9', chat: true }, args: ['hf:a/c'] }), {
+    message: /cannot take --epochs, --chat, another model$/
+  })
 })

@@ -31,10 +31,10 @@ import { isFinetune } from '../../submit/job/recipe.ts'
 import { warn } from '../../terminal/output.ts'
 import type { ExampleSet } from '../../engines/training/examples.ts'
 import { exportsOf, type FinetuneFlags, validationShare } from '../../engines/training/flags.ts'
-import { LEARNING_RATE, FINETUNE_VARIABLES } from '../../engines/training/request.ts'
+import { LEARNING_RATE, FINETUNE_VARIABLES, RESUME_DATASET, type Trained } from '../../engines/training/request.ts'
+import { datasetPath, exportArguments, findTrained } from './export-later.ts'
 
 const CHECKPOINT = 'resume/checkpoint.pt'
-const RESUME_DATASET = 'resume'
 /** Written by `tuning/output.py`. */
 const SettingsSchema = z.object({
   job: z.string(),
@@ -65,23 +65,37 @@ interface ResumeCommand extends Command {
 }
 
 /**
- * Returns the command that resumes the job.
+ * Returns the command that resumes the job, or that exports what it has `trained` if it has finished.
  * @throws UsageError, and the node's errors
  */
 export async function prepareResume(
   invocation: Invocation<FinetuneFlags>
-): Promise<ResumeCommand & { options: JobOptions }> {
+): Promise<Command & Partial<ResumeCommand> & { options?: JobOptions; trained?: Trained }> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
   const job = await resolveJob(client, flags.resume)
   const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   if (!isFinetune(view)) throw new UsageError(`${job} was not started with \`swarm finetune\`, so it cannot be resumed`)
   if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)
-  if (view.outcome.cause === EndCause.succeeded)
-    throw new UsageError(`${job} has finished, so there is nothing to resume`, `see its files: swarm job result ${job}`)
+  const isFinished = view.outcome.cause === EndCause.succeeded
+  if (isFinished && flags.export === undefined)
+    throw new UsageError(
+      `${job} has finished, so there is nothing to resume`,
+      `add --export merged or --export gguf to export it, or see its files: swarm job result ${job}`
+    )
   const earlierJob = await verifiedRecipe(client, job)
   if (flagsAgain(earlierJob).hasLostWebhook && flags.notify === undefined)
     warn(output.err, `the webhook URL of ${job} is not stored; pass it again with --notify`)
+  if (isFinished) {
+    const history = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
+    const args = exportArguments(earlierJob, history, invocation)
+    return {
+      args,
+      env,
+      flags: exportFlags(earlierJob, invocation),
+      trained: await findTrained(client, view, earlierJob)
+    }
+  }
   const command = buildResumeCommand(earlierJob, await downloadedOutput(client, job), invocation, (text) =>
     warn(output.err, text)
   )
@@ -122,9 +136,7 @@ export function buildResumeCommand(
 ): ResumeCommand {
   const { flags: userFlags, args, env } = command
   const { job } = earlierJob
-  const { data = [] } = flagsAgain(earlierJob).flags
-  const pathOf = (name: string): string | undefined =>
-    data.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
+  const pathOf = (name: string): string | undefined => datasetPath(earlierJob, name)
   const saved = readCheckpoint(job, output)
   if (saved === undefined) {
     const advice =
@@ -155,6 +167,7 @@ export function buildResumeCommand(
     ...(isSameModel ? [] : [`the model was ${address}`]),
     ...changedValidation(settings, validation),
     ...(userFlags.rowPerAnswer === true && !settings.row_per_answer ? ['--row-per-answer was not set'] : []),
+    ...(userFlags.chat === true && earlierJob.flags['chat'] !== true ? ['--chat was not set'] : []),
     ...changedFlags(training, userFlags)
   ]
   refuseChanges(job, changes)
@@ -253,6 +266,12 @@ function jobFlags(earlierJob: EarlierSubmission, { flags: userFlags }: Command):
   const addsGguf = exportsOf(userFlags).includes('gguf') && !exportsOf(previous).includes('gguf')
   if (addsGguf || usesGpu(userFlags.gpus ?? previous.gpus) !== usesGpu(previous.gpus)) delete previous.memory
   return withFlags({ flags: previous, label: flagLabel }, userFlags).flags
+}
+
+/** An export keeps flags such as `--only` and `--forget`, but needs neither the GPU nor the memory of the training. */
+function exportFlags(earlierJob: EarlierSubmission, command: Command): FinetuneFlags {
+  const { memory: _, ...kept } = earlierJob.flags
+  return { ...jobFlags({ ...earlierJob, flags: { ...kept, name: 'export', gpus: '0' } }, command), data: [] }
 }
 
 function usesGpu(gpus: FinetuneFlags['gpus']): boolean {

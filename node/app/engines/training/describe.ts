@@ -41,6 +41,7 @@ export async function describeTraining(
     command: ['python', 'finetune.py'],
     env,
     variables,
+    ownFlags: { chat: userFlags.chat === true },
     convertedFrom: Object.fromEntries(sets.map(({ name, source }) => [name, source])),
     typedCommand: ['swarm', 'finetune', address, withoutFolder(file)]
   })

@@ -51,6 +51,7 @@ export interface ExampleSet {
 interface ReadRules {
   columns: ColumnMap
   template: string | undefined
+  chat?: boolean | undefined
 }
 
 /** @throws UsageError, ModelError, and CliError for a full disk */

@@ -45,6 +45,7 @@ export interface FinetuneFlags extends RunFlags, AsFlags<typeof TRAINING_FIELDS>
   validation?: string
   export?: string[]
   columns?: string
+  chat?: boolean
   rowPerAnswer?: boolean
 }
 

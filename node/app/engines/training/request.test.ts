@@ -8,7 +8,7 @@ import { knownModel } from '../_models.ts'
 import { readSubmission } from '../../submit/job/submission.ts'
 import type { FinetuneFlags } from './flags.ts'
 import { placeTraining, type Probe } from './placement.ts'
-import { readTraining } from './request.ts'
+import { readExport, readTraining } from './request.ts'
 import { Scratch } from './scratch.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'swarm-finetune-'))
@@ -155,4 +155,43 @@ test('a multimodal model is refused if it cannot be loaded, and gets a warning i
   t.regex((await readType('mllama')).warnings.join(), /cannot serve it/)
   t.deepEqual((await readType('qwen3_5')).warnings, [])
   t.deepEqual((await readType('gemma3')).warnings, [])
+})
+
+const PAIR = '{"prompt": "Hi", "completion": "Arr"}'
+const CHAT_MODEL = modelWith({}, 1, '<|im_start|>{{ messages }}')
+
+test('plain prompts on a chat model get a warning, and an export without the template if all are plain', async (t) => {
+  for (const [content, chat, warnings, plain] of [
+    [PAIR, false, 1, '1'],
+    [PAIR, true, 0, undefined],
+    [`${PAIR}\n${CHAT}`, false, 1, undefined],
+    [PAIR.replace('Hi', '<|im_start|>Hi'), false, 0, undefined],
+    ['{"text": "Arr"}', false, 0, undefined],
+    ['{"text": "Arr"}', true, 1, undefined]
+  ] as const) {
+    const training = await read({ chat }, CHAT_MODEL, content)
+    t.is(training.warnings.filter((text) => text.includes('--chat')).length, warnings, content)
+    t.is(training.variables['PLAIN_PROMPTS'], plain, content)
+  }
+  const base = modelWith({}, 1, '')
+  t.deepEqual((await read({ gpus: '1' }, base, PAIR)).warnings, [])
+  await t.throwsAsync(read({ chat: true }, base, PAIR), { message: /--chat needs a model with a chat template/ })
+})
+
+test('a later export sends no examples, and reads them only if the job did not record their format', async (t) => {
+  const exported = async (file: string, hasPlainPrompts?: boolean) =>
+    await readExport(
+      { job: 'j-1', adapter: '/a', hasPlainPrompts },
+      'hf:a/b',
+      file,
+      { export: ['gguf'] },
+      { scratch: new Scratch(dir) },
+      CHAT_MODEL
+    )
+  const { flags, variables } = await exported(saved(PAIR))
+  t.deepEqual(flags.data, ['model=hf:a/b', 'resume=/a'])
+  t.like(variables, { PLAIN_PROMPTS: '1', EXPORT: 'gguf' })
+  t.like((await exported(saved(CHAT))).variables, { PLAIN_PROMPTS: undefined })
+  t.like((await exported(join(dir, 'gone'), true)).variables, { PLAIN_PROMPTS: '1' })
+  await t.throwsAsync(exported(join(dir, 'gone')), { message: /only the examples of j-1 show/ })
 })

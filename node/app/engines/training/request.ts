@@ -4,6 +4,7 @@ import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { NO_RAY } from '../../../../protocol/fit/versions.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { parseHubAddress } from '../../../files/models/address.ts'
+import { chatTemplateOf } from '../../../files/models/chat-template.ts'
 import { type KnownModel, modelConfigIn } from '../../../files/models/known-model.ts'
 import type { Kind } from '../../../jobs/fields/kinds.ts'
 import type { ColumnMap } from '../../../workloads/fine-tuning/data/columns.ts'
@@ -12,7 +13,6 @@ import { gpuGb, type TrainingMemory, trainingMemory } from '../../../workloads/f
 import { TEXT_ONLY_MODEL_TYPES, FULLY_LOADED_MODEL_TYPES, shapeOf } from '../../../workloads/fine-tuning/model-shape.ts'
 import { TRAINING_PROGRAM_DIR } from '../../../workloads/fine-tuning/training.ts'
 import { UsageError } from '../../command/errors.ts'
-import { chatTemplateOf } from '../chat-template.ts'
 import { MODEL_DATASET } from '../engine.ts'
 import { plain } from '../../format/text.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
@@ -39,12 +39,24 @@ export const FINETUNE_VARIABLES = [
   'LORA_ALPHA',
   'VALIDATION_SHARE',
   'ROW_PER_ANSWER',
+  'PLAIN_PROMPTS',
   'EXPORT',
   'SEED',
   'MAX_TIME_SECONDS'
 ]
 const MAX_LEARNING_RATE = 0.2
 const UNKNOWN_MODEL_MIB = 4096
+/** An export holds the adapter, and only a block of the model's weights at a time. */
+const EXPORT_MIB = 2048
+export const RESUME_DATASET = 'resume'
+
+/** What a finished job has trained. */
+export interface Trained {
+  job: string
+  adapter: string
+  /** Undefined for a job of Swarm 0.6.0 or older, which did not record it. */
+  hasPlainPrompts: boolean | undefined
+}
 
 export interface Training {
   flags: RunFlags
@@ -66,12 +78,7 @@ export async function readTraining(
   context: ExamplesContext,
   model?: KnownModel
 ): Promise<Training> {
-  const variables = {
-    BASE_DATA: MODEL_DATASET,
-    BASE_MODEL: parseHubAddress(address).repository,
-    ...omitUndefined({ BASE_COMMIT: model?.commit }),
-    ...hyperparameters(userFlags)
-  }
+  const variables = variablesOf(address, userFlags, model)
   if (model !== undefined) refuseUntrainable(model)
   const gpu = userFlags.gpus === undefined || isNoGpu(userFlags.gpus) ? undefined : gpus('--gpus', userFlags.gpus)
   if (gpu !== undefined && gpu.count > 1)
@@ -80,12 +87,72 @@ export async function readTraining(
       'use --gpus 1, which splits a large model across providers'
     )
   const sets = await readSets(file, userFlags, context, model)
+  if (hasOnlyPlainPrompts(sets)) variables['PLAIN_PROMPTS'] = '1'
   const longestBytes = Math.max(...sets.map(({ findings }) => findings.longestBytes))
   const memory = model && trainingMemory(model, longestBytes, variables)
   const ramMib = gpu === undefined ? memory?.cpuMib[userFlags.baseBits === '4' ? 4 : 16] : memory?.hostMib
   const flags = {
+    ...programFlags(address, userFlags, ramMib ?? UNKNOWN_MODEL_MIB, sets),
+    // If its provider is lost, the job restarts elsewhere and resumes from its checkpoint.
+    minNodes: 1
+  }
+  const isServable = (model && shapeOf(model))?.modelType !== 'mllama'
+  const template = model && chatTemplateOf(model)
+  const warnings = [
+    ...sets.flatMap(({ label, findings }) =>
+      [...findings.warnings, ...findings.plainPromptWarnings(template, 'train with --chat')].map((warning) =>
+        plain(`${label}: ${warning}`)
+      )
+    ),
+    ...warningsOf(userFlags, gpu, memory)
+  ]
+  if (userFlags.chat === true && sets.some(({ findings }) => findings.layouts.has('plain text')))
+    warnings.push('--chat does not apply to plain text, which has no prompt')
+  if (!isServable)
+    warnings.push('vLLM does not support this architecture, so `swarm serve` cannot serve it; PEFT loads the adapter')
+  return { flags, variables, memory, isServable, warnings, sets }
+}
+
+/**
+ * Builds the job that exports a finished adapter. The examples are not sent, and are read only if their format matters
+ * and was not recorded.
+ * @throws UsageError
+ */
+export async function readExport(
+  { job, adapter, hasPlainPrompts }: Trained,
+  ...[address, file, userFlags, context, model]: Parameters<typeof readTraining>
+): Promise<Training> {
+  const readFormat = async (): Promise<boolean> => {
+    const template = model && chatTemplateOf(model)
+    if (template === '') return false
+    try {
+      return hasOnlyPlainPrompts([
+        await readExamples('training', file, { columns: columnsOf(userFlags), template }, context)
+      ])
+    } catch (cause) {
+      if (!(cause instanceof UsageError)) throw cause
+      throw new UsageError(
+        `only the examples of ${job} show whether it was trained as a chat: ${cause.message}`,
+        `give them, or one in the same layout: swarm finetune ${address} FILE --resume ${job} --export ${exportsOf(userFlags).join()}`,
+        { cause }
+      )
+    }
+  }
+  const variables = variablesOf(address, userFlags, model)
+  if (hasPlainPrompts ?? (await readFormat())) variables['PLAIN_PROMPTS'] = '1'
+  const flags = programFlags(address, userFlags, EXPORT_MIB, [{ name: RESUME_DATASET, path: adapter }])
+  return { flags, variables, memory: undefined, isServable: false, warnings: [], sets: [] }
+}
+
+function programFlags(
+  address: string,
+  userFlags: FinetuneFlags,
+  ramMib: number,
+  sets: ReadonlyArray<{ name: string; path: string }>
+): RunFlags {
+  return {
     name: 'finetune',
-    memory: `${ramMib ?? UNKNOWN_MODEL_MIB}MiB`,
+    memory: `${ramMib}MiB`,
     requirements: join(TRAINING_PROGRAM_DIR, 'requirements.txt'),
     ...userFlags,
     data: [
@@ -94,18 +161,22 @@ export async function readTraining(
       ...(userFlags.data ?? [])
     ],
     workingDir: TRAINING_PROGRAM_DIR,
-    ray: NO_RAY,
-    // If its provider is lost, the job restarts elsewhere and resumes from its checkpoint.
-    minNodes: 1
+    ray: NO_RAY
   }
-  const isServable = (model && shapeOf(model))?.modelType !== 'mllama'
-  const warnings = [
-    ...sets.flatMap(({ label, findings }) => findings.warnings.map((warning) => plain(`${label}: ${warning}`))),
-    ...warningsOf(userFlags, gpu, memory)
-  ]
-  if (!isServable)
-    warnings.push('vLLM does not support this architecture, so `swarm serve` cannot serve it; PEFT loads the adapter')
-  return { flags, variables, memory, isServable, warnings, sets }
+}
+
+function variablesOf(address: string, userFlags: FinetuneFlags, model?: KnownModel): Record<string, string> {
+  return {
+    BASE_DATA: MODEL_DATASET,
+    BASE_MODEL: parseHubAddress(address).repository,
+    ...omitUndefined({ BASE_COMMIT: model?.commit }),
+    ...hyperparameters(userFlags)
+  }
+}
+
+/** If so, an export must not apply the model's chat template. */
+function hasOnlyPlainPrompts(sets: readonly ExampleSet[]): boolean {
+  return sets.some(({ name, findings }) => name === 'training' && findings.plainPrompts === findings.examples)
 }
 
 function warningsOf(
@@ -176,7 +247,9 @@ async function readSets(
   context: ExamplesContext,
   model?: KnownModel
 ): Promise<ExampleSet[]> {
-  const rules = { columns: columnsOf(userFlags), template: model && chatTemplateOf(model) }
+  const rules = { columns: columnsOf(userFlags), template: model && chatTemplateOf(model), chat: userFlags.chat }
+  if (rules.chat === true && rules.template === '')
+    throw new UsageError('--chat needs a model with a chat template', 'use its Instruct version, or leave out --chat')
   const training = await readExamples('training', file, rules, context)
   const sets = [training]
   const { validation } = userFlags

@@ -31,7 +31,7 @@ interface Layout {
   /** The columns that identify this layout. */
   needs: string[]
   /** Returns undefined if the row has nothing to train on. */
-  read: (columns: Columns) => Example | undefined
+  read: (columns: Columns, asChat: boolean) => Example | undefined
 }
 
 /** The first match is used, because datasets often have a `prompt` column in addition to their real ones. */
@@ -55,9 +55,14 @@ const FALSE_PATTERN = /^(false|falsch|faux|falso|onwaar)$/i
 /**
  * Converts a row. Returns undefined if it has nothing to train on.
  * @param hasCells whether the row comes from a CSV file
+ * @param asChat whether a prompt and a completion that are strings become a conversation
  * @throws ExamplesError
  */
-export function exampleOf(columns: Columns, hasCells: boolean): { example: Example; layout: string } | undefined {
+export function exampleOf(
+  columns: Columns,
+  hasCells: boolean,
+  asChat: boolean
+): { example: Example; layout: string } | undefined {
   refuseWholeTable(columns)
   refusePreferences(columns)
   const media = mediaKeyIn(columns.entries())
@@ -67,7 +72,7 @@ export function exampleOf(columns: Columns, hasCells: boolean): { example: Examp
   const layout = matching.find(({ needs }) => needs.every((name) => hasValue(columns, name, hasCells)))
   if (layout === undefined) return undefined
   refuseBadAnswer(columns)
-  const example = layout.read(columns)
+  const example = layout.read(columns, asChat)
   return example && { example, layout: layout.name }
 }
 
@@ -169,14 +174,14 @@ function fromMessages(columns: Columns, name: string): Conversation | undefined 
 }
 
 /** If the prompt and completion are lists of messages, as in TRL, only the completion is trained on. */
-function fromCompletion(columns: Columns): Example | undefined {
+function fromCompletion(columns: Columns, asChat: boolean): Example | undefined {
   const prompt = isMessageList(columns.peek('prompt')) ? messagesIn(columns, 'prompt') : undefined
   const answer = columns.peek('completion')
   // JSON may be the right answer to a prompt that is plain text.
   const isList = prompt === undefined ? Array.isArray(answer) : isMessageList(answer)
   const completion = isList ? messagesIn(columns, 'completion') : undefined
   if (completion?.length === 0) return undefined
-  if (prompt === undefined && completion === undefined)
+  if (prompt === undefined && completion === undefined && !asChat)
     return { prompt: textIn(columns, 'prompt'), completion: textIn(columns, 'completion') }
   if (completion !== undefined && completion[0]?.['role'] !== 'assistant')
     throw new ExamplesError(

@@ -20,6 +20,8 @@ const MAX_UNUSED = 12
 const PROGRAM_KEYS = ['messages', 'tools', 'functions', 'chat_template_kwargs']
 /** This key is part of OpenAI's format but does not affect tokens, so it causes no warning. */
 const IGNORED_KEY = 'parallel_tool_calls'
+/** The tokens with which chat templates open a turn. */
+const TURN_MARKER = /<[|｜][^<>\s]+>|<start_of_turn>|\[INST\]/g
 
 type Files = Iterable<ExamplesFile> | AsyncIterable<ExamplesFile>
 /** One line of the training program's JSONL. `isUnchanged` is true if the original row needs no conversion. */
@@ -34,6 +36,8 @@ export interface ReadOptions {
   columns?: ColumnMap | undefined
   /** The model's chat template: empty if it has none, undefined if it is unknown. */
   template?: string | undefined
+  /** Whether a prompt and a completion that are strings become a conversation. */
+  chat?: boolean | undefined
   onProgress?: (examples: number) => void
   signal?: AbortSignal | undefined
 }
@@ -43,6 +47,8 @@ export class Findings {
   examples = 0
   /** Rows with nothing to train on. They do not count as examples. */
   skipped = 0
+  /** Examples whose prompt is a string that is not in the format of the chat template. */
+  plainPrompts = 0
   longestBytes = 0
   readonly layouts = new Set<string>()
   /** The entries of `ReadOptions.columns` that had an effect on at least one row. */
@@ -67,6 +73,14 @@ export class Findings {
         `${this.#emptyAnswers} of ${this.examples} examples teach an empty answer, first ${this.#firstEmptyAnswer}`
       )
     return warnings
+  }
+
+  /** @param option how to ask for a chat in the caller's interface */
+  plainPromptWarnings(template: string | undefined, option: string): string[] {
+    if (this.plainPrompts === 0 || template === '') return []
+    return [
+      `${this.plainPrompts} of ${this.examples} examples are trained without the model's chat template, so it learns them for /v1/completions; to ask it in a chat, ${option}`
+    ]
   }
 
   addUnused(keys: readonly string[]): void {
@@ -175,7 +189,7 @@ async function* linesOf(files: Files, options: ReadOptions, findings: Findings):
 
 function lineOf(row: Row, options: ReadOptions, findings: Findings): Line {
   const columns = new Columns(row.fields, options.columns ?? {})
-  const converted = exampleOf(columns, row.hasCells === true)
+  const converted = exampleOf(columns, row.hasCells === true, options.chat === true)
   if (converted === undefined) {
     findings.addSkipped(row.place)
     return NO_LINE
@@ -191,6 +205,7 @@ function lineOf(row: Row, options: ReadOptions, findings: Findings): Line {
   }
   const line = `${stringifyExact(example)}\n`
   findings.examples++
+  if ('prompt' in example && !isRendered(example.prompt, options.template)) findings.plainPrompts++
   findings.longestBytes = Math.max(findings.longestBytes, Buffer.byteLength(line))
   findings.layouts.add(layout)
   for (const name of columns.applied) findings.applied.add(name)
@@ -198,6 +213,11 @@ function lineOf(row: Row, options: ReadOptions, findings: Findings): Line {
   if (findings.examples % ROWS_PER_TICK === 0) options.onProgress?.(findings.examples)
   // An ignored column forces a conversion, so that it is not uploaded to the provider.
   return { line, isUnchanged: columns.ignored.length === 0 && isUnchanged(row, example) }
+}
+
+/** Whether the user has applied the chat template already. */
+function isRendered(prompt: string, template: string | undefined): boolean {
+  return prompt.match(TURN_MARKER)?.some((marker) => template?.includes(marker) !== false) === true
 }
 
 /** Whether the training program would read exactly this example from the original row. */

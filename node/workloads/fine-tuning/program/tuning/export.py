@@ -7,6 +7,7 @@ sends the merging code, which it shares with `swarm serve`, and llama.cpp's conv
 from __future__ import annotations
 
 import importlib
+import json
 import os
 import shutil
 import subprocess
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import torch
+from transformers import AutoTokenizer
 
 import swarm
 
@@ -32,6 +34,13 @@ CONVERTER_TIMEOUT_S = 6 * 3600
 # The flag --no-mtp would be an error for architectures without such layers.
 CONVERTER = "import convert_hf_to_gguf as converter; converter.ModelBase.no_mtp = True; converter.main()"
 SHOWN_LINES = 10
+# Writes each turn as `Encoder` writes a prompt and its completion.
+PLAIN_TEMPLATE = (
+    "BOS{% for message in messages %}{{ message['content'] }}"
+    "{% if message['role'] == 'system' %}{{ '\\n\\n' }}{% endif %}"
+    "{% if message['role'] == 'assistant' %}{{ eos_token }}{% if not loop.last %}BOS{% endif %}{% endif %}"
+    "{% endfor %}"
+)
 
 
 class ExportError(Exception):
@@ -84,6 +93,8 @@ class Export:
                 print("merging the adapter into the model", flush=True)
                 lora.copy_model(self._source(lora), merged)
                 lora.merge(merged, *lora.read_adapter(output / "adapter"))
+                if os.environ.get("PLAIN_PROMPTS") == "1":
+                    _use_plain_template(merged)
                 if "gguf" in self._formats:
                     print("converting the model to GGUF", flush=True)
                     _write_gguf(merged, Path(folder, "gguf"))
@@ -108,6 +119,22 @@ class Export:
 def _lora_merge() -> Any:
     sys.path.append(swarm.data.wait_all(MERGE_SET))
     return importlib.import_module("lora_merge")
+
+
+def _use_plain_template(model: Path) -> None:
+    """A Modelfile alone would not do: llama.cpp runs the template in the GGUF file, and Ollama may prefer it."""
+    tokenizer = AutoTokenizer.from_pretrained(model, local_files_only=True)
+    if not tokenizer.chat_template:
+        return
+    print("the model was trained without its chat template, so the export's template passes prompts on unchanged", flush=True)
+    has_bos = tokenizer("")["input_ids"][:1] == [tokenizer.bos_token_id]
+    template = PLAIN_TEMPLATE.replace("BOS", "{{ bos_token }}" if has_bos else "")
+    (model / "chat_template.jinja").write_text(template)
+    (model / "chat_template.json").unlink(missing_ok=True)
+    shutil.rmtree(model / "additional_chat_templates", ignore_errors=True)
+    config = model / "tokenizer_config.json"
+    if config.exists():
+        config.write_text(json.dumps({**json.loads(config.read_bytes()), "chat_template": template}, indent=2))
 
 
 def _move(folder: Path, target: Path) -> None:

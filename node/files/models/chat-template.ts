@@ -1,5 +1,5 @@
 /** Reads a model's Jinja chat template, which also reveals its formats for tool calls and reasoning. */
-import { type KnownModel, modelConfigIn } from '../../files/models/known-model.ts'
+import { type KnownModel, modelConfigIn } from './known-model.ts'
 
 /** All of a model's templates, concatenated: some have a separate one for tool use. Empty if it has none. */
 export function chatTemplateOf(model: Pick<KnownModel, 'texts'>): string {
