@@ -18,6 +18,7 @@ import { openWallet } from './running/assembly/wallet.ts'
 import { Deleter } from './running/deletion/deleter.ts'
 import { startUpkeep } from './running/upkeep.ts'
 import type { Config } from '../core/config/index.ts'
+import { isOverwritten } from './running/requester/results/replaced-download.ts'
 import { createDataNode } from '../files/data/data-node.ts'
 import { progressIn } from '../files/data/progress.ts'
 import { Alerts } from './alerts/watch.ts'
@@ -347,7 +348,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     machines,
     trust,
     stopping: new AbortController(),
-    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, parts.pinnedSets),
+    data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, {
+      ...parts,
+      isOverwritten: async (job) => await isOverwritten(parts, job)
+    }),
     teardown: async () => await teardown.disposeAsync()
   })
   lateBound.provider = node.provider

@@ -35,6 +35,7 @@ const NODE = {
   data: {
     pin: async (path: string) => `${path}@1`,
     pinUrl: async () => ({ listing: 'objects' }),
+    copyFiles: async () => undefined,
     pinFiles: async ({ path }: { path: string }) => `files of ${path}`
   }
 } as unknown as PinningNode
@@ -52,7 +53,7 @@ test('each kind of dataset is pinned once, unless another job has yet to write i
     [{ path: jobAddress('lost') }, { path: jobAddress('j-lost') }]
   ] as const) {
     const set = { name: 'set', ...given }
-    const job = await pinJob(NODE, { command: [], data: [set] }, ({ path }) => path === '/later')
+    const job = await pinJob(NODE, { command: [], data: [set] }, '/copies', ({ path }) => path === '/later')
     t.deepEqual(job, { command: [], data: [{ ...set, ...pinned }] })
   }
   await t.throwsAsync(jobNamed(NODE, 'typo'), { message: /no job typo/ })
@@ -61,6 +62,6 @@ test('each kind of dataset is pinned once, unless another job has yet to write i
 test('the image is pinned, and the requirements file is read once', async (t) => {
   const dir = await writeSet(await scratch(t), { 'r.txt': 'numpy\n' })
   const job = { command: [], image: 'base', requirements: join(dir, 'r.txt') }
-  t.like(await pinJob(NODE, job), { image: 'base@1', requirementsText: 'numpy\n' })
-  t.like(await pinJob(NODE, { ...job, requirementsText: 'earlier' }), { requirementsText: 'earlier' })
+  t.like(await pinJob(NODE, job, '/copies'), { image: 'base@1', requirementsText: 'numpy\n' })
+  t.like(await pinJob(NODE, { ...job, requirementsText: 'earlier' }, '/copies'), { requirementsText: 'earlier' })
 })

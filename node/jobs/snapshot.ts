@@ -2,19 +2,22 @@
  * Pins everything that a job references outside its working directory. Used wherever a job starts later than it was
  * submitted: in workloads, and for jobs that wait for others.
  */
+import { basename } from 'node:path'
 import type { JobId, PeerId } from '../../protocol/messages/messages.ts'
+import { isDiskFull } from '../core/disk/disk-space.ts'
 import { NodeError, NodeErrorCode } from '../core/errors.ts'
 import { omitUndefined } from '../core/given.ts'
 import { isUrl } from '../files/buckets/address.ts'
 import { jobAddress, jobInAddress } from '../files/data/address.ts'
 import type { RequestedData } from '../files/data/own-sets.ts'
+import type { Pin } from '../files/data/result-pins.ts'
 import { isHubAddress } from '../files/models/address.ts'
 import { readRequirementsFile } from '../lease/environment/packages/requirements-file.ts'
 import type { JobSubmission, Placement } from './job.ts'
 import type { SwarmNode } from './node.ts'
 
-export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'quote' | 'findNamed' | 'result'> & {
-  data: Pick<SwarmNode['data'], 'pin' | 'pinUrl' | 'pinFiles'>
+export type PinningNode = Pick<SwarmNode, 'pinImage' | 'pinPackages' | 'quote' | 'findNamed' | 'result' | 'wait'> & {
+  data: Pick<SwarmNode['data'], 'pin' | 'pinUrl' | 'pinFiles' | 'copyFiles' | 'resultPins'>
 }
 
 type RequirementsFile = Pick<JobSubmission, 'requirements' | 'requirementsText'>
@@ -24,17 +27,20 @@ type Priceable = Pick<JobSubmission, 'needs' | 'command' | 'split' | 'only' | 'o
 /**
  * Pins the requirements file, the image, the Debian packages and the datasets. Inputs that are already pinned are
  * unchanged.
+ * @param copiesDir the directory of the workload or job that gets copies of its small datasets
  * @param isWrittenLater selects the datasets that other jobs have yet to write
  * @throws LayerError, ImageError, PackageError, ModelError, BucketError, DataError, NodeError jobUnknown
  */
 export async function pinJob<Job extends Pinnable>(
   node: PinningNode,
   original: Job,
+  copiesDir: string,
   isWrittenLater: (set: RequestedData) => boolean = () => false
 ): Promise<Job> {
   const job = await withRequirementsText(original)
   const sets: RequestedData[] = []
-  for (const set of job.data ?? []) sets.push(isWrittenLater(set) ? set : await pinDataset(node, set, job.command))
+  for (const set of job.data ?? [])
+    sets.push(isWrittenLater(set) ? set : await pinDataset(node, set, job.command, copiesDir))
   const image = job.image && (await node.pinImage(job.image, job))
   const apt = job.apt && (await node.pinPackages(job.apt))
   return { ...job, ...omitUndefined({ image, apt, data: job.data && sets }) }
@@ -69,29 +75,67 @@ export async function jobNamed(node: Pick<SwarmNode, 'findNamed'>, jobRef: strin
   throw new NodeError(NodeErrorCode.jobUnknown, `this node has no job ${jobRef}; \`swarm job list\` shows its jobs`)
 }
 
-async function pinDataset(node: PinningNode, set: RequestedData, command: string[]): Promise<RequestedData> {
+async function pinDataset(
+  node: PinningNode,
+  set: RequestedData,
+  command: string[],
+  dir: string
+): Promise<RequestedData> {
   const { path = '', hub } = set
   if (set.listing !== undefined) return set
+  if (set.pinDir !== undefined) return { ...set, ...(await pinArrived(node, set.pinDir)) }
   if (isUrl(path)) return { ...set, ...(await node.data.pinUrl(path)) }
   if (isHubAddress(path)) return { ...set, path: await node.data.pin(path, { command, hub }) }
   const jobRef = jobInAddress(path)
-  if (jobRef === undefined) return { ...set, listing: await node.data.pinFiles(set) }
+  if (jobRef === undefined) return { ...set, ...(await pinLocal(node, set, dir)) }
   const job = await jobNamed(node, jobRef)
-  return { ...set, path: jobAddress(job), ...omitUndefined({ listing: await pinDownload(node, set.name, job) }) }
+  const pin = await pinDownload(node, job, dir)
+  if (pin !== undefined) return { ...set, path: jobAddress(job), ...pin }
+  const pinDir = await node.data.resultPins.reserve(job, dir)
+  void pinOnArrival(node, pinDir)
+  return { ...set, path: jobAddress(job), pinDir }
+}
+
+async function pinLocal(node: PinningNode, set: RequestedData, dir: string): Promise<Pin> {
+  const listing = await node.data.pinFiles(set)
+  return { listing, ...omitUndefined({ copy: await node.data.copyFiles({ ...set, listing }, dir) }) }
 }
 
 /**
- * Pins the files of a downloaded result, since they can be edited in its directory. Returns undefined if the result
- * will be read from elsewhere, or is not available yet.
+ * Pins the files of a downloaded result, since they can be edited in its directory. The pin is empty if the result will
+ * be read from elsewhere, and undefined if its job has not ended.
  */
-async function pinDownload(node: PinningNode, name: string, job: JobId): Promise<string | undefined> {
+async function pinDownload(node: PinningNode, job: JobId, dir: string): Promise<Pin | undefined> {
   try {
     const { providers, output } = await node.result(job)
     const [first, ...others] = providers
-    if (first === undefined || first.folder === '' || first.keptUntilAt !== undefined) return undefined
-    return await node.data.pinFiles({ name, path: others.length === 0 ? first.folder : output, isResult: true })
-  } catch {
-    // The job that reads the result will wait for it, or report the error.
-    return undefined
+    if (first === undefined || first.folder === '' || first.keptUntilAt !== undefined) return {}
+    const path = others.length === 0 ? first.folder : output
+    return await pinLocal(node, { name: job, path, isResult: true, from: job }, dir)
+  } catch (error) {
+    if (isDiskFull(error)) throw error
+    // The job that reads the result reports any other error.
+    return (error as NodeError).code === NodeErrorCode.jobNotEnded ? undefined : {}
   }
+}
+
+async function pinArrived(node: PinningNode, pinDir: string): Promise<Pin> {
+  return await node.data.resultPins.once(pinDir, async (dir) => (await pinDownload(node, basename(pinDir), dir)) ?? {})
+}
+
+/** Pins a result when its job ends, even if nothing reads it yet. Never rejects. */
+export async function pinOnArrival(node: PinningNode, pinDir: string): Promise<void> {
+  try {
+    await node.wait(basename(pinDir))
+    await pinArrived(node, pinDir)
+  } catch {
+    // The first job that reads the result tries again.
+  }
+}
+
+/** Adds the pins of the results that have arrived since `pinJob`. */
+export async function withArrivedResults<Job extends Pinnable>(node: PinningNode, job: Job): Promise<Job> {
+  const data: RequestedData[] = []
+  for (const set of job.data ?? []) data.push({ ...set, ...(set.pinDir && (await pinArrived(node, set.pinDir))) })
+  return { ...job, data }
 }

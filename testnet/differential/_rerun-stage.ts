@@ -64,6 +64,7 @@ export class RerunStage {
       // The jobs called `earlier` are no jobs of the fake node.
       findJob: async (job: string) => node.job(job) ?? { phase: 'ended' },
       data: {
+        copyFiles: async () => undefined,
         pinFiles: async ({ path = this.named }) => hash('sha256', JSON.stringify(filesIn(path)))
       },
       result: async (job: string) => {

@@ -51,7 +51,7 @@ export const SUBMISSIONS: Record<WorkloadName | 'waiting job' | 'map step', Subm
   'waiting job': (name, job, blocker) => ofJob({ name, ...job, after: blocker }),
   'per-node': (name, job) => ofJob({ name, ...job, nodes: 2, perNode: true }, 2),
   step: (name, job) => ofPipeline(name, job, job),
-  'map step': (name, job) => ofPipeline(name, job, { ...job, map: 'dataset/*.txt' }),
+  'map step': (name, job) => ofPipeline(name, job, { ...job, map: 'inputs/*.txt' }),
   trial(name, job) {
     const search = { space: { rate: { type: 'log', min: 0.1, max: 1 } }, searcher: { name: 'random', seed: 1 } }
     const file = { name, job, ...search, metric: 'loss', trials: 2, parallel: 1 }

@@ -1,11 +1,12 @@
 /**
- * Each workload is submitted to a busy provider. Its user then edits all its files, and it runs as submitted or fails.
+ * Each workload is submitted to a busy provider. Its user then edits all its files, and it runs as submitted or says so.
  * `TEST_ROWS='map|trial'` runs only the rows whose titles match.
  */
 import { appendFileSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import ava from 'ava'
 import { stringify } from 'yaml'
+import { MAX_COPY_BYTES } from '../../node/files/data/dataset-copies.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { NEEDS, test } from '../rootless/_test.ts'
 import { output } from '../rootless/command.ts'
@@ -14,10 +15,12 @@ import { Network, type Placement, providersOf } from './_network.ts'
 import { JOB, type Submission, SUBMISSIONS } from './_snapshot-rows.ts'
 import { FILE, type WorkloadName, WORKLOADS } from './_workloads.ts'
 
+const EDITS = ['a small dataset is edited', 'a large dataset is edited', 'a large dataset grows'] as const
+
 interface Row extends Placement {
   kind: keyof typeof SUBMISSIONS
   /** What happens to the dataset. All other files are edited in every row. */
-  edit: 'a file is added' | 'a file is changed'
+  edit: (typeof EDITS)[number]
   name: string
 }
 
@@ -26,7 +29,7 @@ const ROW_TEXT = '{"prompt": "0123", "completion": "3210"}'
 // The requester takes the snapshot. Sandboxes differ only in whether they stream a dataset or download it first.
 const ROWS = (Object.keys(SUBMISSIONS) as Array<Row['kind']>)
   .flatMap((kind, at) =>
-    (['a file is added', 'a file is changed'] as const).map(
+    editsOf(kind).map(
       (edit, column): Row => ({
         kind,
         edit,
@@ -62,9 +65,12 @@ for (const row of ROWS)
     const lines = await linesOf(row)
     if (row.kind === 'service') await network.requester.ok('serve', 'stop', row.name)
     const submitted = `ran code=submitted field=submitted env=submitted data=${rowsOf(row)}`
-    if (row.edit === 'a file is added') {
+    if (row.edit !== 'a large dataset is edited') {
       t.true(isDone, text)
       t.deepEqual(lines, Array(runs).fill(submitted))
+    } else if (row.kind === 'service') {
+      t.like(JSON.parse(text), { state: 'ready', changedData: ['d'] })
+      t.is(lines.at(-1), submitted.replace('data=', 'data=more+').replace('3210', 'EDIT'))
     } else {
       t.false(isDone, text)
       t.true(text.includes(join(row.name, 'dataset', 'rows.txt')), text)
@@ -75,8 +81,14 @@ for (const row of ROWS)
     }
   })
 
+/** A fine-tuning's dataset is one file. All workloads leave added files out in the same way. */
+function editsOf(kind: Row['kind']): Array<Row['edit']> {
+  return EDITS.slice(0, kind === 'fine-tuning' ? 1 : kind === 'trial' ? 3 : 2)
+}
+
 function titleOf({ kind, sandbox, edit }: Row): string {
-  const outcome = edit === 'a file is added' ? 'it runs as submitted' : 'it fails and names the file'
+  const response = kind === 'service' ? 'it takes the new data and warns' : 'it fails and names the file'
+  const outcome = edit === 'a large dataset is edited' ? response : 'it runs as submitted'
   return `${kind}, ${sandbox}: if ${edit}, ${outcome}`
 }
 
@@ -95,12 +107,15 @@ async function submitAndEdit(row: Row): Promise<void> {
     'report_inputs.py': readFileSync(join(import.meta.dirname, 'report_inputs.py'), 'utf8'),
     'variables.txt': 'VARIABLE=submitted\n',
     'packages.txt': '# nothing yet\n',
+    'inputs/piece.txt': 'piece',
     'dataset/rows.txt': rowsOf(row)
   }
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)
   }
+  if (row.edit !== 'a small dataset is edited')
+    writeFileSync(join(folder, 'dataset/zeros.bin'), Buffer.alloc(MAX_COPY_BYTES))
   const [verb = '', ...rest] = submission.args
   await output(network.requester.command(['env', '-C', folder, 'swarm', verb, '--detach', '--yes', ...rest]))
 
@@ -111,7 +126,8 @@ async function submitAndEdit(row: Row): Promise<void> {
   appendFileSync(join(folder, 'packages.txt'), 'this is no package\n')
   // The same size, so that only the content tells the two apart.
   const edited = rowsOf(row).replace('3210', 'EDIT')
-  writeFileSync(join(folder, 'dataset', row.edit === 'a file is added' ? 'more.txt' : 'rows.txt'), edited)
+  for (const dir of ['dataset', 'inputs']) writeFileSync(join(folder, dir, 'more.txt'), 'more')
+  if (row.edit !== 'a large dataset grows') writeFileSync(join(folder, 'dataset/rows.txt'), edited)
   for (const command of submission.later ?? []) await network.requester.swarm(...command)
 }
 

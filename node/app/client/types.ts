@@ -1566,6 +1566,8 @@ export interface ServiceState extends WorkloadState {
   reason?: string | undefined
   /** why the last update was rolled back */
   takenBack?: string | undefined
+  /** datasets that changed after the submission; new replicas get their current files */
+  changedData?: Array<string> | undefined
   /** the job that failed last, if the service failed or was rolled back */
   failedJob?: string | undefined
   /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */
@@ -3214,6 +3216,8 @@ export interface Operations {
       reason?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
+      /** datasets that changed after the submission; new replicas get their current files */
+      changedData?: Array<string> | undefined
       /** the job that failed last, if the service failed or was rolled back */
       failedJob?: string | undefined
       /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */
@@ -3385,6 +3389,8 @@ export interface Operations {
       reason?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
+      /** datasets that changed after the submission; new replicas get their current files */
+      changedData?: Array<string> | undefined
       /** the job that failed last, if the service failed or was rolled back */
       failedJob?: string | undefined
       /** with a budget: the current and the maximum cost, in millionths of `currency`, or else of a credit */

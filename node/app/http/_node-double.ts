@@ -348,6 +348,8 @@ export function createNodeDouble(): NodeDouble {
         return set
       },
       pin: async (address) => address,
+      copyFiles: async () => undefined,
+      resultPins: { reserve: async () => '', reserved: async () => [], once: async () => ({}) },
       pinFiles: async () => '0'.repeat(64),
       leftOut: async () => [],
       useBucketLogin: (urls, login) => void node.calls.push(['useBucketLogin', urls, login]),

@@ -79,7 +79,7 @@ export const STATE: readonly StateRow[] = [
 
   // A backup has a dump of the database, and not its files.
   rows('store blob-cache hub-cache upload-cache', 'verify', ['private']),
-  rows('blobs storage saved', 'verify', ['private', 'backup']),
+  rows('blobs storage saved job-datasets', 'verify', ['private', 'backup']),
   rows('wallet.key identity-\\w+.key last-good', 'verify', ['private', 'backup', 'early']),
   rows('[a-z0-9-]+-\\d+.network', 'verify', ['backup', 'early']),
   rows('network-files images packages', 'verify', ['backup']),

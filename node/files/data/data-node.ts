@@ -1,7 +1,7 @@
 /** The dataset part of the node's API: `swarm data add|list|remove`. */
 import type * as z from 'zod'
 import type { BlobCache } from '../blob/cache.ts'
-import type { Digest } from '../../../protocol/messages/messages.ts'
+import type { Digest, JobId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { KnownModel } from '../models/known-model.ts'
 import type { ModelRequestContext, Models } from '../models/models.ts'
@@ -10,6 +10,8 @@ import type { DataLibrary, NamedData } from './library.ts'
 import type { RequestedData } from './own-sets.ts'
 import { withDatasetName } from './errors.ts'
 import type { PinnedSets } from './pinned-sets.ts'
+import type { DatasetCopies } from './dataset-copies.ts'
+import type { ResultPins } from './result-pins.ts'
 import { isMounted } from './mounted.ts'
 import { leftOutOfSet } from './scan.ts'
 import type { Buckets } from '../buckets/buckets.ts'
@@ -35,9 +37,12 @@ export interface DataNode {
   remove(name: string): Promise<void>
   /**
    * Pins the files of a local dataset, and returns their manifest digest (`listing`). If the dataset already has one,
-   * checks that those files are unchanged.
+   * checks that those files are unchanged or were copied.
    */
   pinFiles(set: RequestedData): Promise<Digest>
+  /** Copies a pinned dataset into `dir` if it is small, and returns its `copy`. */
+  copyFiles(set: RequestedData & { listing: Digest }, dir: string): Promise<string | undefined>
+  readonly resultPins: Pick<ResultPins, 'reserve' | 'reserved' | 'once'>
   /** One message for each credential file that is excluded from these datasets. */
   leftOut(sets: readonly RequestedData[], command?: readonly string[]): Promise<string[]>
   /** Resolves a model address to its current commit. Rejects with `ModelError`. */
@@ -55,6 +60,14 @@ export interface DataNode {
   pinUrl(url: string): Promise<Pick<RequestedData, 'endpoint' | 'listing'>>
 }
 
+interface PinningParts {
+  pinnedSets: PinnedSets
+  datasetCopies: DatasetCopies
+  resultPins: ResultPins
+  /** Whether a later job's result has replaced this job's download. */
+  isOverwritten: (job: JobId) => Promise<boolean>
+}
+
 export function createDataNode(
   library: DataLibrary,
   clock: Clock,
@@ -62,7 +75,7 @@ export function createDataNode(
   models: Pick<Models, 'list' | 'describe' | 'useToken'>,
   images: Pick<DataNode, 'useLogin'>,
   buckets: Buckets,
-  pinnedSets: PinnedSets
+  { pinnedSets, datasetCopies, resultPins, isOverwritten }: PinningParts
 ): DataNode {
   return {
     list: async () => ({
@@ -71,11 +84,18 @@ export function createDataNode(
     }),
     add: async (name, path, only) => await viewOf(library, await library.add(name, path, clock.wallMs(), only)),
     remove: async (name) => await library.remove(name),
-    async pinFiles({ name, path = library.path(name), listing, isResult, except }) {
+    async pinFiles({ name, path = library.path(name), listing, copy, isResult, except }) {
       if (listing === undefined) return await withDatasetName(name, pinnedSets.pin(path, isResult, except))
-      await withDatasetName(name, pinnedSets.open(path, listing, isResult, except))
+      if ((await datasetCopies.open(copy)) === undefined)
+        await withDatasetName(name, pinnedSets.open(path, listing, isResult, except))
       return listing
     },
+    async copyFiles({ name, path = library.path(name), listing, from }, dir) {
+      const set = await pinnedSets.openUnchecked(path, listing)
+      if (set === undefined || (from !== undefined && (await isOverwritten(from)))) return undefined
+      return await withDatasetName(name, datasetCopies.add(set, dir))
+    },
+    resultPins,
     leftOut: async (sets, command = []) => await exclusionNotes(library, sets, command),
     pin: async (address, requestContext) => (await models.list(address, requestContext)).address,
     describe: async (address, hub) => await models.describe(address, undefined, hub),

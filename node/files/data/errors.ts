@@ -45,6 +45,16 @@ export class ResultGoneError extends DataError {
   }
 }
 
+/** The files of a dataset differ from those that were hashed. */
+export class ChangedDatasetError extends DataError {
+  readonly dataset: string
+
+  constructor(dataset: string, cause: Error) {
+    super(DataErrorCode.changed, `dataset ${dataset}: ${cause.message}`, { cause })
+    this.dataset = dataset
+  }
+}
+
 export function isChangedData(error: unknown): boolean {
   return error instanceof DataError && error.code === DataErrorCode.changed
 }
@@ -52,6 +62,7 @@ export function isChangedData(error: unknown): boolean {
 /** Prefixes the dataset's name to any `DataError` that `work` rejects with. */
 export async function withDatasetName<T>(name: string, work: Promise<T>): Promise<T> {
   return await work.catch((error: unknown) => {
+    if (isChangedData(error)) throw new ChangedDatasetError(name, error as Error)
     throw error instanceof DataError
       ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
       : error

@@ -12,6 +12,7 @@ import { isHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
 import { DataError, DataErrorCode, withDatasetName, ResultGoneError } from './errors.ts'
+import type { DatasetCopies } from './dataset-copies.ts'
 import type { InPlaceSet } from './in-place.ts'
 import type { KeptResult } from './kept-result.ts'
 import { checkName, type DataLibrary, keyOf } from './library.ts'
@@ -34,6 +35,10 @@ export interface RequestedData extends Placement {
   endpoint?: string | undefined
   /** The manifest digest, if the files were pinned at submission. */
   listing?: Digest | undefined
+  /** The copy of the pinned files, if they are small. See `DatasetCopies`. */
+  copy?: string | undefined
+  /** Where a result is pinned once it arrives. See `ResultPins`. */
+  pinDir?: string | undefined
   /** Whether the folder is a job's result, in which case no files are excluded. */
   isResult?: boolean
   /** Set if the dataset is the result of another job that has not produced it yet. It is skipped for now. */
@@ -48,6 +53,8 @@ export interface RequestedData extends Placement {
 export interface JobData extends Dataset {
   /** Its local path, or its hub address including the commit. */
   root: string
+  /** The job's copy of the files, from which they are served. */
+  copy?: string
   /** The hub's URL, if the user or this node's owner specified one. */
   hub?: string
   /** The bucket's endpoint. */
@@ -63,6 +70,7 @@ interface FoundSet extends Pick<JobData, 'root' | 'keptBy'> {
   sealed: Manifest
   /** Serves the dataset's chunks to members. */
   holding: ServedBlob
+  copy?: string | undefined
   hub?: string | undefined
   endpoint?: string | undefined
 }
@@ -78,6 +86,8 @@ export interface OwnSetsOptions {
   buckets?: Pick<Buckets, 'list' | 'holding' | 'locate' | 'pinned'>
   /** Absent only in tests. */
   pinnedSets?: Pick<PinnedSets, 'open'>
+  /** Absent only in tests. */
+  copies?: DatasetCopies
   /** Creates a source for the results stored on a provider. Absent only in tests. */
   keptSource?: (peer: PeerId) => BlobSource
   /** Returns a job's stored datasets, or undefined for an unknown job. */
@@ -101,12 +111,14 @@ export class OwnSets {
   /**
    * Resolves the datasets of a new job, hashing them if needed, and returns the records to store with the job.
    * @param command the program that reads them
+   * @param owner the job that gets copies of the small ones. A dry run needs none
    * @throws DataError with the dataset's name
    */
   async resolve(
     requested: readonly RequestedData[],
     command: readonly string[] = [],
-    signal?: AbortSignal
+    signal?: AbortSignal,
+    owner?: JobId
   ): Promise<JobData[]> {
     const { library } = this.#options
     const duplicate = requested.find(({ name }, at) => requested.findIndex((dataset) => dataset.name === name) !== at)
@@ -123,14 +135,20 @@ export class OwnSets {
       const found =
         from === undefined
           ? ((await this.#findAtUrl(dataset, signal)) ??
-            (await this.#find(dataset, path ?? library.path(name), command)))
-          : await this.#findResult(dataset, from)
-      const { root, sealed, holding, hub, keptBy, endpoint } = found
+            (await this.#find(dataset, path ?? library.path(name), owner, command)))
+          : await this.#findResult(dataset, from, owner)
+      const { root, sealed, holding, hub, keptBy, endpoint, copy } = found
       const manifest: Blob = { sha256: sealed.digest, sizeBytes: sealed.bytes.length }
-      this.#openSets.set(keyOf(root, manifest.sha256), Promise.resolve(holding))
+      this.#openSets.set(keyOf(copy ?? root, manifest.sha256), Promise.resolve(holding))
       await this.#pruning
       await library.save({ root, sealed })
-      sets.push({ name, root, manifest, sizeBytes: sealed.sizeBytes, ...omitUndefined({ hub, keptBy, endpoint }) })
+      sets.push({
+        name,
+        root,
+        manifest,
+        sizeBytes: sealed.sizeBytes,
+        ...omitUndefined({ hub, keptBy, endpoint, copy })
+      })
     }
     return sets
   }
@@ -159,8 +177,13 @@ export class OwnSets {
   }
 
   /** Hashes the files at a path, or requests a model's file list from the hub. */
-  async #find(requested: RequestedData, path: string, command: readonly string[] = []): Promise<FoundSet> {
-    const { library, models, pinnedSets } = this.#options
+  async #find(
+    requested: RequestedData,
+    path: string,
+    owner: JobId | undefined,
+    command: readonly string[] = []
+  ): Promise<FoundSet> {
+    const { library, models, pinnedSets, copies } = this.#options
     const { name, listing, isResult, except } = requested
     const requestContext = { command, hub: requested.hub }
     if (isHubAddress(path) && models !== undefined) {
@@ -174,13 +197,17 @@ export class OwnSets {
       const hub = models.hubOf(requestContext.hub)
       return { root: address, sealed: manifest, holding: this.#hubSet(manifest, hub), hub }
     }
+    const link = requested.copy && owner && (await copies?.link(requested.copy, owner))
+    const copied = (await copies?.open(link))?.set
+    if (copied !== undefined) return { root: path, sealed: copied.sealed, holding: copied, copy: link }
     const pinned = listing === undefined ? undefined : pinnedSets?.open(path, listing, isResult, except)
     const set = await withDatasetName(name, pinned ?? library.hash(path, isResult, except))
-    return { root: path, sealed: set.sealed, holding: this.#watch(set) }
+    const copy = owner && (await copies?.add(set, copies.dirOf(owner)))
+    return { root: path, sealed: set.sealed, holding: (await copies?.open(copy))?.set ?? this.#watch(set), copy }
   }
 
   /** Fetches the manifest of a job's result from the provider that stores it. Falls back to the local copy. */
-  async #findResult({ name, path, kept, listing }: RequestedData, job: JobId): Promise<FoundSet> {
+  async #findResult({ name, path, kept, listing, copy }: RequestedData, job: JobId, owner?: JobId): Promise<FoundSet> {
     const { keptSource } = this.#options
     let fetchError: unknown
     if (kept !== undefined && keptSource !== undefined) {
@@ -195,7 +222,7 @@ export class OwnSets {
       }
     }
     if (path === undefined) throw new ResultGoneError(name, job, { cause: fetchError })
-    return await this.#find({ name, listing, isResult: true }, path).catch((error: unknown) => {
+    return await this.#find({ name, listing, copy, isResult: true }, path, owner).catch((error: unknown) => {
       if (!(error instanceof DataError) || error.code !== DataErrorCode.empty) throw error
       const message = `dataset ${name}: the job ${job} produced no files: write files that later jobs need to $SWARM_OUTPUT`
       throw new DataError(error.code, message, { cause: error })
@@ -209,7 +236,7 @@ export class OwnSets {
   async holding(job: JobId, digest: Digest): Promise<ServedBlob | undefined> {
     const found = this.#options.dataOf(job)?.find(({ manifest }) => manifest.sha256 === digest)
     if (found === undefined) return undefined
-    const key = keyOf(found.root, digest)
+    const key = keyOf(found.copy ?? found.root, digest)
     const opened = this.#openSets.get(key) ?? this.#reopen(found)
     this.#openSets.set(key, opened)
     opened.catch(() => this.#openSets.delete(key))
@@ -220,7 +247,9 @@ export class OwnSets {
   retain(jobs: readonly JobId[]): void {
     const { dataOf, library } = this.#options
     const needed = new Set(
-      jobs.flatMap((job) => (dataOf(job) ?? []).map((data) => keyOf(data.root, data.manifest.sha256)))
+      jobs
+        .flatMap((job) => dataOf(job) ?? [])
+        .flatMap(({ root, copy = root, manifest }) => [root, copy].map((path) => keyOf(path, manifest.sha256)))
     )
     // An open set may belong to a job that is being submitted, so it stays until the next call.
     const openKeys = [...this.#openSets.keys()]
@@ -232,8 +261,10 @@ export class OwnSets {
    * Reopens a dataset after a restart. Jobs from older versions have no saved manifest, so their folder must be
    * unchanged.
    */
-  async #reopen({ name, root, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<ServedBlob> {
-    const { library, keptSource, buckets } = this.#options
+  async #reopen({ name, root, copy, manifest, hub, endpoint, keptBy = [] }: JobData): Promise<ServedBlob> {
+    const { library, keptSource, buckets, copies } = this.#options
+    const copied = await copies?.open(copy)
+    if (copied !== undefined) return copied.set
     try {
       const [holder] = keptBy
       const isRemote = holder !== undefined || isHubAddress(root) || isUrl(root)

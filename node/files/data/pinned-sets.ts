@@ -1,5 +1,5 @@
 /**
- * Pins local datasets by digest, so that later jobs either get exactly the submitted files or fail. Nothing is copied.
+ * Pins local datasets by digest, so that later jobs either get exactly the submitted files or fail.
  */
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { PinnedListings } from '../buckets/pinned-listings.ts'
@@ -25,6 +25,12 @@ export class PinnedSets {
     const { sealed } = await this.#library.hash(root, isResult, except)
     await this.#listings.add(sealed)
     return sealed.digest
+  }
+
+  /** Like `open`, but a change is noticed only when its chunk is read. Undefined if the manifest is gone. */
+  async openUnchecked(root: string, digest: Digest): Promise<InPlaceSet | undefined> {
+    const pinned = await this.#listings.get(digest)
+    return pinned && (await this.#library.openFromManifest(root, pinned))
   }
 
   /** Opens the pinned files, ignoring any added since. @throws DataError changed, which names the file */

@@ -9,6 +9,7 @@ import { RecentMap } from '../../core/recent-map.ts'
 import { type Section, SYNCED, storedJson } from '../../core/store/database.ts'
 import { bytesOf } from '../archive/byte-names.ts'
 import { CHUNK_BYTES } from '../blob/manifest.ts'
+import type { DatasetCopy } from './dataset-copies.ts'
 import { type DiskFile, filesAt, realPathOf, skipUnreachable, withParents } from './disk-files.ts'
 import type { DataLibrary, NamedData } from './library.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
@@ -20,6 +21,8 @@ const MAX_CACHED = 100_000
 export interface Upload {
   /** Local files and directories. */
   paths: readonly string[]
+  /** Copied datasets, whose originals may have been edited, moved or deleted since. */
+  copies?: readonly DatasetCopy[]
   /** A packed working directory, and the directories that it was packed from. */
   archive?: string | undefined
   dirs?: readonly string[] | undefined
@@ -64,7 +67,7 @@ export class Recognizer {
     await this.#addFingerprints(name, await this.#fingerprintsOf(await filesAt([path])))
   }
 
-  async recognize({ paths, archive, dirs = [] }: Upload): Promise<Recognized> {
+  async recognize({ paths, copies = [], archive, dirs = [] }: Upload): Promise<Recognized> {
     // Fail if this node cannot read a restricted dataset, because its rule would then miss newer files.
     for (const { name, path, only } of this.#library.names())
       if (only !== undefined)
@@ -78,11 +81,12 @@ export class Recognizer {
     // A packed file may have been edited or deleted since, so also check the path that it was packed from.
     const realDirs = await Promise.all(dirs.map(realPathOf))
     const sources = realDirs.flatMap((dir) => packed.map(({ file }) => join(dir, file)))
+    sources.push(...copies.flatMap(({ originals }) => originals))
     const directFiles = await filesAt(paths)
     const onDisk = [...directFiles, ...(await filesAt(sources))]
     const places = withParents([...sources, ...onDisk.map(({ real }) => real)])
     const inodes = new Map(onDisk.map(({ id, file }) => [id, file]))
-    const candidates = packed.concat(this.#candidates(directFiles))
+    const candidates = packed.concat(this.#candidates(directFiles), copies.flatMap(copiedCandidates))
     const found = new Map<string, string>()
     for (const set of sets) {
       const file =
@@ -174,6 +178,14 @@ function sizesOf({ files, remembered: storedFingerprints }: ListedDataset): numb
     ...storedFingerprints.map((fileFingerprint) => Number.parseInt(fileFingerprint, 10))
   ]
   return sizes.filter((size) => size > 0)
+}
+
+function copiedCandidates({ set: { sealed }, originals }: DatasetCopy): Candidate[] {
+  return sealed.files.map(({ path, sizeBytes, firstChunk, chunkCount }, at) => {
+    const digests = sealed.chunks.slice(firstChunk, firstChunk + chunkCount).map(({ sha256 }) => sha256)
+    const print = async () => fingerprint(path, sizeBytes, hash('sha256', Buffer.from(digests.join(''), 'hex')))
+    return { file: originals[at] ?? path, sizeBytes, print }
+  })
 }
 
 /**

@@ -14,10 +14,10 @@ export interface Clinic {
   write: (files: Record<string, string | Buffer>) => void
 }
 
-/** Programs end at once, except for workers, replicas and those with the variable `STAY`. */
-export async function openClinic(t: ExecutionContext): Promise<Clinic> {
+/** Programs end at once, except for workers, replicas and those with the variable `STAY`, which await `exit`. */
+export async function openClinic(t: ExecutionContext, exit: Promise<number> = new Promise(() => {})): Promise<Clinic> {
   const network = await TestNetwork.create(t, {
-    program: async (_, env) => ('PORT' in env || 'STAY' in env ? await new Promise<number>(() => {}) : 0)
+    program: async (_, env) => ('PORT' in env ? await new Promise<number>(() => {}) : 'STAY' in env ? await exit : 0)
   })
   const own = await network.start('own', 'provider')
   await network.start('stranger', 'provider')

@@ -29,6 +29,7 @@ type Parts = Pick<
   | 'config'
   | 'ownSets'
   | 'convertedSets'
+  | 'datasetCopies'
   | 'ownImages'
   | 'endedJobs'
   | 'interpreter'
@@ -55,7 +56,7 @@ export class Housekeeping {
 
   /** Catches up after a crash, then follows the events. */
   async start(): Promise<void> {
-    const { events, receipts, files, convertedSets } = this.#parts
+    const { events, receipts, files, convertedSets, datasetCopies } = this.#parts
     this.#unsubscribe = events.subscribe((event) => this.#onEvent(event))
     this.#timer = setInterval(() => this.tidy(), SWEEP_INTERVAL_MS).unref()
     await receipts.collect(this.#state)
@@ -65,8 +66,8 @@ export class Housekeeping {
       if (jobState === undefined) leftoverJobs.push(job)
       else if (jobState.state === 'ended') await this.#onJobEnd(job)
     }
-    for (const job of await convertedSets.jobs())
-      if (this.#state.requester.jobs[job] === undefined) await convertedSets.remove(job)
+    for (const copies of [convertedSets, datasetCopies])
+      for (const job of await copies.jobs()) if (this.#state.requester.jobs[job] === undefined) await copies.remove(job)
     await this.#sweep()
     this.#expireSetups()
     this.#releaseLater(leftoverJobs)
@@ -131,10 +132,11 @@ export class Housekeeping {
   }
 
   async #onJobEnd(job: string): Promise<void> {
-    const { files, blobs, convertedSets, endedJobs } = this.#parts
+    const { files, blobs, convertedSets, datasetCopies, endedJobs } = this.#parts
     files.log(job).complete()
     await files.forgetEnv(job)
     await convertedSets.remove(job)
+    await datasetCopies.remove(job)
     await blobs.disown(archiveOwner(job))
     const ended = this.#state.requester.jobs[job]
     // Release the job's result directory. A dry run reserves none, so one with that name belongs to another job.

@@ -53,6 +53,8 @@ export class FakeNode implements ReplicaNode {
     pin: async (address: string) => `${address}@${'c0'.repeat(20)}`,
     pinUrl: async () => ({}),
     pinFiles: async () => 'c0'.repeat(32),
+    copyFiles: async () => undefined,
+    resultPins: { reserve: async () => '', reserved: async () => [], once: async () => ({}) },
     describe: async () => undefined
   }
   /** What each provider asks for a GPU hour, in millionths of a credit. */

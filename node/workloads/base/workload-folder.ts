@@ -44,6 +44,23 @@ export class WorkloadFolder<State> extends StateFile<State> {
     return join(this.dir, ARCHIVE)
   }
 
+  /** The last version of a service that served requests, while an update may still be rolled back. */
+  get rollback(): WorkloadFolder<State> {
+    return new WorkloadFolder(join(this.dir, 'earlier'), this.kind)
+  }
+
+  /** The copies of its small datasets. */
+  get copiesDir(): string {
+    return join(this.dir, 'datasets')
+  }
+
+  /** Deletes the copies that no saved job refers to. No submission may be in progress. */
+  async pruneCopies(): Promise<void> {
+    const used = new Set(copiesIn([await this.rollback.read(), await this.read()]))
+    for (const name of await readdir(this.copiesDir))
+      if (!used.has(name)) await rm(join(this.copiesDir, name), { recursive: true, force: true })
+  }
+
   override async read(): Promise<State | undefined> {
     await this.#commitStaged()
     return await super.read()
@@ -121,4 +138,12 @@ export class WorkloadFolder<State> extends StateFile<State> {
       })
     await rmdir(this.#stagingDir).catch(() => {})
   }
+}
+
+/** The names of the copies of all datasets in a state, wherever its kind of workload keeps its jobs. */
+function copiesIn(state: unknown): string[] {
+  if (typeof state !== 'object' || state === null) return []
+  return Object.entries(state).flatMap(([key, value]) =>
+    (key === 'copy' || key === 'pinDir') && typeof value === 'string' ? basename(value) : copiesIn(value)
+  )
 }

@@ -2,6 +2,7 @@
  * The base class for managing workloads, such as studies and services. Each has a name and a directory of that name,
  * and resumes after a node restart.
  */
+import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Changes } from '../../core/changes.ts'
@@ -96,6 +97,7 @@ export abstract class Workloads<E extends Workload, State> {
         .run(name, async () => {
           const state = this.#workloads.has(name) ? undefined : await this.folder(name).read()
           if (state !== undefined) await this.reopen(state)
+          await this.#pruneCopies(name)
         })
         .catch(async (error: Error) => {
           if (isStopping(error)) return
@@ -141,6 +143,17 @@ export abstract class Workloads<E extends Workload, State> {
   protected async runExclusive<T>(name: string, request: () => Promise<T>): Promise<T> {
     await this.opened()
     return await this.#queues.run(name, request)
+  }
+
+  /** Like `runExclusive`, for a request that pins datasets. */
+  protected async runSubmission<T>(name: string, request: () => Promise<T>): Promise<T> {
+    return await this.runExclusive(name, async () => await request().finally(async () => await this.#pruneCopies(name)))
+  }
+
+  /** Deletes the copies that an update, a refusal or a crash has left. After a failure, the next start tries again. */
+  async #pruneCopies(name: string): Promise<void> {
+    const folder = this.folder(name)
+    if (existsSync(folder.copiesDir)) await folder.pruneCopies().catch(() => {})
   }
 
   /** Starts managing a workload. @throws NodeError stopping */

@@ -109,7 +109,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
    * @throws WorkloadError INPUT, DIFFERS; ArchiveError
    */
   async begin(submission: MapSubmission): Promise<MapView> {
-    return await this.runExclusive(submission.name, async () => {
+    return await this.runSubmission(submission.name, async () => {
       const { dir, from, without = [], alsoFrom = [], env, step, ...requested } = submission
       const { node } = this.#options
       const requestedJob = withOrigin(
@@ -166,7 +166,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           packOptions.without,
           packOptions.included
         )
-        const pinned = await pinJob(node, requestedJob)
+        const pinned = await pinJob(node, requestedJob, folder.copiesDir)
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)

@@ -45,6 +45,7 @@ export interface PackingOptions {
   programs: StepPrograms
   /** A directory for unfinished archives, which is removed afterwards. */
   into: string
+  copiesDir: string
   maxBytes: number
 }
 
@@ -75,7 +76,7 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
       step.after.map(async (dependency) => (names.includes(dependency) ? dependency : jobNamed(node, dependency)))
     )
     const others = packed.map(({ job }) => job)
-    const job = await pinJob(node, withListingsOf(step.job, others), isStepResult)
+    const job = await pinJob(node, withListingsOf(step.job, others), options.copiesDir, isStepResult)
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
     // Other steps' results do not exist yet. Their dataset rules are added when this step starts.
     const data = (job.data ?? []).filter((dataset) => !isStepResult(dataset))

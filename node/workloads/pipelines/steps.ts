@@ -74,7 +74,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
    */
   async begin(submission: StepsSubmission): Promise<StepsView> {
     const { name, output, steps } = submission
-    return await this.runExclusive(name, async () => {
+    return await this.runSubmission(name, async () => {
       await checkOrder(steps, async (job) => (await this.#options.node.findNamed(job)) !== undefined)
       const savedSetup = await this.folder(name).read()
       this.checkOutput(name, output, savedSetup?.output)
@@ -279,6 +279,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         node,
         maps: this.#maps(name),
         programs: this.#programs(name),
+        copiesDir: this.folder(name).copiesDir,
         into: join(this.root, name, '.packed'),
         maxBytes: maxArchiveBytes()
       }

@@ -1,6 +1,7 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
+import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { polite, readyCount, strict } from './_engines.ts'
 import type { Program } from '../base/_fake-node.ts'
 import { setUp, until } from './_set-up.ts'
@@ -113,4 +114,19 @@ test('a change that cannot be made leaves no packed program behind', async (t) =
   await rm(join(folder, 'env.json'))
   await t.throwsAsync(begin({ port: 9000 }), { code: 'ENOENT' })
   t.deepEqual((await readdir(folder)).sort(), ['program.tar.zst', 'service.json'])
+})
+
+test('a service stays up while its dataset is missing, and adds the replica once it is back', async (t) => {
+  const { node, services, begin } = await setUp(t, polite)
+  await begin()
+  await until(services, () => services.get('chat')?.setup.hasAnswered === true)
+  const submit = node.submit.bind(node)
+  let refusals = 0
+  node.submit = async (job) => {
+    if (++refusals <= 3) throw new DataError(DataErrorCode.missing, 'weights does not exist')
+    return await submit(job)
+  }
+  await services.change('chat', { replicas: 2 })
+  await until(services, ({ note }) => note.includes('weights does not exist'))
+  t.is((await until(services, (view) => readyCount(view) === 2 || view.state !== 'ready')).state, 'ready')
 })

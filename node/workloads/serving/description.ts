@@ -81,7 +81,7 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     ...(spare.batches.length === 0 ? {} : { batches: spare.batches }),
     openedAt,
     version,
-    ...omitUndefined({ endsAt, takenBack: takenBack?.failure })
+    ...omitUndefined({ endsAt, takenBack: takenBack?.failure, changedData: setup.changedData })
   }
 }
 
@@ -95,9 +95,22 @@ function stateOf({ setup, replicas, scaler }: ServiceSnapshot): ServiceView['sta
 
 function noteOf(service: ServiceSnapshot): string {
   const waiting = Math.max(0, ...service.replicas.all.map(({ view }) => view.othersWaiting ?? 0))
-  return [progressOf(service), budgetNote(service), service.trouble, othersWaitingText(waiting)]
+  return [
+    progressOf(service),
+    budgetNote(service),
+    service.trouble,
+    ...changedDataNotes(service.setup),
+    othersWaitingText(waiting)
+  ]
     .filter((part) => part !== '')
     .join('; ')
+}
+
+function changedDataNotes({ changedData = [] }: ServiceSetup): string[] {
+  return changedData.map(
+    (name) =>
+      `the dataset ${name} has changed, and new replicas get its current files: run the command again to update all replicas`
+  )
 }
 
 /** How many of the minimum number of replicas the budget cannot pay for. */

@@ -39,6 +39,10 @@ export const ServiceSchema = WorkloadSchema.extend({
   range: z.object({ min: Count, max: Count }).optional().describe('set with autoscaling'),
   reason: z.string().optional().describe('with autoscaling: why this many replicas are wanted'),
   takenBack: z.string().optional().describe('why the last update was rolled back'),
+  changedData: z
+    .array(z.string())
+    .optional()
+    .describe('datasets that changed after the submission; new replicas get their current files'),
   failedJob: z.string().optional().describe('the job that failed last, if the service failed or was rolled back'),
   budget: z
     .object({ spentMicroPerHour: Count, mostMicroPerHour: Count, currency: z.string().optional() })

@@ -1,6 +1,5 @@
 /** Runs one service: maintains the replicas that its configuration and load require. */
-import { join } from 'node:path'
-import { WorkloadFolder, type PackedProgram } from '../base/workload-folder.ts'
+import type { WorkloadFolder, PackedProgram } from '../base/workload-folder.ts'
 import type { Workload } from '../base/workloads.ts'
 import { SavedState } from '../base/saved-state.ts'
 import type { Refusal } from '../base/api-errors.ts'
@@ -33,7 +32,8 @@ import {
   withObservedState,
   withNewPlan,
   scaleToZeroIfExpired,
-  withData
+  withData,
+  withoutPin
 } from './setup-changes.ts'
 import { mayBeStricter } from '../base/privacy.ts'
 import { costField } from '../../jobs/costs/job-cost.ts'
@@ -76,7 +76,7 @@ export class Service implements Backends, Workload {
     const { node, folder, results, now, setup } = options
     this.#options = options
     this.#state = new SavedState(folder, setup, () => this.#onChange())
-    this.#rollback = new WorkloadFolder(join(folder.dir, 'earlier'), 'service')
+    this.#rollback = folder.rollback
     this.#held = new HeldRequests({ most: () => this.setup.maxRequests, whyNone: () => this.whyNone() })
     this.replicas = new ReplicaSet({
       node,
@@ -87,6 +87,7 @@ export class Service implements Backends, Workload {
       isPacked: true,
       wanted: () => this.scaler.wanted,
       onChange: () => this.#onChange(),
+      unpin: async (dataset, generation) => await this.#persist((current) => withoutPin(current, dataset, generation)),
       giveUp: async (failure) => await this.#giveUp(failure)
     })
     this.scaler = new Scaler({

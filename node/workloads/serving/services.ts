@@ -128,7 +128,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
    * @throws ArchiveError; WorkloadError NAME_TAKEN
    */
   async begin(submission: ServiceSubmission): Promise<ServiceView> {
-    return await this.runExclusive(submission.name, async () => await this.#begin(submission))
+    return await this.runSubmission(submission.name, async () => await this.#begin(submission))
   }
 
   async #begin({ dir, without = [], env, namedAfter, ...plan }: ServiceSubmission): Promise<ServiceView> {
@@ -163,7 +163,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
     }
     let rules: string[] = []
     const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
-      const snapshot = await this.#pinInputs(requestedPlan)
+      const snapshot = await this.#pinInputs(requestedPlan, folder.copiesDir)
       const { restrictedBy, audience } = await this.#options.node.datasetRules.check(snapshot.job, archive)
       rules = restrictedBy
       const pinned = await this.#pinPrices(snapshot, audience, existing?.setup)
@@ -180,14 +180,14 @@ export class Services extends Workloads<Service, ServiceSetup> {
    * datasets.
    * @throws SwarmError
    */
-  async #pinInputs<Plan extends ServicePlan>(plan: Plan): Promise<Plan> {
+  async #pinInputs<Plan extends ServicePlan>(plan: Plan, copiesDir: string): Promise<Plan> {
     const { node } = this.#options
     const { tuning } = plan
     const programText = tuning?.program && (await readFile(tuning.program, 'utf8'))
-    const job = await pinJob(node, plan.job)
+    const job = await pinJob(node, plan.job, copiesDir)
     if (tuning === undefined) return { ...plan, job }
     // Adapters must be trained on the model that is served.
-    const training = await pinJob(node, withListingsOf(tuning.job, [job]))
+    const training = await pinJob(node, withListingsOf(tuning.job, [job]), copiesDir)
     return { ...plan, job, tuning: { ...tuning, base: baseOf(tuning), job: training, programText } }
   }
 

@@ -67,7 +67,7 @@ test('new trials of a running study use changed files if it is submitted again, 
   writeFileSync(requirements, 'six')
   const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements }
   let listing = 'first'
-  Object.assign(node, { data: { pinFiles: async () => listing } })
+  Object.assign(node, { data: { pinFiles: async () => listing, copyFiles: async () => undefined } })
   const renewed = await studies.begin({ ...asked, job })
   t.regex(renewed.note, /^from trial \d+ on with the changed program directory, data, requirements$/)
   listing = 'second'

@@ -9,7 +9,7 @@ import { outputNote } from '../base/output-note.ts'
 import { Runs } from '../base/runs.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { priceLimitOf } from '../base/reruns/identity.ts'
-import { pinJob, pinPrices, withRequirementsText } from '../../jobs/snapshot.ts'
+import { pinJob, pinPrices, withArrivedResults, withRequirementsText } from '../../jobs/snapshot.ts'
 import type { StudyRun, StudyRunOptions, StudyStart } from './study-run.ts'
 import type { StudySetup, StudyView } from './view.ts'
 import { assertRestrictionsKept, mayBeStricter, restrictions, withOrigin } from '../base/privacy.ts'
@@ -61,7 +61,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
    * @throws WorkloadError DIFFERS; ArchiveError
    */
   async begin(submission: StudySubmission): Promise<StudyView> {
-    return await this.runExclusive(submission.name, async () => {
+    return await this.runSubmission(submission.name, async () => {
       const { dir, without = [], env, ...fields } = submission
       const { node } = this.#options
       const jobWithPins = this.withPins(fields.name, await withRequirementsText(fields.job))
@@ -88,7 +88,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
-        const snapshot = await pinJob(node, job)
+        const snapshot = await pinJob(node, job, folder.copiesDir)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
         const pinned = await pinPrices(node, snapshot, audience, existing?.job)
@@ -101,7 +101,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
         } else {
           const { digestOfContent } = await import('../../files/archive/content-digest.ts')
           const hasOtherFiles = (await digestOfContent(folder.archive)) !== (await digestOfContent(archive))
-          const changed = describeChanges(existing.job, pinned, hasOtherFiles)
+          const changed = describeChanges(await withArrivedResults(node, existing.job), pinned, hasOtherFiles)
           if (!isDeepStrictEqual(await folder.env(), env)) changed.push('variables')
           await this.#continue({ ...existing, plan, job: pinned, reportTimeoutMs }, program, changed)
         }
@@ -228,7 +228,7 @@ function shouldRetry({ end, view: { trials, best } }: StudyRun, isChanged: boole
 function describeChanges(previousJob: ProgramJob, nextJob: ProgramJob, hasOtherFiles: boolean): string[] {
   // Studies of 0.5.0 pinned neither local datasets nor the requirements file, so only their paths can be compared.
   const partsOf = ({ data = [], requirements, requirementsText, image, apt, setup }: ProgramJob) => ({
-    data: data.map(({ listing, ...dataset }, at) =>
+    data: data.map(({ listing, copy: _, pinDir: __, ...dataset }, at) =>
       previousJob.data?.[at]?.listing === undefined ? dataset : [dataset.name, listing]
     ),
     requirements: previousJob.requirementsText === undefined ? requirements : requirementsText,

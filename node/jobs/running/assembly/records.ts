@@ -4,6 +4,8 @@ import { Trail } from '../../audit/trail.ts'
 import { type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import { DataLibrary } from '../../../files/data/library.ts'
 import { PinnedSets } from '../../../files/data/pinned-sets.ts'
+import { DatasetCopies } from '../../../files/data/dataset-copies.ts'
+import { ResultPins } from '../../../files/data/result-pins.ts'
 import { ConvertedSets } from '../../../files/data/converted-sets.ts'
 import { OwnSets, type OwnSetsOptions } from '../../../files/data/own-sets.ts'
 import { Images } from '../../../files/images/images.ts'
@@ -59,12 +61,14 @@ export async function openRecords(
   })
   cleanup.defer(() => buckets.close())
   const pinnedSets = new PinnedSets(library, join(config.dataDir, 'dataset-listings'))
+  const datasetCopies = new DatasetCopies(config.dataDir)
   /** Datasets of this node's own jobs. */
   const ownSets = new OwnSets({
     library,
     models,
     buckets,
     pinnedSets,
+    copies: datasetCopies,
     keptSource,
     dataOf: (job) => files.get(job)?.data,
     onChanged: (file) => events.emit({ event: 'data:changed', file })
@@ -139,6 +143,8 @@ export async function openRecords(
       models,
       buckets,
       pinnedSets,
+      datasetCopies,
+      resultPins: new ResultPins(config.dataDir),
       ownSets,
       convertedSets: new ConvertedSets(join(config.dataDir, 'converted-data')),
       images,

@@ -62,12 +62,15 @@ export class DatasetGuard implements DatasetRules {
   async check({ only, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
     const { parts, node, lineage, rulesOf } = this.#options
     const namedDatasets = parts.library.names()
-    const roots = data.flatMap(({ name, path }) => path ?? namedDatasets.find((set) => set.name === name)?.path ?? [])
-    const jobRefs = roots.flatMap((root) => jobInAddress(root) ?? [])
+    const sets = data.flatMap(({ name, path, copy }) => {
+      const root = path ?? namedDatasets.find((set) => set.name === name)?.path
+      return root === undefined ? [] : { root, copy }
+    })
+    const jobRefs = sets.flatMap(({ root }) => jobInAddress(root) ?? [])
     const jobs = await Promise.all(jobRefs.map(async (jobRef) => (await node.findNamed(jobRef)) ?? []))
     const inputs = {
       origin: { ...origin, jobs: [...(origin?.jobs ?? []), ...jobs.flat()] },
-      data: roots.map((root) => ({ root })),
+      data: sets,
       image: image === undefined ? undefined : { root: withoutDigest(image), name: image }
     }
     const datasets = await lineage.datasetsOf(inputs, async () => archive)

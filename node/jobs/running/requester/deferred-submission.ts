@@ -5,6 +5,8 @@ import { makeFolder } from '../../../core/disk/folder.ts'
 import { linkOrCopy } from '../../../core/disk/hard-link.ts'
 import { replaceFile } from '../../../core/disk/replace-file.ts'
 import { syncToDisk } from '../../../core/disk/sync.ts'
+import { jobInAddress } from '../../../files/data/address.ts'
+import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { takeSendLines } from '../../../lease/environment/packages/supplied.ts'
 import type { JobSubmission, PackedSource } from '../../job.ts'
 import { type PinningNode, pinJob, withRequirementsText } from '../../snapshot.ts'
@@ -22,7 +24,7 @@ type Snapshot = JobSubmission & { source: { archive: string } }
 export async function withSnapshot<T>(
   requested: JobSubmission,
   node: PinningNode,
-  options: SubmitOptions,
+  options: SubmitOptions & { copiesDir: string },
   use: (snapshot: Snapshot, source: Omit<PackedSource, 'sha256' | 'sizeBytes'>) => Promise<T>
 ): Promise<T> {
   const tempDir = await mkdtemp(join(options.blobs.dir, '.packing-'))
@@ -33,7 +35,7 @@ export async function withSnapshot<T>(
     const { file, blob: _, count, ...notes } = await packSource(submission, tempDir, options)
     const { packages } = submission
     const snapshot = {
-      ...(await pinJob(node, submission, ({ isPending }) => isPending === true)),
+      ...(await pinJob(node, submission, options.copiesDir, isWrittenLater)),
       source: { archive: file },
       origin: await originOf(submission, []),
       // Lines in the package list name the packages that the requester fetched for upload. The archive already contains
@@ -44,6 +46,11 @@ export async function withSnapshot<T>(
   } finally {
     await rm(tempDir, { recursive: true, force: true })
   }
+}
+
+/** A pending `job:NAME` does not count, because it is pinned when it arrives. */
+function isWrittenLater({ isPending, path = '' }: RequestedData): boolean {
+  return isPending === true && jobInAddress(path) === undefined
 }
 
 export async function saveDeferred(dir: string, snapshot: Snapshot): Promise<void> {

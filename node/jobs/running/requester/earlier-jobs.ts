@@ -126,7 +126,12 @@ export class EarlierJobs {
     const data: RequestedData[] = []
     for (const set of submission.data ?? []) {
       const job = set.isPending === true ? undefined : jobInAddress(set.path ?? '')
-      data.push(job === undefined ? set : { name: set.name, listing: set.listing, ...(await this.#resultOf(job)) })
+      const { name, listing, copy } = set
+      data.push(
+        job === undefined
+          ? set
+          : { name, listing, ...(copy && { copy }), ...(await this.#resultOf(job, copy !== undefined)) }
+      )
     }
     return { ...submission, data }
   }
@@ -152,7 +157,7 @@ export class EarlierJobs {
   }
 
   /** Locates a job's result, which may be stored on its provider (`kept`), on this disk (`path`), or both. */
-  async #resultOf(job: JobId): Promise<Omit<RequestedData, 'name'>> {
+  async #resultOf(job: JobId, isCopied: boolean): Promise<Omit<RequestedData, 'name'>> {
     const { view, record } = await this.#options.find(job)
     checkSucceeded(view)
     const url = onlyInBucket(record)
@@ -168,11 +173,8 @@ export class EarlierJobs {
       const why = missingOutput === undefined ? '' : ` (${missingOutput.reason})`
       throw new DataError(DataErrorCode.missing, `no result was received from job ${view.name}${why}: run it again`)
     }
-    const overwritingJob = await replacedBy(
-      this.#options.history,
-      job,
-      record.unpacked.map((each) => each.folder)
-    )
+    const folders = rows.map((each) => each.folder)
+    const overwritingJob = isCopied ? undefined : await replacedBy(this.#options.history, job, folders)
     if (overwritingJob !== undefined && first.kept === undefined)
       throw new DataError(
         DataErrorCode.changed,

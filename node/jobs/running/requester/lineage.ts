@@ -9,6 +9,7 @@ import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { unlessMissing } from '../../../core/disk/missing.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
+import type { DatasetCopy } from '../../../files/data/dataset-copies.ts'
 import type { DatasetUse, JobOrigin } from '../../../files/data/dataset-use.ts'
 import { realPathOf, skipUnreachable } from '../../../files/data/disk-files.ts'
 import type { NamedData } from '../../../files/data/library.ts'
@@ -27,14 +28,17 @@ export interface SentInputs {
   origin?: JobOrigin | undefined
   /** Datasets that the job is already known to use. */
   datasets?: readonly DatasetUse[] | undefined
-  data?: ReadonlyArray<{ root: string }> | undefined
+  data?: ReadonlyArray<{ root: string; copy?: string | undefined }> | undefined
   /** `name` ends with the image's digest. */
   image?: { root: string; name: string } | undefined
 }
 
 /** Maps a dataset's name to the file or job through which the job uses it, or to undefined if that is obvious. */
 type DatasetSources = Map<string, string | undefined>
-type LineageParts = Pick<NodeParts, 'library' | 'store' | 'files' | 'history' | 'blobs' | 'trail' | 'uploader'>
+type LineageParts = Pick<
+  NodeParts,
+  'library' | 'store' | 'files' | 'history' | 'blobs' | 'trail' | 'uploader' | 'datasetCopies'
+>
 /**
  * Returns the path of the packed working directory. The archive may have to be assembled first, so this is called only
  * if a named dataset exists.
@@ -124,8 +128,14 @@ export class Lineage {
     const upstreamJobs = new Set(origin.jobs)
     if (this.#parts.library.names().length > 0) {
       const paths = await pathsOf(sentInputs)
+      const copies: DatasetCopy[] = []
+      for (const { copy } of sentInputs.data ?? []) {
+        const opened = copy && (await this.#parts.datasetCopies.open(copy))
+        if (opened) copies.push(opened)
+      }
       const { found, places } = await this.recognizer.recognize({
         paths,
+        copies,
         archive: await archive?.(),
         dirs: origin.dirs
       })

@@ -129,7 +129,12 @@ async function packAndStore(
       image === undefined
         ? await withRayOnDemand(requested)
         : { ...requested, command: commandIn(image, requested.command) }
-    const data = await ownSets.resolve(submission.data ?? [], submission.command, signal)
+    const data = await ownSets.resolve(
+      submission.data ?? [],
+      submission.command,
+      signal,
+      submission.dryRun ? undefined : job
+    )
     const { file, blob, count, parts, groupList: list, ...notes } = await packing
     const systemImage = systemImageOf(image, packages)
     // Records which named datasets the submission is checked against, and when each was added.

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { writeSet } from '../../../files/data/_sets.ts'
+import { MAX_COPY_BYTES } from '../../../files/data/dataset-copies.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs, TestNetwork } from '../_network.ts'
 
@@ -79,17 +80,19 @@ test('a failure ends the jobs that wait for it at once, down the chain, and leav
 
 test('a dataset is pinned, unless a job before it writes there', async (t) => {
   const { network, ben, submit, datasetsOf, finish } = await setUp(t)
-  const corpus = await writeSet(join(network.dir, 'corpus'), { 'rows.txt': 'one' })
+  const corpus = await writeSet(join(network.dir, 'corpus'), { 'rows.txt': 'one', large: Buffer.alloc(MAX_COPY_BYTES) })
   await submit('prepare')
   await submit('between', { after: ['prepare'] })
   const result = join(network.dir, 'prepare', 'anna')
   const reads = await submit('reads', { after: ['between'], data: [{ name: 'result', path: result }] })
   const pinned = await submit('pinned', { after: ['prepare'], data: [{ name: 'corpus', path: corpus }] })
+  const small = await submit('small', { after: ['reads'], data: [{ name: 'rows', path: join(corpus, 'rows.txt') }] })
   await t.throwsAsync(submit('typo', { after: ['prepare'], data: [{ name: 'corpus', path: `${corpus}s` }] }), {
     code: 'ERR_DATA_MISSING'
   })
   await writeFile(join(corpus, 'rows.txt'), 'two')
-  for (const name of ['prepare', 'between', 'reads']) finish(name)
+  for (const name of ['prepare', 'between', 'reads', 'small']) finish(name)
+  t.is((await ben().wait(small.job)).outcome?.cause, 'succeeded')
   t.is((await ben().wait(reads.job)).outcome?.cause, 'succeeded')
   t.deepEqual(await datasetsOf(reads.job), ['result'])
   t.regex((await ben().wait(pinned.job)).refusal?.message ?? '', /^dataset corpus: .*corpus\/rows\.txt was changed/)

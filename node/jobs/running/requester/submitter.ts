@@ -10,7 +10,7 @@ import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import type { JobSubmission, SubmittedJob } from '../../job.ts'
 import type { SwarmNode } from '../../node.ts'
-import { type PinningNode, pinPrices } from '../../snapshot.ts'
+import { type PinningNode, pinOnArrival, pinPrices, withArrivedResults } from '../../snapshot.ts'
 import type { NodeParts } from '../parts.ts'
 import { withBuckets } from './buckets.ts'
 import { readDeferred, saveDeferred, withSnapshot } from './deferred-submission.ts'
@@ -19,7 +19,7 @@ import { newJob, type PackedJob, packJob, type SubmitOptions } from './submit.ts
 
 export interface SubmitterOptions extends Pick<SubmitOptions, 'lineage' | 'rulesOf' | 'needsArm'> {
   parts: NodeParts
-  node: Pick<SwarmNode, 'stop' | 'wait'> & PinningNode
+  node: Pick<SwarmNode, 'stop'> & PinningNode
   /** Resolves the jobs that a submission depends on. */
   earlier: EarlierJobs
   /** Gives the state machine the data that it needs to rank this job's bids. */
@@ -40,7 +40,7 @@ export class Submitter {
   /** @param signal aborts when the caller disconnects. The job is stopped then, because nobody learned its id. */
   async submit(requested: JobSubmission, signal?: AbortSignal): Promise<SubmittedJob> {
     const { earlier, node, rulesOf } = this.#options
-    const { interpreter, files, convertedSets, clock, self, stopping } = this.#parts
+    const { interpreter, files, convertedSets, datasetCopies, clock, self, stopping } = this.#parts
     stopping.signal.throwIfAborted()
     // Reject an invalid provider restriction (`--only`) before any slow work.
     rulesOf(requested)
@@ -64,7 +64,7 @@ export class Submitter {
         throw new NodeError(NodeErrorCode.failed, "this node did not accept the job; see the node's event log")
     } catch (error) {
       if (interpreter.state.requester.jobs[job] === undefined)
-        await Promise.allSettled([files.remove(job), convertedSets.remove(job)])
+        await Promise.allSettled([files.remove(job), convertedSets.remove(job), datasetCopies.remove(job)])
       throw error
     }
     if (signal?.aborted === true) {
@@ -79,10 +79,17 @@ export class Submitter {
     return { ...submitted, archive: { ...packed.archive, uploadWarnings } }
   }
 
-  /** Continues to wait for the jobs that were deferred when the node last stopped. */
+  /** Continues to wait for the jobs that were deferred when the node last stopped, and for results to pin. */
   resumeDeferred(): void {
     for (const job of Object.values(this.#parts.interpreter.state.requester.jobs))
       if (isDeferred(job)) void this.#offerAfter(job, job.waitsFor)
+    const { node } = this.#options
+    void this.#parts.resultPins.reserved().then(
+      (pinDirs) => {
+        for (const pinDir of pinDirs) void pinOnArrival(node, pinDir)
+      },
+      () => {}
+    )
   }
 
   async #command(command: Command): Promise<void> {
@@ -95,9 +102,9 @@ export class Submitter {
    * the state.
    */
   async #pack(requested: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
-    const { earlier, beforeOffer } = this.#options
+    const { node, earlier, beforeOffer } = this.#options
     const { ownVolumes, measured, files, library, stopping } = this.#parts
-    const submission = await earlier.withResults(requested)
+    const submission = await earlier.withResults(await withArrivedResults(node, requested))
     const missingDataWarnings = await omittedResultWarnings(submission.data)
     const packed = await packJob(submission, { ...this.#submitOptions(), id }, signal)
     const spec = { ...packed.spec, ...(await ownVolumes.additionsTo(packed.spec)) }
@@ -120,8 +127,8 @@ export class Submitter {
   /** Validates a deferred job as far as possible, and stores a snapshot of it. */
   async #packDeferred(requested: JobSubmission, id: NewJob, signal?: AbortSignal): Promise<PackedJob> {
     const { node, earlier } = this.#options
-    const { files, people, stopping } = this.#parts
-    const options = { ...this.#submitOptions(), id }
+    const { files, people, datasetCopies, stopping } = this.#parts
+    const options = { ...this.#submitOptions(), id, copiesDir: datasetCopies.dirOf(id.job) }
     // Pin the node's default provider restriction (its `only` setting), so that widening it later does not affect this
     // job.
     const origin = requested.only === undefined ? { setting: people.only, ...requested.origin } : requested.origin
@@ -192,9 +199,10 @@ export class Submitter {
    * here.
    */
   async #releaseIfEnded(job: JobId): Promise<void> {
-    const { interpreter, files, blobs } = this.#parts
+    const { interpreter, files, blobs, datasetCopies } = this.#parts
     if (interpreter.state.requester.jobs[job]?.endedAt === undefined) return
     await files.forgetEnv(job)
+    await datasetCopies.remove(job)
     await blobs.disown(archiveOwner(job))
   }
 }

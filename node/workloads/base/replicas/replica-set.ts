@@ -4,7 +4,8 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
-import { isChangedData } from '../../../files/data/errors.ts'
+import { GrantError } from '../../../core/disk/granted.ts'
+import { ChangedDatasetError, DataError, isChangedData } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
 import { type Cost, evadesBudget, priceLimit, committedCost } from './budget.ts'
@@ -50,6 +51,8 @@ export interface ReplicaSetOptions extends Pick<ReplicaOptions, 'beforeStop'> {
   /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
+  /** Lets new replicas read a changed dataset as it is. Without it, such a change is a failure. Never rejects. */
+  unpin?: (dataset: string, generation: number) => Promise<void>
   /** Called when the program is considered broken, so that no more replicas of it are started. Never rejects. */
   giveUp: (failure: string) => Promise<void>
 }
@@ -229,6 +232,7 @@ export class ReplicaSet {
 
   async #startOne(maxPriceMicroPerGpuHour: number): Promise<void> {
     const { signal } = this.#detached
+    const startedGeneration = this.#options.setup().generation
     try {
       if (this.#earlyExits > 0)
         await delay(Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (this.#earlyExits - 1)), undefined, { signal })
@@ -263,7 +267,7 @@ export class ReplicaSet {
       await this.#removeOldResults()
     } catch (error) {
       if (isStopping(error)) this.#detached.abort()
-      if (!signal.aborted) await this.#onSubmitError(error as Error)
+      if (!signal.aborted) await this.#onSubmitError(error as Error, startedGeneration)
     }
     this.#starting = undefined
     if (!signal.aborted) this.#options.onChange()
@@ -345,15 +349,17 @@ export class ReplicaSet {
     }
   }
 
-  /**
-   * Handles a failed submission. A pinned dataset that has changed is not the program's fault, and would block the next
-   * replica too.
-   */
-  async #onSubmitError(error: Error): Promise<void> {
-    if (!isChangedData(error)) return await this.#onFailure(error.message)
-    this.#lastError = error.message
+  /** Handles a failed submission. A dataset that has changed or is missing is not the program's fault. */
+  async #onSubmitError(error: Error, generation: number): Promise<void> {
+    const { unpin, setup } = this.#options
+    // A service that has worked keeps its replicas and tries again, since its files may just be being replaced.
+    const mayRetry =
+      unpin !== undefined && setup().hasAnswered === true && (error instanceof DataError || error instanceof GrantError)
+    if (!mayRetry && !isChangedData(error)) return await this.#onFailure(error.message)
     this.#earlyExits += 1
-    await this.#giveUp(error.message)
+    if (unpin !== undefined && error instanceof ChangedDatasetError) return await unpin(error.dataset, generation)
+    this.#lastError = error.message
+    if (!mayRetry) await this.#giveUp(error.message)
   }
 
   async #onFailure(detail: string): Promise<void> {
