@@ -80,7 +80,7 @@ test('jobs and workloads get the arm64 variant of an image only if no x86-64 pro
       ...more
     })
     const digest = new RegExp(digestOf(variant.manifest))
-    t.regex((await pinJob(requester, job)).image ?? '', digest)
+    t.regex((await pinJob(requester, job, '')).image ?? '', digest)
     t.regex(JSON.stringify((await requester.submit(job)).image), digest)
   }
 })
