@@ -5,18 +5,19 @@
  * A copy is one file, named by its digest: a `Header` as a line of JSON, then the content of all files. Stored paths
  * are relative to the data directory, since a backup may be restored elsewhere.
  */
-import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readdir, readFile, rm } from 'node:fs/promises'
-import { basename, join, relative } from 'node:path'
+import { link, readdir, readFile, rm } from 'node:fs/promises'
+import { basename, dirname, join, relative } from 'node:path'
 import type { JobId } from '../../../protocol/messages/messages.ts'
 import { diskSpace, isDiskFull } from '../../core/disk/disk-space.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { linkOrCopy } from '../../core/disk/hard-link.ts'
 import { unlessMissing } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
-import { syncTree } from '../../core/disk/sync.ts'
+import { syncToDisk, syncTree } from '../../core/disk/sync.ts'
+import { RecentMap } from '../../core/recent-map.ts'
 import { BlobError } from '../blob/errors.ts'
+import { sha256 } from '../blob/file-io.ts'
 import { decodeBlobManifest } from '../blob/manifest.ts'
 import { realPathOf } from './disk-files.ts'
 import { InPlaceSet } from './in-place.ts'
@@ -41,6 +42,8 @@ export interface DatasetCopy extends Pick<Header, 'originals'> {
 export class DatasetCopies {
   readonly #dataDir: string
   readonly #jobsDir: string
+  /** The latest file of each content, so that many queued jobs share one copy. */
+  readonly #latest = new RecentMap<string, string>(100)
 
   constructor(dataDir: string) {
     this.#dataDir = dataDir
@@ -59,9 +62,9 @@ export class DatasetCopies {
       const parts: Uint8Array[] = [Buffer.from(`${JSON.stringify(header)}\n`)]
       for (const { index } of chunks) parts.push((await set.read(index))!)
       const content = Buffer.concat(parts)
-      const file = join(dir, hash('sha256', content))
+      const file = join(dir, await sha256(content))
       await makeFolder(dir, 0o700)
-      await replaceFile(file, content)
+      await this.#write(file, content)
       return relative(this.#dataDir, file)
     } catch (error) {
       if (isDiskFull(error) || error instanceof BlobError) return undefined
@@ -69,12 +72,20 @@ export class DatasetCopies {
     }
   }
 
+  async #write(file: string, content: Buffer): Promise<void> {
+    const twin = this.#latest.get(basename(file))
+    const write = async (): Promise<void> => await replaceFile(file, content)
+    if (twin === undefined) await write()
+    else await link(twin, file).then(async () => await syncToDisk(dirname(file)), write)
+    this.#latest.set(basename(file), file)
+  }
+
   /** Undefined if the copy is gone or damaged. */
   async open(copy: string | undefined): Promise<DatasetCopy | undefined> {
     if (copy === undefined) return undefined
     const file = join(this.#dataDir, copy)
     const content = await readFile(file).catch(unlessMissing)
-    if (content === undefined || hash('sha256', content) !== basename(file)) return undefined
+    if (content === undefined || (await sha256(content)) !== basename(file)) return undefined
     let end = content.indexOf('\n') + 1
     const { digest, manifest, originals } = JSON.parse(content.toString('utf8', 0, end)) as Header
     const sealed = decodeBlobManifest(Buffer.from(manifest, 'base64'), digest)

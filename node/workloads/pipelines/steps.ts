@@ -170,7 +170,9 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
       // quoted a price.
       const isStillRunning = isKept && previous.phase === StepPhase.running
       const prices = isStillRunning ? previous.job.prices : (step.job.prices ?? previous?.job.prices)
-      const pricedStep = { ...step, job: { ...step.job, prices } }
+      // A map that keeps running still reads the earlier copies of its datasets.
+      const data = isStillRunning && step.map !== undefined ? previous.job.data : undefined
+      const pricedStep = { ...step, job: { ...step.job, prices, ...(data && { data }) } }
       merged.set(
         step.name,
         isKept
