@@ -1,6 +1,7 @@
 /** `swarm finetune --resume JOB --export FORMAT` for a job that has finished: exports its adapter in a job on CPUs. */
 import { readdirSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
+import { jobAddress } from '../../../files/data/address.ts'
 import { hubAddressText, isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import type { EarlierSubmission, JobEventHistory, JobView } from '../../../jobs/job.ts'
 import { adapterOutput } from '../../../workloads/fine-tuning/training-result.ts'
@@ -45,7 +46,19 @@ export function exportArguments(
 }
 
 /** @throws UsageError, and the node's errors */
-export async function findTrained(client: ApiClient, view: JobView, earlierJob: EarlierSubmission): Promise<Trained> {
+export async function findTrained(
+  client: ApiClient,
+  view: JobView,
+  earlierJob: EarlierSubmission,
+  isRemote: boolean
+): Promise<Trained> {
+  const { job, flags, variables } = earlierJob
+  // A host would not recognize an adapter that is uploaded again, so it would lose the rules of its examples.
+  const adapter = isRemote ? jobAddress(job) : await downloadedAdapter(client, view)
+  return { job, adapter, hasPlainPrompts: 'chat' in flags ? variables.includes('PLAIN_PROMPTS') : undefined }
+}
+
+async function downloadedAdapter(client: ApiClient, view: JobView): Promise<string> {
   const { job } = view
   const outputIn = async (json: { output?: string }): Promise<string | undefined> =>
     adapterOutput(await responseJson(client.jobs[':job'].result.$post({ param: { job }, json })))
@@ -58,8 +71,7 @@ export async function findTrained(client: ApiClient, view: JobView, earlierJob: 
   const adapter = output === undefined ? undefined : join(realpathSync(output), 'adapter')
   if (adapter === undefined || !hasOnlyFiles(adapter))
     throw new UsageError(`the result of ${job} has no adapter to export`, `see its files: swarm job result ${job}`)
-  const isRecorded = 'chat' in earlierJob.flags
-  return { job, adapter, hasPlainPrompts: isRecorded ? earlierJob.variables.includes('PLAIN_PROMPTS') : undefined }
+  return adapter
 }
 
 /** The adapter will be uploaded, so it must not link to other local files. */

@@ -93,7 +93,7 @@ export async function prepareResume(
       args,
       env,
       flags: exportFlags(earlierJob, invocation),
-      trained: await findTrained(client, view, earlierJob)
+      trained: await findTrained(client, view, earlierJob, Boolean(env['SWARM_ON']))
     }
   }
   const command = buildResumeCommand(earlierJob, await downloadedOutput(client, job), invocation, (text) =>
@@ -268,9 +268,9 @@ function jobFlags(earlierJob: EarlierSubmission, { flags: userFlags }: Command):
   return withFlags({ flags: previous, label: flagLabel }, userFlags).flags
 }
 
-/** An export keeps flags such as `--only` and `--forget`, but needs neither the GPU nor the memory of the training. */
+/** An export keeps flags such as `--only` and `--forget`, but not the resources or the output of the training. */
 function exportFlags(earlierJob: EarlierSubmission, command: Command): FinetuneFlags {
-  const { memory: _, ...kept } = earlierJob.flags
+  const { memory: _memory, maxTime: _maxTime, output: _output, ...kept } = earlierJob.flags
   return { ...jobFlags({ ...earlierJob, flags: { ...kept, name: 'export', gpus: '0' } }, command), data: [] }
 }
 

@@ -53,6 +53,7 @@ export const RESUME_DATASET = 'resume'
 /** What a finished job has trained. */
 export interface Trained {
   job: string
+  /** The adapter's directory, or the address of the result that contains it. */
   adapter: string
   /** Undefined for a job of Swarm 0.6.0 or older, which did not record it. */
   hasPlainPrompts: boolean | undefined
