@@ -35,8 +35,9 @@ test("a backup returns the latest attempt's files, within its folder and the siz
   await put('index/10/0', JSON.stringify({ files }))
   await put('index/12/1', JSON.stringify({ lead: false, files: {} }))
   t.like(await unpack(6), { missing: true })
-  t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 7 })
-  t.deepEqual(readdirSync(out, { recursive: true }), ['anna', 'anna/a', 'anna/a/model'])
+  t.like(await unpack(), { missing: false, folder: join(out, 'anna'), sizeBytes: 12 })
+  t.deepEqual([readdirSync(out), readdirSync(join(out, 'anna'))], [['anna'], ['a', 'work']])
+  t.is(readFileSync(join(out, 'anna/work/a/model'), 'utf8'), 'other')
   t.is(readFileSync(join(out, 'anna/a/model'), 'utf8'), 'weights')
 
   const experiments = { 'ray_results/run/state': await put('files/3', 'state') }

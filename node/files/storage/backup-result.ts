@@ -29,9 +29,9 @@ const IndexSchema = z.object({
 const ABOVE_PREFIX = 'repository/'
 /**
  * The path prefixes of the working directory and of $SWARM_OUTPUT in the backup. As in any result, a file in
- * $SWARM_OUTPUT overrides one with the same path in the working directory.
+ * $SWARM_OUTPUT keeps a path that both have, and the other file goes below `work/`.
  */
-const SOURCE_PREFIXES = [ABOVE_PREFIX, 'work/', 'output/']
+const SOURCE_PREFIXES = ['output/', 'work/', ABOVE_PREFIX]
 const ENDED_REASON = 'the job ended before it could restart'
 
 /**
@@ -87,10 +87,11 @@ async function listFiles(store: DiskStore, maxBytes: number): Promise<Map<string
   const filesByPath = new Map<string, StorageEntry>()
   for (const prefix of SOURCE_PREFIXES)
     for (const [savedPath, { key }] of Object.entries(files)) {
-      const path = prefix === ABOVE_PREFIX ? savedPath : savedPath.slice(prefix.length)
+      let path = prefix === ABOVE_PREFIX ? savedPath : savedPath.slice(prefix.length)
       if (!savedPath.startsWith(prefix) || key === undefined || pathProblem(path) !== undefined) continue
       const entry = store.get(key)
       if (entry === undefined) throw new Error('it is incomplete')
+      while (filesByPath.has(path)) path = `work/${path}`
       filesByPath.set(path, entry)
     }
   const all = withExperiments(filesByPath, experiments, store)

@@ -35,6 +35,21 @@ print(two.uploads.count, storage.ls("index", deep=True)[-1]["name"])
   t.deepEqual(lines.slice(1), ['twenty 1000.0', '0o755', 'mine', '0 index/2/0'])
 })
 
+test('a pipe does not block saving, and a restored file does not displace one with a suffix', async (t) => {
+  const [member] = await openGang(t, ['a'])
+  const program = `
+one = Member("one")
+os.mkfifo(os.path.join(one.places["output"], "pipe"))
+for name in ("model.partial", "model"):
+    one.write(name, name)
+    one.rest()
+two = Member("two", attempt=2)
+two.restore()
+print(two.read("model.partial"), two.read("model"))
+`
+  t.deepEqual(await run(t, member!, program), ['model.partial model'])
+})
+
 test('a program that has written nothing leaves word of it, so that the next attempt does not look for more', async (t) => {
   const [member] = await openGang(t, ['a'])
   const program = `

@@ -39,7 +39,8 @@ def _remove(target, is_here):
 
 
 def _place(entry, target):
-    partial = f"{target}.partial"
+    # A suffix could make the name too long, or that of another saved file.
+    partial = os.path.join(os.path.dirname(target), f".swarm-restore-{os.urandom(8).hex()}")
     try:
         if "link" in entry:
             os.symlink(placed(entry["link"]), partial)

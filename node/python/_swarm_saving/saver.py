@@ -103,6 +103,9 @@ class Saver:
         if now >= self.again_at:
             self.given_up, self.again_at = {}, now + _AGAIN_S
         waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent, has_failed)
+        if self.watch.misnamed:
+            example = shown(self.watch.misnamed)
+            self.problems.append(f"files whose names are not UTF-8 are not saved for another attempt, such as {example}")
         if is_urgent:
             # The stop may come before this look has ended. Hot files are open only for moments.
             self._name_open(now, is_urgent, skips_hot=True)

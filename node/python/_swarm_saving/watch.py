@@ -52,6 +52,8 @@ class Watch:
         self._looked_ns = 0
         # All files that are worth saving, by group, each with its mark.
         self.groups = {}
+        # The first path that was not UTF-8, which the list of saved files cannot hold.
+        self.misnamed = ""
         # Files that are open for writing, with the processes that write them.
         self.opened = {}
         # How long the last look took on a core.
@@ -180,7 +182,6 @@ class Watch:
             for other in names
             if family_of(other) == family
             for path, info in _all_below(self.place_of(other))
-            if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode)
         }
         return {
             path: mark
@@ -226,6 +227,8 @@ class Watch:
                 path = f"{area}/{path}"
                 if _is_text(path):
                     groups.setdefault(group_of(path), {})[path] = mark_of(info)
+                else:
+                    self.misnamed = self.misnamed or os.fsencode(path).decode(errors="backslashreplace")
         return groups
 
     def _written(self, area, place):
@@ -287,13 +290,17 @@ class Watch:
 
 
 def _all_below(root):
-    for folder, _, names in os.walk(root):
-        for name in names:
+    for folder, folders, names in os.walk(root):
+        # Symlinks to directories are among the folders.
+        for name in names + folders:
             path = os.path.join(folder, name)
             try:
-                yield os.path.relpath(path, root), os.lstat(path)
+                info = os.lstat(path)
             except FileNotFoundError:
                 continue
+            # Reading a pipe would block all further saving.
+            if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
+                yield os.path.relpath(path, root), info
 
 
 def _is_text(path):
