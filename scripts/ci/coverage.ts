@@ -25,6 +25,7 @@ const ENGINE_TESTS = [
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const INTEROP_TEST = 'testnet/examples/py-libp2p'
 const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
+const TRANSFER_TEST = 'testnet/guarantees/transfers.system.test.ts'
 const OUTAGE_TEST = 'testnet/guarantees/outages.system.test.ts'
 const UNRESPONSIVE_PEER_TEST = 'testnet/guarantees/silence.system.test.ts'
 const RAY_TESTS = [
@@ -105,7 +106,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/core/networks': [...local('closed-network'), ...cli('network/network')],
   'node/core/offering': [...cli('provider/provider', 'provider/pause'), 'testnet/guarantees/waiting.system.test.ts'],
 
-  'node/files/archive': [...local('uploads'), differential('run'), 'testnet/guarantees/repository.system.test.ts'],
+  'node/files/archive': [
+    ...local('uploads'),
+    differential('run'),
+    'testnet/guarantees/repository.system.test.ts',
+    TRANSFER_TEST
+  ],
   'node/files/blob': local('data-files', 'uploads'),
   'node/files/buckets': cli('run/buckets', 'run/bucket-output'),
   'node/files/data': [...local('data-files', 'split-weights'), ...cli('run/buckets')],
@@ -117,7 +123,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/storage': local('storage', 'elastic', 'leaving'),
   'node/files/archive/include': ['testnet/guarantees/include.system.test.ts'],
   'node/files/logs': ['testnet/guarantees/output.system.test.ts'],
-  'node/files/transfer': [...local('uploads', 'attach', 'ports'), 'node/app/cli/job', differential('run')],
+  'node/files/transfer': [
+    ...local('uploads', 'attach', 'ports'),
+    'node/app/cli/job',
+    differential('run'),
+    TRANSFER_TEST
+  ],
   'node/files/transfer/unshared': local('unshared'),
   'node/files/web': [...local('images', 'proxy'), ...cli('run/buckets')],
 
