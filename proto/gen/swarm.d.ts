@@ -240,6 +240,9 @@ export namespace swarm {
         /** GpuRequest compatDrivers. */
         compatDrivers: string;
 
+        /** GpuRequest ptx. */
+        ptx?: (swarm.PtxNeed.$Properties|null);
+
         /**
          * Encodes the specified GpuRequest message. Does not implicitly {@link swarm.GpuRequest.verify|verify} messages.
          * @param message GpuRequest message or plain object to encode
@@ -311,12 +314,92 @@ export namespace swarm {
             /** GpuRequest compatDrivers */
             compatDrivers?: (string|null);
 
+            /** GpuRequest ptx */
+            ptx?: (swarm.PtxNeed.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a GpuRequest. */
         type $Shape = swarm.GpuRequest.$Properties;
+    }
+
+    /**
+     * Properties of a PtxNeed.
+     * @deprecated Use swarm.PtxNeed.$Properties instead.
+     */
+    interface IPtxNeed extends swarm.PtxNeed.$Properties {
+    }
+
+    /** Represents a PtxNeed. */
+    class PtxNeed {
+
+        /**
+         * Constructs a new PtxNeed.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.PtxNeed.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** PtxNeed compute. */
+        compute: string;
+
+        /** PtxNeed driver. */
+        driver: string;
+
+        /**
+         * Encodes the specified PtxNeed message. Does not implicitly {@link swarm.PtxNeed.verify|verify} messages.
+         * @param message PtxNeed message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.PtxNeed.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a PtxNeed message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.PtxNeed & swarm.PtxNeed.$Shape} PtxNeed
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.PtxNeed & swarm.PtxNeed.$Shape;
+
+        /**
+         * Creates a plain object from a PtxNeed message. Also converts values to other types if specified.
+         * @param message PtxNeed
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.PtxNeed, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this PtxNeed to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace PtxNeed {
+
+        /** Properties of a PtxNeed. */
+        interface $Properties {
+
+            /** PtxNeed compute */
+            compute?: (string|null);
+
+            /** PtxNeed driver */
+            driver?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a PtxNeed. */
+        type $Shape = swarm.PtxNeed.$Properties;
     }
 
     /**

@@ -376,6 +376,15 @@ GpuRequest.prototype.driverIfKnown = false;
 GpuRequest.prototype.codeFrom = "";
 GpuRequest.prototype.codeBelow = "";
 GpuRequest.prototype.compatDrivers = "";
+GpuRequest.prototype.ptx = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(GpuRequest.prototype, "_ptx", {
+get: $util.oneOfGetter($oneOfFields = ["ptx"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 
 GpuRequest.encode = function (message, writer, _depth) {
 if (!writer)
@@ -407,6 +416,8 @@ if (message.codeBelow != null && $Object.hasOwnProperty.call(message, "codeBelow
 writer.uint32(82).string(message.codeBelow);
 if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compatDrivers") && message.compatDrivers !== "")
 writer.uint32(90).string(message.compatDrivers);
+if (message.ptx != null && $Object.hasOwnProperty.call(message, "ptx"))
+$root.swarm.PtxNeed.encode(message.ptx, writer.uint32(98).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -538,6 +549,13 @@ else
 delete message.compatDrivers;
 continue;
 }
+case 12: {
+if (wireType !== 2)
+break;
+message.ptx = $root.swarm.PtxNeed.decode(reader, reader.size(), $undefined, _depth + 1, message.ptx);
+message._ptx = "ptx";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -602,6 +620,8 @@ if (message.codeBelow != null && $Object.hasOwnProperty.call(message, "codeBelow
 object.codeBelow = message.codeBelow;
 if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compatDrivers"))
 object.compatDrivers = message.compatDrivers;
+if (message.ptx != null && $Object.hasOwnProperty.call(message, "ptx"))
+object.ptx = $root.swarm.PtxNeed.toObject(message.ptx, options, _depth + 1);
 return object;
 };
 
@@ -610,6 +630,123 @@ return GpuRequest.toObject(this, $protobuf.util.toJSONOptions);
 };
 
 return GpuRequest;
+})();
+
+swarm.PtxNeed = (function() {
+
+const PtxNeed = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+PtxNeed.prototype.compute = "";
+PtxNeed.prototype.driver = "";
+
+PtxNeed.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.compute != null && $Object.hasOwnProperty.call(message, "compute") && message.compute !== "")
+writer.uint32(10).string(message.compute);
+if (message.driver != null && $Object.hasOwnProperty.call(message, "driver") && message.driver !== "")
+writer.uint32(18).string(message.driver);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+PtxNeed.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.PtxNeed();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.compute = value;
+else
+delete message.compute;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.driver = value;
+else
+delete message.driver;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+PtxNeed.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.compute = "";
+object.driver = "";
+}
+if (message.compute != null && $Object.hasOwnProperty.call(message, "compute"))
+object.compute = message.compute;
+if (message.driver != null && $Object.hasOwnProperty.call(message, "driver"))
+object.driver = message.driver;
+return object;
+};
+
+PtxNeed.prototype.toJSON = function() {
+return PtxNeed.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return PtxNeed;
 })();
 
 swarm.UnitOffer = (function() {

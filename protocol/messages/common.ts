@@ -74,7 +74,7 @@ export interface GpuRequest {
   compatDrivers?: string
   /**
    * From this compute capability on, the job's packages have kernels only as PTX, which takes this driver to compile.
-   * It is not sent: the requester checks adverts and bids, so it holds for providers of every version.
+   * Older providers ignore it, so the requester also checks adverts and bids.
    */
   ptx?: { compute: string; driver: string }
 }

@@ -61,6 +61,7 @@ const LAST_RELEASE = '0.6.0'
 const NEXT_RELEASE = '0.7.0'
 /** The fields and types that came after the last release. */
 const LATER_FIELDS: string[] = [
+  'ptx',
   'reasonCode',
   'checkpointAttempt',
   'stopCode',

@@ -2,6 +2,7 @@
  * Allocates whole units, or a slot (a share of the CPU unit), to a job. Units may already be taken by leases, by holds
  * (granted to a job before its lease), or by reservations for queued jobs.
  */
+import { loadsPtx } from '../fit/nvidia.ts'
 import { fitsBeside, nextSlot, sharedUnitFor, type UnitInUse } from '../fit/slots.ts'
 import { selectUnits } from '../fit/units.ts'
 import type { ProviderSettings } from '../provider-settings.ts'
@@ -39,6 +40,11 @@ export function sharedUnit({ units, maxSlots = 0 }: ProviderSettings, needs: Req
   return maxSlots > 1 ? sharedUnitFor(needs, units) : undefined
 }
 
+/** The provider's units, without the GPUs for which its driver cannot compile the job's kernels. */
+export function usableUnits({ units, versions }: ProviderSettings, { gpus }: Requirements): UnitOffer[] {
+  return gpus?.ptx === undefined ? units : units.filter(({ compute }) => loadsPtx(gpus, compute, versions.driver ?? ''))
+}
+
 /** What one node of a job would lease while `taken` are in use. Undefined if it does not fit. */
 export function allocate(
   settings: ProviderSettings,
@@ -48,7 +54,7 @@ export function allocate(
   const isTesting = isUnderTest(settings)
   const shared = sharedUnit(settings, needs)
   if (shared === undefined) {
-    const free = settings.units.filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))
+    const free = usableUnits(settings, needs).filter((unit) => !isTesting(unit) && fitsBeside(unit, taken, settings))
     const units = selectUnits(needs, free, settings.units)
     return ncclLimit(settings, needs, units) === undefined ? units : undefined
   }

@@ -52,6 +52,11 @@ export function trimOffer(offer: JobOffer): JobOffer {
     const { [field]: sketch, ...needs } = offer.needs
     if (sketch !== undefined) return trimOffer({ ...offer, needs })
   }
+  // The requester checks bids against `ptx` anyway.
+  if (offer.needs.gpus?.ptx !== undefined) {
+    const { ptx: _, ...gpus } = offer.needs.gpus
+    return trimOffer({ ...offer, needs: { ...offer.needs, gpus } })
+  }
   if (introduceAt.length > 1) return trimOffer({ ...offer, introduceAt: introduceAt.slice(0, -1) })
   return addrs.length === 0 ? offer : trimOffer({ ...offer, addrs: addrs.slice(0, -1) })
 }

@@ -1,4 +1,5 @@
 /** Tells a lease's requester which queued jobs wait for its units (README, section 5.7). */
+import { loadsPtx } from '../../fit/nvidia.ts'
 import { fitsGpu, isGpu } from '../../fit/units.ts'
 import { MAX_BUSY_MS } from '../../limits.ts'
 import { sizeOf } from '../../market/turn.ts'
@@ -57,7 +58,9 @@ export function contentionField(transition: Transition, row: LeaseRow): Pick<Hea
 function couldUse(settings: ProviderSettings, { needs }: Waiting, { grant }: LeaseRow): boolean {
   if (needs.gpus === undefined) return !grant.units.some(isGpu) || settings.units.every(isGpu)
   const oneGpu = needs.gpus.count === 1 ? needs.gpus : { ...needs.gpus, count: 1 }
-  return grant.units.some((unit) => fitsGpu(needs, oneGpu, unit))
+  return grant.units.some(
+    (unit) => fitsGpu(needs, oneGpu, unit) && loadsPtx(oneGpu, unit.compute, settings.versions.driver ?? '')
+  )
 }
 
 function inOrder(transition: Transition, entries: Waiting[]): Waiting[] {

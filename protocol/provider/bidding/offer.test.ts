@@ -285,3 +285,20 @@ test('GPUs on which NCCL cannot start go only to jobs with one GPU in total', (t
   for (const refused of [ask(2, 1), ask(1, 2)])
     t.like(refused.sent('refusal')[0]?.body, { have: '1 for single-node jobs, as NCCL cannot start' })
 })
+
+test('bids a GPU whose PTX the driver can compile, and otherwise refuses for good, even while busy', (t) => {
+  const older = { ...gpu('0'), compute: '8.9' }
+  const newer = { ...gpu('1'), model: 'rtx5080', memoryGb: 16, compute: '12.0' }
+  const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ptx: { compute: '10.0', driver: '595' } }
+  const benchOf = (driver: string, units = [older, newer]): Bench =>
+    new Bench(alice, { ...SETTINGS, units, versions: { ...SETTINGS.versions, driver } })
+  for (const [driver, { unit }] of Object.entries({ '580.1': older, '595.1': newer }))
+    t.is(benchOf(driver).hear(REQUESTER, offerOf({ gpus })).sent('bid')[0]?.body.units[0]?.unit, unit)
+  const refusal = { code: 'driver', asked: '595', have: '580.1', final: true }
+  const onlyNewer = offerOf({ gpus: { ...gpus, models: ['rtx5080'] } })
+  t.like(benchOf('580.1').hear(REQUESTER, onlyNewer, 'direct').sent('refusal')[0]?.body, refusal)
+  const busy = benchOf('580.1', [{ ...older, compute: '12.0' }])
+  busy.granted()
+  busy.hear(REQUESTER, { ...offerOf({ gpus }), ...named('t-2', REQUESTER) }, 'direct')
+  t.like(busy.sent('refusal')[0]?.body, refusal)
+})

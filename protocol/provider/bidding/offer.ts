@@ -26,7 +26,7 @@ import { closedText, closureFor, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
 import { selectUnits, unitMismatch } from '../../fit/units.ts'
-import { isFull, ncclLimit, takenUnits } from '../allocation.ts'
+import { isFull, ncclLimit, takenUnits, usableUnits } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
 import type { LeaseRow } from '../state.ts'
@@ -173,7 +173,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
-      largerGpuBusy: gpuMib(selectUnits(body.needs, settings.units) ?? []) > gpuMib(units)
+      largerGpuBusy: gpuMib(selectUnits(body.needs, usableUnits(settings, body.needs)) ?? []) > gpuMib(units)
     }),
     ...(cachedArchiveBytes === 0 ? {} : { heldArchiveBytes: cachedArchiveBytes }),
     ...(speeds.length === 0 ? {} : { speeds }),
@@ -269,6 +269,8 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
     driverMismatch(gpus, versions, settings.units) ??
     ncclProblem(settings, needs)
   if (hardwareMismatch !== undefined) return hardwareMismatch
+  if (gpus?.ptx !== undefined && selectUnits(needs, usableUnits(settings, needs)) === undefined)
+    return mismatch(RefusalCode.driver, 'driver', gpus.ptx.driver, versions.driver)
   if (needs.region !== '' && needs.region !== region)
     return mismatch(RefusalCode.region, 'region', needs.region, region)
   // A price in a currency depends on the requester: see `chargeProblem`.
@@ -300,7 +302,7 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
  */
 function ncclProblem(settings: ProviderSettings, needs: Requirements): RefusalReason | undefined {
   if (settings.together === undefined && settings.withoutNccl === undefined) return undefined
-  const limit = ncclLimit(settings, needs, selectUnits(needs, settings.units))
+  const limit = ncclLimit(settings, needs, selectUnits(needs, usableUnits(settings, needs)))
   return limit === undefined ? undefined : mismatch(RefusalCode.gpuCount, 'gpus', needs.gpus?.count, limit)
 }
 
