@@ -350,4 +350,4 @@ export interface ReceiptVerdict {
 }
 
 /** The fields that decide which providers may run a job. */
-export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'datasets' | 'origin'>>
+export type Placement = Partial<Pick<JobSubmission, 'needs' | 'only' | 'data' | 'datasets' | 'origin'>>

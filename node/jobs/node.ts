@@ -178,9 +178,9 @@ export interface SwarmNode {
   useMaps(maps: MapSource): void
   /**
    * Resolves a container image to a pinned name that is unaffected by later changes to its tag. The providers that
-   * fit the job decide its CPU architecture. Rejects with ImageError.
+   * fit the job decide its CPU architecture, unless the `earlier` pin is still a variant. Rejects with ImageError.
    */
-  pinImage(reference: string, job?: Placement): Promise<string>
+  pinImage(reference: string, job?: Placement, earlier?: string): Promise<string>
   /** Like `pinImage`, for Debian packages. Rejects with PackageError. */
   pinPackages(reference: string): Promise<string>
   /**
@@ -253,8 +253,8 @@ export interface SwarmNode {
   /** The queued jobs for which a map could return this worker, if there are any. */
   contestedLease(job: JobId): WorkerLease | undefined
 
-  /** The names of a job's members that must be attested, and are not at this moment. */
-  unattestedMembers(job: JobId): string[]
+  /** A job's members that must be attested, and are not at this moment. Unless revoked, they may soon be again. */
+  unattestedMembers(job: JobId): Array<{ name: string; isRevoked: boolean }>
 
   /** This machine's named datasets. */
   readonly data: DataNode

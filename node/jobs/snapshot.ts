@@ -29,19 +29,22 @@ type Priceable = Pick<JobSubmission, 'needs' | 'command' | 'split' | 'only' | 'o
  * unchanged.
  * @param copiesDir the directory of the workload or job that gets copies of its small datasets
  * @param isWrittenLater selects the datasets that other jobs have yet to write
+ * @param earlier the job being replaced, whose image variant is kept so that its results stay valid
  * @throws LayerError, ImageError, PackageError, ModelError, BucketError, DataError, NodeError jobUnknown
  */
 export async function pinJob<Job extends Pinnable>(
   node: PinningNode,
   original: Job,
   copiesDir: string,
-  isWrittenLater: (set: RequestedData) => boolean = () => false
+  isWrittenLater: (set: RequestedData) => boolean = () => false,
+  earlier?: Pick<Pinnable, 'image'>
 ): Promise<Job> {
   const job = await withRequirementsText(original)
   const sets: RequestedData[] = []
   for (const set of job.data ?? [])
     sets.push(isWrittenLater(set) ? set : await pinDataset(node, set, job.command, copiesDir))
-  const image = job.image && (await node.pinImage(job.image, job))
+  const placement = { ...job, data: sets.filter((set) => !isWrittenLater(set)) }
+  const image = job.image && (await node.pinImage(job.image, placement, earlier?.image))
   const apt = job.apt && (await node.pinPackages(job.apt))
   return { ...job, ...omitUndefined({ image, apt, data: job.data && sets }) }
 }

@@ -151,7 +151,7 @@ function adviceFor(code: string, host: string): string {
 }
 
 /** Asked only if an image from this registry has variants for both x86-64 and arm64. */
-export type NeedsArm = (host: string) => Promise<boolean>
+export type NeedsArm = (host: string, digests: { x64: string; arm64: string }) => Promise<boolean>
 
 /** An image as currently resolved by a registry. */
 interface ListedImage {
@@ -183,7 +183,9 @@ export async function resolveImage(
   if ('index' in parsedManifest) {
     const usual = choosePlatform(parsedManifest.index, name)
     const arm = parsedManifest.index.find(({ os, architecture }) => os === 'linux' && architecture === 'arm64')
-    digest = arm !== undefined && arm !== usual && (await needsArm?.(image.host)) === true ? arm.digest : usual.digest
+    const digests = { x64: usual.digest, arm64: (arm ?? usual).digest }
+    const isArm = digests.arm64 !== digests.x64 && (await needsArm?.(image.host, digests)) === true
+    digest = isArm ? digests.arm64 : digests.x64
     parsedManifest = readManifest((await reader.manifest(digest)).bytes, name)
   }
   if ('index' in parsedManifest) throw unsupportedImageError(name, 'has a nested image index')

@@ -122,7 +122,7 @@ test('a member is unattested as soon as it is de-listed, its verdict expires or 
   }
   for (const [title, cause] of Object.entries(causes)) {
     cause()
-    t.deepEqual(owner.unattestedMembers(job), ['rack'], title)
+    t.deepEqual(owner.unattestedMembers(job), [{ name: 'rack', isRevoked: title !== 'expired' }], title)
     time.aheadMs = 0
     owner.attestation.addImage('v1', tpm.measurements)
     await soon(() => owner.unattestedMembers(job).length === 0)

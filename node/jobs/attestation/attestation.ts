@@ -48,6 +48,7 @@ export class Attestation {
   readonly #options: AttestationOptions
   readonly #challenges = new Map<PeerId, { nonce: string; atMono: number }>()
   readonly #refusals = new Map<PeerId, { reason: string; at: number }>()
+  readonly #delisted = new Set<PeerId>()
   #stored: AttestationFile
 
   /** @throws PeopleError damaged */
@@ -70,6 +71,11 @@ export class Attestation {
 
   verdictOf(peer: PeerId): Verdict | undefined {
     return this.verdicts.find((verdict) => verdict.peer === peer)
+  }
+
+  /** Whether a node was de-listed or refused. A verdict that has merely expired is renewed at the next check-in. */
+  isRevoked(peer: PeerId): boolean {
+    return this.#delisted.has(peer) || this.#refusals.has(peer)
   }
 
   /** Listing an image again adds the measurements that 0.6.0 did not predict. @throws AttestationError */
@@ -108,6 +114,7 @@ export class Attestation {
     const { images, machines, verdicts } = this.#stored
     if (!this.#isListed(name))
       throw new AttestationError(`no image or machine is named ${name}; \`swarm attest\` lists them`)
+    for (const { peer, image, machine } of verdicts) if (image === name || machine === name) this.#delisted.add(peer)
     this.#save({
       images: images.filter((image) => image.name !== name),
       machines: machines.filter((machine) => machine.name !== name),
@@ -143,6 +150,7 @@ export class Attestation {
       const qualifying = qualifyingData({ network, owner: self, peer, nonce: challenge.nonce })
       const match = verifyAttestation(evidence, qualifying, this.#stored)
       this.#refusals.delete(peer)
+      this.#delisted.delete(peer)
       // A machine gets a new peer ID at each boot, so drop the verdicts for its earlier peer IDs.
       const otherMachines = others.filter(({ machine }) => machine !== match.machine)
       this.#setVerdicts([...otherMachines, { peer, ...match, at: now() }])

@@ -75,7 +75,10 @@ export class FakeNode implements ReplicaNode {
   readonly away = new Set<string>()
   /** Jobs whose providers are no longer attested. */
   readonly unattested = new Set<string>()
-  unattestedMembers = (job: string): string[] => (this.unattested.has(job) ? ['rack'] : [])
+  /** False if their verdicts have merely expired. */
+  isRevoked = true
+  unattestedMembers: ReplicaNode['unattestedMembers'] = (job) =>
+    this.unattested.has(job) ? [{ name: 'rack', isRevoked: this.isRevoked }] : []
   contestedLease = (_job: string): WorkerLease | undefined => undefined
   readonly #running = new Map<string, Running>()
   #stopping = Promise.withResolvers<never>()

@@ -166,7 +166,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           packOptions.without,
           packOptions.included
         )
-        const pinned = await pinJob(node, requestedJob, folder.copiesDir)
+        const pinned = await pinJob(node, requestedJob, folder.copiesDir, undefined, previous?.job)
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)

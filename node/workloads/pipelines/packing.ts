@@ -43,6 +43,8 @@ export interface PackingOptions {
   node: PinningNode & RulesNode & Pick<SwarmNode, 'findAwaited'>
   maps: Pick<StepMaps, 'lastSources'>
   programs: StepPrograms
+  /** The steps of the previous run that may have results. */
+  earlier: readonly SavedStep[]
   /** A directory for unfinished archives, which is removed afterwards. */
   into: string
   copiesDir: string
@@ -76,7 +78,8 @@ export async function packPipeline(submission: StepsSubmission, options: Packing
       step.after.map(async (dependency) => (names.includes(dependency) ? dependency : jobNamed(node, dependency)))
     )
     const others = packed.map(({ job }) => job)
-    const job = await pinJob(node, withListingsOf(step.job, others), options.copiesDir, isStepResult)
+    const earlier = options.earlier.find((one) => one.name === name)
+    const job = await pinJob(node, withListingsOf(step.job, others), options.copiesDir, isStepResult, earlier?.job)
     if (sources.length > 0) await addDigests(sources, await maps.lastSources(name))
     // Other steps' results do not exist yet. Their dataset rules are added when this step starts.
     const data = (job.data ?? []).filter((dataset) => !isStepResult(dataset))

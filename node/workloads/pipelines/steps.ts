@@ -254,7 +254,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   async #packChecked(submission: StepsSubmission, savedSetup: StepsSetup | undefined): Promise<PackedPipeline> {
     const { name } = submission
     try {
-      const pipeline = await this.#pack(submission)
+      const pipeline = await this.#pack(submission, savedSetup?.steps)
       for (const step of pipeline.packed) {
         // A new or renamed step must keep the privacy settings that all previous steps had.
         const previousStep = savedSetup?.steps.find((one) => one.name === step.name)
@@ -268,7 +268,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
     }
   }
 
-  async #pack(submission: StepsSubmission): Promise<PackedPipeline> {
+  async #pack(submission: StepsSubmission, saved: readonly SavedStep[] = []): Promise<PackedPipeline> {
     const { node, maxArchiveBytes } = this.#options
     const { name } = submission
     const steps = submission.steps.map((step) => ({
@@ -282,6 +282,9 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         maps: this.#maps(name),
         programs: this.#programs(name),
         copiesDir: this.folder(name).copiesDir,
+        earlier: saved.filter(
+          ({ map, phase }) => map !== undefined || phase === StepPhase.done || phase === StepPhase.running
+        ),
         into: join(this.root, name, '.packed'),
         maxBytes: maxArchiveBytes()
       }

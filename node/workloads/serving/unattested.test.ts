@@ -46,3 +46,28 @@ test('replicas that lose their attestation while they load do not fail the servi
   t.like(await until(services, ({ state }) => state === 'ready' || state === 'failed'), { state: 'ready' })
   t.deepEqual(node.running, ['j-4'])
 })
+
+test.serial('a replica whose verdict has expired gets nothing, and stops only after three minutes', async (t) => {
+  const { node, services, begin, ask } = await setUp(
+    t,
+    engine((id, res) => res.end(id))
+  )
+  await begin({ replicas: 2 })
+  await until(services, (view) => readyCount(view) === 2)
+  const expire = async (): Promise<void> => {
+    node.isRevoked = false
+    node.unattested.add('j-1')
+    for (const response of await Promise.all([1, 2, 3, 4].map(() => ask(QUESTION)))) t.is(await response.text(), 'j-2')
+    const { replicas } = await until(services, (view) => readyCount(view) === 1)
+    t.like(replicas[0], { state: 'silent', doing: 'waiting for its machine to be attested again' })
+  }
+  await expire()
+  node.unattested.clear()
+  await until(services, (view) => readyCount(view) === 2)
+  t.deepEqual(node.running, ['j-1', 'j-2'])
+  await expire()
+  const now = performance.now.bind(performance)
+  t.teardown(() => void (performance.now = now))
+  performance.now = () => now() + 180_000
+  await until(services, ({ replicas }) => replicas.every(({ job }) => job !== 'j-1'))
+})

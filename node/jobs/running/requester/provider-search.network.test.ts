@@ -66,7 +66,9 @@ test('jobs and workloads get the arm64 variant of an image only if no x86-64 pro
   const { peer } = await provide('arm64', 8)
   const requester = await network.start('asker', 'requester')
   while ((await requester.providers(NO_REQUIREMENTS)).providers.length < 2) await delay(100)
+  await requester.data.add('patients', await writeSet(join(network.dir, 'patients'), { rows: 'private' }), peer)
   const rows = [
+    { cpus: 1, variant: arm, more: { data: [{ name: 'patients' }] } },
     { cpus: 1, variant: x64 },
     { cpus: 4, variant: arm },
     { cpus: 16, variant: x64 },
@@ -80,7 +82,12 @@ test('jobs and workloads get the arm64 variant of an image only if no x86-64 pro
       ...more
     })
     const digest = new RegExp(digestOf(variant.manifest))
-    t.regex((await pinJob(requester, job, '')).image ?? '', digest)
+    t.regex((await pinJob(requester, job, join(network.dir, 'copies'))).image ?? '', digest)
     t.regex(JSON.stringify((await requester.submit(job)).image), digest)
+    const rerun = async (earlier: string) =>
+      (await pinJob(requester, job, join(network.dir, 'copies'), undefined, { image: earlier })).image ?? ''
+    for (const { manifest } of [x64, arm])
+      t.regex(await rerun(`${image}@${digestOf(manifest)}`), new RegExp(digestOf(manifest)))
+    t.regex(await rerun(`${image}@sha256:${'0'.repeat(64)}`), digest, 'the tag has moved')
   }
 })

@@ -4,9 +4,12 @@
  * leased a unit twice at once, and `measured` is its benchmark result.
  */
 import { advertMismatch } from '../../../../protocol/fit/advert.ts'
-import type { AudienceRule } from '../../../../protocol/job-spec.ts'
-import { NO_REQUIREMENTS, type PeerId, type Requirements } from '../../../../protocol/messages/messages.ts'
-import { isInAudience } from '../../../../protocol/requester/audience.ts'
+import {
+  NO_REQUIREMENTS,
+  type PeerId,
+  type Requirements,
+  type ResourceAdvert
+} from '../../../../protocol/messages/messages.ts'
 import { allowanceAt } from '../../../../protocol/reputation/ledger.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { type KnownProvider, knownProviders, MAX_RECENT_RECEIPTS } from '../../history/known-providers.ts'
@@ -72,20 +75,16 @@ export async function findProviders(
 }
 
 /** Whether enough arm64 providers fit a job with an image from this registry, and too few x86-64 ones do. */
-export async function fitsOnlyArm(
-  { p2p, people, tokens }: Pick<NodeParts, 'p2p' | 'people' | 'tokens'>,
+export function fitsOnlyArm(
+  adverts: ResourceAdvert[],
   requested: Partial<Requirements> | undefined,
-  only: AudienceRule[],
   host: string
-): Promise<boolean> {
-  // DHT servers see the query, and a dataset's rule may yet restrict who learns of the job.
-  const { candidates } = await p2p.lookup(NO_REQUIREMENTS, MIN_COUNTED, AbortSignal.timeout(LOOKUP_TIMEOUT_MS))
-  const allowed = candidates.filter(({ peer }) => !tokens.isGone(peer) && isInAudience(people.contacts, only, peer))
+): boolean {
   const hasEnough = (arch: string): boolean => {
     const image = { list: '', sizeBytes: 0, diskBytes: 0, host, arch }
     const needs = { ...NO_REQUIREMENTS, ...requested, ray: '', python: '', image }
-    const fitting = allowed.filter(({ advert }) => advertMismatch(needs, advert.body) === undefined)
-    return fitting.reduce((sum, { advert }) => sum + (poolMaxOf(advert.body) ?? 1), 0) >= needs.nodes
+    const fitting = adverts.filter((advert) => advertMismatch(needs, advert) === undefined)
+    return fitting.reduce((sum, advert) => sum + (poolMaxOf(advert) ?? 1), 0) >= needs.nodes
   }
   return !hasEnough('x64') && hasEnough('arm64')
 }

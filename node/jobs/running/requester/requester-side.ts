@@ -9,6 +9,8 @@ import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/
 import type { AudienceRule, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
+import { unlessAborted } from '../../../core/shared-work.ts'
+import { Adverts } from '../../machines/adverts.ts'
 import type { DataNode } from '../../../files/data/data-node.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult, MapSource } from '../../node.ts'
@@ -35,7 +37,7 @@ import { jobView, jobViews } from '../views.ts'
 import type { DatasetRules } from '../../dataset-rules.ts'
 import { DatasetGuard } from './dataset-guard.ts'
 import { Lineage } from './lineage.ts'
-import { lacksAttestation, needsAttested } from '../../../../protocol/requester/audience.ts'
+import { isInAudience, lacksAttestation, needsAttested } from '../../../../protocol/requester/audience.ts'
 import { gangOf } from '../../../../protocol/requester/job.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
@@ -56,6 +58,7 @@ export class RequesterSide {
   readonly datasetRules: DatasetRules
   readonly costs: WorkloadCosts
   protected readonly parts: NodeParts
+  readonly #adverts: Adverts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
   readonly #earlierJobs: EarlierJobs
@@ -71,6 +74,7 @@ export class RequesterSide {
     )
     this.#lineage = new Lineage(parts)
     this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
+    this.#adverts = new Adverts(parts.p2p, parts.stopping.signal)
     this.#pastRuns = new PastRuns(parts.history)
     this.#ports = new JobPorts({
       untilRunning: async (job, signal) => await this.wait(job, { until: 'running', signal }),
@@ -160,13 +164,29 @@ export class RequesterSide {
     return await this.#earlierJobs.named(nameOrId)
   }
 
-  async pinImage(image: string, job: Job.Placement = {}): Promise<string> {
+  async pinImage(image: string, job: Job.Placement = {}, earlier = ''): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
-    return await this.parts.ownImages.pin(image, async (host) => await this.#needsArm(job, host))
+    return await this.parts.ownImages.pin(image, async (host, { x64, arm64 }) => {
+      // A pin keeps the digest of an index only for the x86-64 variant.
+      if (earlier === image || earlier.endsWith(x64)) return false
+      return earlier.endsWith(arm64) || (await this.#needsArm(job, host))
+    })
   }
 
-  readonly #needsArm = async (job: Job.Placement, host: string): Promise<boolean> =>
-    await fitsOnlyArm(this.parts, job.needs, this.#rulesOf(job), host)
+  readonly #needsArm = async (
+    job: Job.Placement,
+    host: string,
+    signal = this.parts.stopping.signal
+  ): Promise<boolean> => {
+    const { people, tokens } = this.parts
+    const rules = this.#rulesOf(job)
+    const { audience } = await this.datasetRules.check(job)
+    const isAllowed = (peer: PeerId): boolean =>
+      !tokens.isGone(peer) && isInAudience(people.contacts, rules, peer) && audience?.includes(peer) !== false
+    const adverts = [...((await unlessAborted(this.#adverts.find(), signal)) ?? [])]
+    const allowed = adverts.flatMap(([peer, advert]) => (isAllowed(peer) ? advert : []))
+    return fitsOnlyArm(allowed, job.needs, host)
+  }
 
   async pinPackages(packages: string): Promise<string> {
     this.parts.stopping.signal.throwIfAborted()
@@ -199,7 +219,7 @@ export class RequesterSide {
     return contestedLease(this.#state.requester, job)
   }
 
-  unattestedMembers(id: JobId): string[] {
+  unattestedMembers(id: JobId): Array<{ name: string; isRevoked: boolean }> {
     const { requester } = this.#state
     const job = requester.jobs[id]
     const rules = job && rulesOf(requester, job)
@@ -207,7 +227,9 @@ export class RequesterSide {
     // The scheduler must learn of an expired verdict now, or it could place a replacement on the same machine.
     this.parts.attestation.sweep()
     const { contacts } = this.parts.people
-    return gangOf(job)?.members.flatMap(({ peer, name }) => (lacksAttestation(contacts, rules, peer) ? name : [])) ?? []
+    return (gangOf(job)?.members ?? [])
+      .filter(({ peer }) => lacksAttestation(contacts, rules, peer))
+      .map(({ peer, name }) => ({ name, isRevoked: this.parts.attestation.isRevoked(peer) }))
   }
 
   /** Marks a provider as having returned wrong results. See `SwarmNode.foundWrong`. */

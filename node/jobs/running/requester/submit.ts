@@ -66,7 +66,7 @@ export interface SubmitOptions
   /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
   rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
   /** Whether the job needs the arm64 variant of an image from this registry. */
-  needsArm?: ((job: JobSubmission, host: string) => Promise<boolean>) | undefined
+  needsArm?: ((job: JobSubmission, host: string, signal?: AbortSignal) => Promise<boolean>) | undefined
 }
 
 /**
@@ -121,7 +121,7 @@ async function packAndStore(
   try {
     // A workload has chosen the variant for all its jobs.
     const needsArm = async (host: string): Promise<boolean> =>
-      requested.origin?.setting === undefined && (await options.needsArm?.(requested, host)) === true
+      requested.origin?.setting === undefined && (await options.needsArm?.(requested, host, signal)) === true
     const image = requested.image === undefined ? undefined : await ownImages.resolve(requested.image, signal, needsArm)
     if (image !== undefined && requested.needs.gpus !== undefined) rejectAlpineForGpuJob(image)
     const packages = requested.apt === undefined ? undefined : await ownImages.resolvePackages(requested.apt, signal)

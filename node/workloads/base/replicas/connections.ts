@@ -1,6 +1,7 @@
 /** A pool of keep-alive HTTP connections to a replica. Each is a stream through its provider's node. */
 import { Agent, type ClientRequest, type IncomingMessage, request, type RequestOptions } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { errorsWith } from '../../../../protocol/errors.ts'
 import type { JobId } from '../../../../protocol/messages/messages.ts'
 import { Semaphore } from '../../../core/semaphore.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
@@ -143,12 +144,20 @@ export class Connections {
   }
 }
 
-export class UnattestedError extends Error {}
+export class UnattestedError extends errorsWith('UnattestedError', 'ERR_ATTESTATION') {
+  /** False if the verdict has merely expired. */
+  readonly isRevoked: boolean
+
+  constructor(machine: string, isRevoked: boolean) {
+    super(`${machine} is no longer attested (see \`swarm attest\`)`)
+    this.isRevoked = isRevoked
+  }
+}
 
 /** Everything for a replica or a map's worker passes this check first. @throws UnattestedError */
 export function checkAttested(node: PortNode, job: JobId): void {
-  const [name] = node.unattestedMembers(job)
-  if (name !== undefined) throw new UnattestedError(`${name} is no longer attested (see \`swarm attest\`)`)
+  const [member] = node.unattestedMembers(job)
+  if (member !== undefined) throw new UnattestedError(member.name, member.isRevoked)
 }
 
 /** Whether the provider's limit on connections from this node is reached. Open connections keep working. */

@@ -7,6 +7,7 @@ import type { SwarmNode } from '../../../jobs/node.ts'
 import { type Billing, type Cost, hourlyCost } from './budget.ts'
 import {
   type ReplicaRequest,
+  checkAttested,
   Connections,
   isProviderUnreachableError,
   isConnectionBrokenError,
@@ -39,6 +40,8 @@ const READY_CHECK_MS = 5_000
 const MAX_UNRESPONSIVE_MS = 120_000
 /** How long a draining or unresponsive replica may take to finish its in-flight requests. */
 const MAX_DRAIN_MS = 600_000
+/** Verdicts expire while this node is off or asleep. Afterwards, a machine has this long to send a new quote. */
+const RENEWAL_GRACE_MS = 180_000
 const STABLE_AFTER_MS = 600_000
 /**
  * A replacement is started at most this long before a provider's scheduled hours end. Providers accept jobs until an
@@ -108,6 +111,7 @@ export class Replica {
   /** When its program first passed a health check. */
   #firstReadyAt: number | undefined
   #stopReason = ''
+  #unattestedSince: number | undefined
   /** The result of the last health check, and whether its provider was unreachable. */
   #healthText = ''
   #isProviderUnreachable = false
@@ -197,6 +201,7 @@ export class Replica {
       providers: this.#providers,
       ...(this.#providers.length > 1 && splitView(this.job, knownJob(this.#options.node, this.id))),
       ...this.#progress.view,
+      ...(this.#unattestedSince !== undefined && { doing: 'waiting for its machine to be attested again' }),
       ...(this.unattested !== undefined && { doing: `stopping, because ${this.unattested}` }),
       ...(this.#othersWaiting !== undefined && { othersWaiting: this.#othersWaiting }),
       outstanding,
@@ -259,15 +264,22 @@ export class Replica {
   /** Health checks pass here too, so an idle replica also stops when its provider is no longer attested. */
   async #send(replicaRequest: ReplicaRequest): Promise<IncomingMessage> {
     try {
+      checkAttested(this.#options.node, this.id)
+      this.#unattestedSince = undefined
       return await this.#connections.ask(replicaRequest)
     } catch (error) {
-      if (error instanceof UnattestedError && this.unattested === undefined) {
-        this.unattested = error.message
-        this.#connections.close()
-        void this.leave(error.message)
-      }
+      if (error instanceof UnattestedError && this.unattested === undefined) this.#onUnattested(error)
       throw error
     }
+  }
+
+  #onUnattested({ isRevoked, message }: UnattestedError): void {
+    const nowMs = this.#options.now()
+    this.#unattestedSince ??= nowMs
+    if (!isRevoked && nowMs - this.#unattestedSince < RENEWAL_GRACE_MS) return
+    this.unattested = message
+    this.#connections.close()
+    void this.leave(message)
   }
 
   #setState(state: ReplicaState): void {
@@ -328,6 +340,7 @@ export class Replica {
       const isHealthy = await this.#checkHealth()
       // An iteration takes longer than this only if this process stalled, which is not the replica's fault.
       unresponsiveMs = isHealthy ? 0 : unresponsiveMs + Math.min(now() - checkedAt, CHECK_TIMEOUT_MS + READY_CHECK_MS)
+      if (this.#unattestedSince !== undefined) unresponsiveMs = 0
       checkedAt = now()
       if (isHealthy) {
         // Some programs respond before they have loaded their models, so retry, but only until the replica is stable.
