@@ -9,7 +9,7 @@ import type { SwarmNode } from '../node.ts'
 import { needs, TestNetwork } from '../running/_network.ts'
 import type { NodeOverrides } from '../running/assembly/overrides.ts'
 import { readToken } from '../tokens/token.ts'
-import { RENEW_MS, VALID_MS } from './attestation.ts'
+import { type Attestation, RENEW_MS, VALID_MS } from './attestation.ts'
 import { softTpm } from './evidence/_tpm.ts'
 
 async function setUp(t: ExecutionContext, program = async (): Promise<number> => 0) {
@@ -110,14 +110,15 @@ test('a member is unattested as soon as it is de-listed, its verdict expires or 
   const { job } = await submit('attested')
   await owner.wait(job, { until: 'running' })
   const wrongQuote = await tpm.quote(Buffer.alloc(32))
+  const attestation = owner.attestation as Attestation
   const causes = {
     'de-listed': () => owner.attestation.remove('v1'),
     expired: () => (time.aheadMs = VALID_MS),
     failed: () => {
       time.aheadMs = RENEW_MS
-      owner.attestation.challenge(peer)
+      attestation.challenge(peer)
       time.aheadMs = 0
-      owner.attestation.verifyEvidence(peer, wrongQuote)
+      attestation.verifyEvidence(peer, wrongQuote)
     }
   }
   for (const [title, cause] of Object.entries(causes)) {

@@ -11,6 +11,7 @@ import { measurementsOf } from '../../../jobs/attestation/evidence/measurements.
 import type { JobView } from '../../../jobs/job.ts'
 import { TestNetwork, unit } from '../../../jobs/running/_network.ts'
 import { readToken } from '../../../jobs/tokens/token.ts'
+import type { TokenNode } from '../../../jobs/tokens/token-node.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
 import { serveApi } from '../../http/server.ts'
 import { socketPath } from '../../http/socket.ts'
@@ -122,6 +123,7 @@ for (const [title, status] of Object.entries({ service: 'serve list --json', map
     t.true(await until(() => running() === undefined, TIMEOUT_MS, 20))
     t.regex(await swarm(status), /rack is no longer attested/)
     await swarm('attest add-image v1 image.efi')
-    node.tokens.promptAll()
+    const tokens = node.tokens as TokenNode
+    tokens.promptAll()
     t.true(await until(() => running() !== undefined, TIMEOUT_MS, 20))
   })
