@@ -51,6 +51,8 @@ test('small models of common kinds run with llama.cpp on CPUs, unless the user n
   t.is(programOf('hf:a/b', smol, { requirements: 'vllm.txt' }), vllm)
   t.is(serve(smol, {}, '--max-model-len', '512').command[1], 'vllm_cpu.py')
   t.is(serve(smol, {}, '--n_ctx=512').command[1], 'llama_server.py')
+  t.is(serve(smol, {}, '--chat_template=Chat:\n{{ messages }}').command[1], 'llama_server.py')
+  t.is(serve(smol, {}, '--chat_template=chat.jinja').command[1], 'vllm_cpu.py')
 })
 
 test('GPUs get the memory that the weights need, if the user has not said how much', (t) => {

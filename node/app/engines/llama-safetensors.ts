@@ -11,8 +11,8 @@ import { hasFile } from './model-server.ts'
 
 /** Larger models take too long to convert, and the copy takes too much of the provider's disk. */
 const MAX_GB = 8
-/** llama.cpp's flags. Any other flag after `--` selects vLLM. */
-const LLAMA_FLAG = /^--(n_\w+|cache_\w+|use_jinja)=/
+/** llama.cpp's flags. Any other flag after `--` selects vLLM, and so does a template's path instead of its text. */
+const LLAMA_FLAG = /^--((n_\w+|cache_\w+|use_jinja)=|chat_template=.*\{)/s
 /** The supported RoPE types, as named in config.json. */
 const ROPE_TYPES: readonly unknown[] = [undefined, 'default', 'llama3']
 /** The architectures and tokenizer classes that the converter supports. */
