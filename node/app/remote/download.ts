@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync } from 'node:fs'
-import { mkdir, rename, rm, rmdir, stat, symlink, utimes, writeFile } from 'node:fs/promises'
+import { lstat, mkdir, rename, rm, rmdir, stat, symlink, utimes, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { RESULT_MARK } from '../../files/archive/git-ignored.ts'
 import type { Readable } from 'node:stream'
@@ -17,6 +17,7 @@ import { backupPrefixOf } from '../../workloads/maps/results/result-folder.ts'
 import { bytes, count } from '../format/units.ts'
 import { entryAt } from './entries.ts'
 import { type Entry, transferAll } from './wire.ts'
+import { digestOfFile } from '../../core/disk/file-bytes.ts'
 
 const PROGRESS_MS = 5000
 
@@ -92,7 +93,8 @@ export class Download {
         if ((await stat(partial)).size !== entry.sizeBytes) throw new Error(`${entry.path} arrived incomplete`)
         await utimes(partial, new Date(), new Date(entry.mtimeMs))
       }
-      await this.#backUp(entry)
+      // A map rewrites its summary files in each run.
+      if (!(await hasSameContent(partial, bytesOf(destination)))) await this.#backUp(entry)
       await rename(partial, bytesOf(destination))
     } finally {
       await rm(partial, { force: true })
@@ -138,6 +140,13 @@ async function safeLocalPath(root: string, entry: Entry): Promise<string> {
     pathProblem(entry.path) ?? (entry.type === 'link' ? targetProblem(entry.path, entry.target) : undefined)
   if (problem === undefined && isWithin(await realPathOf(dirname(path)), root)) return path
   throw new Error(`${entry.path} cannot be written: ${problem ?? `a link leads out of ${root}`}`)
+}
+
+async function hasSameContent(path: string | Buffer, other: string | Buffer): Promise<boolean> {
+  const info = await lstat(path)
+  const otherInfo = await lstat(other).catch(() => undefined)
+  if (!info.isFile() || otherInfo?.isFile() !== true || info.size !== otherInfo.size) return false
+  return (await digestOfFile(path)) === (await digestOfFile(other))
 }
 
 function isSameFile(entry: Entry, other: Entry | undefined): boolean {

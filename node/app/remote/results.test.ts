@@ -1,4 +1,13 @@
-import { createReadStream, globSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  createReadStream,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  utimesSync
+} from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { scratch } from '../../files/data/_sets.ts'
@@ -64,4 +73,15 @@ test('a cleared host and a second host destroy neither results nor edits', async
   t.deepEqual(read('map/*'), ['the third'])
   t.deepEqual(read('map.earlier-*/*'), ['dropped', 'edited', 'first', 'new', 'second'])
   t.regex(other.messages.join(), /were moved to/)
+})
+
+test('a result that is written again with the same content gets no backup', async (t) => {
+  const { host, read } = await laptop(t)
+  host.write({ a: 'same', b: 'old' })
+  for (const name of ['a', 'b']) utimesSync(join(host.folder, name), 1000, 1000)
+  await host.download()
+  host.write({ a: 'same', b: 'new' })
+  await host.download()
+  t.deepEqual(read('map/*'), ['new', 'same'])
+  t.deepEqual(read('map.earlier-*/*'), ['old'])
 })
