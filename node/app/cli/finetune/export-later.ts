@@ -1,6 +1,6 @@
 /** `swarm finetune --resume JOB --export FORMAT` for a job that has finished: exports its adapter in a job on CPUs. */
 import { readdirSync, realpathSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { jobAddress } from '../../../files/data/address.ts'
 import { hubAddressText, isHubAddress, parseHubAddress } from '../../../files/models/address.ts'
 import type { EarlierSubmission, JobEventHistory, JobView } from '../../../jobs/job.ts'
@@ -33,11 +33,14 @@ export function exportArguments(
   const pinned = data.find(({ name, path }) => name === MODEL_DATASET && isHubAddress(path))
   const { revision } = pinned === undefined ? model : parseHubAddress(pinned.path)
   const address = hubAddressText({ ...model, revision })
-  const [givenAddress = address, file = datasetPath(earlierJob, 'training') ?? ''] = args
+  const examples = datasetPath(earlierJob, 'training') ?? ''
+  const [givenAddress = address, file = examples] = args
   const given = parseHubAddress(givenAddress)
   const changes = TRAINING_FLAGS.filter((name) => flags[name as keyof FinetuneFlags] !== undefined).map(flagLabel)
   if (given.repository !== model.repository || !['main', model.revision, revision].includes(given.revision))
     changes.push('another model')
+  // Only a job of 0.6.0 needs examples, to show their layout.
+  if ('chat' in earlierJob.flags && resolve(file) !== resolve(examples)) changes.push('other examples')
   if (changes.length === 0) return [address, file]
   throw new UsageError(
     `${earlierJob.job} has finished, so its export cannot take ${changes.join(', ')}`,

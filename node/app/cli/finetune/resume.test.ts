@@ -161,4 +161,8 @@ test('a finished job is exported with the commit that it trained, and takes no t
   t.throws(() => exportArguments(earlier, view, { flags: { epochs: '9', chat: true }, args: ['hf:a/c'] }), {
     message: /cannot take --epochs, --chat, another model$/
   })
+  Object.assign(earlier.flags, { chat: false })
+  t.throws(() => exportArguments(earlier, view, { flags: {}, args: ['hf:a/b', 'more.jsonl'] }), {
+    message: /cannot take other examples$/
+  })
 })
