@@ -136,10 +136,10 @@ function CompareRunsMenu(props: {
   onChange: (runs: ReadonlyMap<string, Run>) => void
 }): JSX.Element | null {
   const query = new URLSearchParams({ name: props.name, plans: 'false', limit: String(MAX_COMPARED_RUNS + 1) })
-  const { data } = useLive<JobPage>(`jobs?${query.toString()}`, REPORTS_POLL_MS)
   const [failure, setFailure] = useState<Failure>()
   // The first answer stays, or a new run could push a chosen one out of the menu.
-  const page = useRef(data)
+  const page = useRef<JobPage>(undefined)
+  const { data } = useLive<JobPage>(page.current ? undefined : `jobs?${query.toString()}`, REPORTS_POLL_MS)
   page.current ??= data
   const jobs = page.current?.jobs.filter(({ job }) => job !== props.job) ?? []
   if (jobs.length === 0) return null
@@ -161,7 +161,10 @@ function CompareRunsMenu(props: {
           <label class="choice">
             <input
               type="checkbox"
-              onChange={({ currentTarget }) => void toggle(job, currentTarget.checked).catch(setFailure)}
+              onChange={({ currentTarget }) => void toggle(job, currentTarget.checked).catch((error: Failure) => {
+currentTarget.checked = false
+setFailure(error)
+})}
             />
             {ago(job.submittedAt, Date.now())}{' '}
             <span class="muted">{job.outcome === undefined ? job.phase : causeText(job.outcome)}</span>
