@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
-import { git } from '../../../files/archive/git-repository.ts'
+import { git, repositoryOf } from '../../../files/archive/git-repository.ts'
 import { findEnvironment } from '../../../lease/environment/project/local/environment.ts'
 import { listUploadedFiles } from '../../../lease/environment/project/packages.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
@@ -63,10 +63,8 @@ function problemOf(name: string, { dir, root, env }: ShellProject): keyof typeof
 
 /** The project's source files, beginning with those nearest to the working directory. */
 async function readCode({ dir, root }: ShellProject): Promise<string[]> {
-  const listed = await git(root, ['ls-files', '-z', '--cached', '--others', '--exclude-standard']).then(
-    String,
-    () => ''
-  )
+  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
+  const listed = repositoryOf(root) === undefined ? '' : await git(root, args).then(String, () => '')
   const base = listed === '' ? dir : root
   // The upload reports a directory that cannot be listed.
   const paths = listed === '' ? await listUploadedFiles(dir, []).catch(() => []) : listed.split('\0')
