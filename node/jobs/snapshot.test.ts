@@ -65,3 +65,17 @@ test('the image is pinned, and the requirements file is read once', async (t) =>
   t.like(await pinJob(NODE, job, '/copies'), { image: 'base@1', requirementsText: 'numpy\n' })
   t.like(await pinJob(NODE, { ...job, requirementsText: 'earlier' }, '/copies'), { requirementsText: 'earlier' })
 })
+
+test('a rerun describes an awaited result as before, unless it was edited after its arrival', async (t) => {
+  const set = { name: 'set', path: jobAddress('j-one') }
+  const awaited = { ...set, pinDir: 'copies/j-one' }
+  for (const [listing, expected] of [
+    ['files of /out/a', awaited],
+    ['before the edit', { ...set, listing: 'files of /out/a' }]
+  ] as const) {
+    const resultPins = { ...NODE.data.resultPins, once: async () => ({ listing }) }
+    const node = { ...NODE, data: { ...NODE.data, resultPins } }
+    const job = { command: [], data: [{ ...set, path: jobAddress('one') }] }
+    t.deepEqual((await pinJob(node, job, '/copies', undefined, { data: [awaited] })).data, [expected])
+  }
+})

@@ -29,7 +29,7 @@ type Priceable = Pick<JobSubmission, 'needs' | 'command' | 'split' | 'only' | 'o
  * unchanged.
  * @param copiesDir the directory of the workload or job that gets copies of its small datasets
  * @param isWrittenLater selects the datasets that other jobs have yet to write
- * @param earlier the job being replaced, whose image variant is kept so that its results stay valid
+ * @param earlier the job being replaced, whose image variant and pins are kept so that its results stay valid
  * @throws LayerError, ImageError, PackageError, ModelError, BucketError, DataError, NodeError jobUnknown
  */
 export async function pinJob<Job extends Pinnable>(
@@ -37,12 +37,14 @@ export async function pinJob<Job extends Pinnable>(
   original: Job,
   copiesDir: string,
   isWrittenLater: (set: RequestedData) => boolean = () => false,
-  earlier?: Pick<Pinnable, 'image'>
+  earlier?: Pick<Pinnable, 'image' | 'data'>
 ): Promise<Job> {
   const job = await withRequirementsText(original)
   const sets: RequestedData[] = []
-  for (const set of job.data ?? [])
-    sets.push(isWrittenLater(set) ? set : await pinDataset(node, set, job.command, copiesDir))
+  for (const set of job.data ?? []) {
+    const pinned = isWrittenLater(set) ? set : await pinDataset(node, set, job.command, copiesDir)
+    sets.push(await withEarlierPin(node, pinned, earlier?.data))
+  }
   const placement = { ...job, data: sets.filter((set) => !isWrittenLater(set)) }
   const image = job.image && (await node.pinImage(job.image, placement, earlier?.image))
   const apt = job.apt && (await node.pinPackages(job.apt))
@@ -97,6 +99,18 @@ async function pinDataset(
   const pinDir = await node.data.resultPins.reserve(job, dir)
   void pinOnArrival(node, pinDir)
   return { ...set, path: jobAddress(job), pinDir }
+}
+
+/** A result that was awaited, and has not changed since it arrived, must not give the work a new identity. */
+async function withEarlierPin(
+  node: PinningNode,
+  set: RequestedData,
+  earlier: readonly RequestedData[] = []
+): Promise<RequestedData> {
+  const { listing, copy: _, ...unpinned } = set
+  const { pinDir } = earlier.find((old) => old.path === set.path && old.listing === undefined) ?? {}
+  if (listing === undefined || pinDir === undefined) return set
+  return (await pinArrived(node, pinDir)).listing === listing ? { ...unpinned, pinDir } : set
 }
 
 async function pinLocal(node: PinningNode, set: RequestedData, dir: string): Promise<Pin> {

@@ -147,7 +147,13 @@ export abstract class Workloads<E extends Workload, State> {
 
   /** Like `runExclusive`, for a request that pins datasets. */
   protected async runSubmission<T>(name: string, request: () => Promise<T>): Promise<T> {
-    return await this.runExclusive(name, async () => await request().finally(async () => await this.#pruneCopies(name)))
+    return await this.runExclusive(name, async () => {
+      try {
+        return await request()
+      } finally {
+        await this.#pruneCopies(name)
+      }
+    })
   }
 
   /** Deletes the copies that an update, a refusal or a crash has left. After a failure, the next start tries again. */

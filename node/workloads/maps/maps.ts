@@ -166,7 +166,7 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
           packOptions.without,
           packOptions.included
         )
-        const pinned = await pinJob(node, requestedJob, folder.copiesDir, undefined, previous?.job)
+        const pinned = await pinJob(node, requestedJob, folder.copiesDir, undefined, await this.#jobToMatch(previous))
         if (step?.sources === undefined) await addDigests(sources, previous?.sources)
         const origin = { ...pinned.origin, paths: filesOf(sources) }
         const { restrictedBy, audience } = await node.datasetRules.check({ ...pinned, origin }, archive)
@@ -208,6 +208,13 @@ export class Maps extends Runs<MapRun, MapSetup, MapView> {
       })
       return { ...(await this.view(name)), uploadWarnings, leftOut: [...leftOut, ...notes], ...restrictions(rules) }
     })
+  }
+
+  /** The earlier job whose pins a rerun keeps. Without results, its image variant may be one that no provider runs. */
+  async #jobToMatch(previous: MapSetup | undefined): Promise<MapSetup['job'] | undefined> {
+    if (previous?.job.image === undefined) return previous?.job
+    const view = await this.view(previous.name).catch(() => undefined)
+    return view?.done === 0 ? { ...previous.job, image: '' } : previous.job
   }
 
   /** Resumes a stopped map, and retries its failed pieces. @throws WorkloadError UNKNOWN, RUNNING, INPUT, DIFFERS */

@@ -88,7 +88,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
       const notes = await outputNote(dir, output)
       let rules: string[] = []
       const { leftOut, uploadWarnings } = await folder.pack(dir, packOptions, async ({ file: archive }) => {
-        const snapshot = await pinJob(node, job, folder.copiesDir, undefined, existing?.job)
+        const snapshot = await pinJob(node, job, folder.copiesDir)
         const { restrictedBy, audience } = await node.datasetRules.check(snapshot, archive)
         rules = restrictedBy
         const pinned = await pinPrices(node, snapshot, audience, existing?.job)
