@@ -7,7 +7,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { MAX_COPY_BYTES } from '../../node/files/data/dataset-copies.ts'
+import { MAX_COPY_FILES } from '../../node/files/data/dataset-copies.ts'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
 import type { StepsView } from '../../node/workloads/pipelines/setup.ts'
 import { HUB_COMMIT, WEIGHTS } from './_hub-models.ts'
@@ -247,7 +247,7 @@ it(`${NEEDS} a data set that changes while it is read ends the job, with the nam
   const names = Array.from({ length: 48 }, (_, at) => `part-${String(at).padStart(2, '0')}.bin`)
   const root = makeSet('changing', Object.fromEntries(names.map((name) => [name, randomBytes(MIB / 4)])))
   // A small dataset would be copied.
-  writeFileSync(join(root, 'zeros.bin'), Buffer.alloc(MAX_COPY_BYTES))
+  for (let at = 0; at < MAX_COPY_FILES; at++) writeFileSync(join(root, `z-${at}`), '')
   const shape = async (verb: string): Promise<void> => {
     const qdisc = ['tc', 'qdisc', verb, 'dev', 'eth0', 'root', ...(verb === 'add' ? TBF : [])]
     const [file = '', ...args] = inNamespace(stage.requester.namespace, qdisc)

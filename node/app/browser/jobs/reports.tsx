@@ -161,10 +161,12 @@ function CompareRunsMenu(props: {
           <label class="choice">
             <input
               type="checkbox"
-              onChange={({ currentTarget }) => void toggle(job, currentTarget.checked).catch((error: Failure) => {
-currentTarget.checked = false
-setFailure(error)
-})}
+              onChange={({ currentTarget }) =>
+                void toggle(job, currentTarget.checked).catch((error: Failure) => {
+                  currentTarget.checked = false
+                  setFailure(error)
+                })
+              }
             />
             {ago(job.submittedAt, Date.now())}{' '}
             <span class="muted">{job.outcome === undefined ? job.phase : causeText(job.outcome)}</span>
