@@ -72,7 +72,7 @@ steps:
 `
 
 /** Size of the providers' caches. One of the tests has a larger data set. */
-const CACHE_MIB = 24
+const CACHE_MIB = 48
 
 let stage: Stage
 const hubs: ChildProcess[] = []
@@ -213,7 +213,7 @@ it(`${NEEDS} a data set that is too large for every provider’s cache is refuse
   t.is(code, 121, stderr)
   t.regex(
     stderr,
-    /2 × disk: has too little free disk space for the datasets.*needs 30 MiB of data, has 24 MiB for data/
+    /2 × disk: has too little free disk space for the datasets.*needs 54 MiB of data, has 48 MiB for data/
   )
   await stage.expectNothingLeft(t)
 })

@@ -1,6 +1,6 @@
 /** `swarm finetune` through real nodes whose fake GPUs have unequal memory. CPUs compute. */
 import type { ChildProcess } from 'node:child_process'
-import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, writeFileSync, globSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
@@ -133,8 +133,14 @@ it(`${NEEDS} a finished training is exported later as it would have been at once
   const { code, stdout, stderr } = await stage.start(stage.requester, args, lab.data, hub).ended
   t.is(code, 0, stderr)
   t.notRegex(stdout, /step 1\//)
-  const weights = (folder: string): Buffer => readFileSync(join(folder, 'model.safetensors'))
+  const weights = (folder: string): Buffer =>
+    Buffer.concat(
+      globSync(join(folder, '*.safetensors'))
+        .toSorted()
+        .map((file) => readFileSync(file))
+    )
   const later = join(lab.data, /load it with transformers: (\S+)/.exec(stderr)?.[1] ?? '')
+  t.true(weights(later).length > 0)
   t.true(weights(later).equals(weights(join(adapter, '../merged'))))
 })
 
