@@ -1,4 +1,5 @@
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import ava from 'ava'
 import type { ReceiptView } from './job.ts'
@@ -89,11 +90,7 @@ test('a job of two providers from submission to receipts, over real libp2p and l
     'the steps of members are included'
   )
   t.is(new Set(events.flatMap(({ trace }) => trace ?? [])).size, 1, 'one trace id')
-  await t.throwsAsync(
-    stat(join(network.dir, 'asker', 'jobs', job, 'env.json')),
-    { code: 'ENOENT' },
-    'the variables are gone'
-  )
+  await until(() => !existsSync(join(network.dir, 'asker', 'jobs', job, 'env.json')), 'the variables are gone')
   // Running nodes delete files, also while these are read.
   await Promise.all([...network.nodes.values()].map(async (node) => await node.close()))
   t.deepEqual(await filesWith(network.dir, 'canary-7f3a'), [], 'and were written nowhere else')
