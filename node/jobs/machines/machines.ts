@@ -59,6 +59,7 @@ export interface MachinesOptions {
 }
 
 export class Machines {
+  readonly adverts: Adverts
   readonly #options: MachinesOptions
   readonly #closing = new AbortController()
   /** Dialing an offline machine takes until the timeout, so machines that are probably online have their own queue. */
@@ -66,12 +67,11 @@ export class Machines {
   readonly #responses = new Map<PeerId, { isOnline: boolean; atMono: number }>()
   readonly #queues = new Map<PeerId, ReceivedQueue>()
   readonly #inFlight = new Map<PeerId, Promise<void>>()
-  readonly #adverts: Adverts
   readonly #timers: NodeJS.Timeout[] = []
 
   constructor(options: MachinesOptions) {
     this.#options = options
-    this.#adverts = new Adverts(options.p2p, this.#closing.signal)
+    this.adverts = new Adverts(options.p2p, this.#closing.signal)
   }
 
   start(): void {
@@ -149,7 +149,7 @@ export class Machines {
       ...disconnected.map(async (peer) => await this.#dial(peer, true))
     ]
 
-    const adverts = isPrivate ? await this.#adverts.find() : undefined
+    const adverts = isPrivate ? await this.adverts.find() : undefined
     const skipped = new Set([p2p.self, ...connected.keys(), ...disconnected, ...people.contacts.banned])
     const lastContactOf = (peer: PeerId): number => known.all.get(peer)?.lastContactAt ?? 0
     const dialed = [...new Set([...listed, ...(adverts?.keys() ?? [])])]
@@ -222,7 +222,7 @@ export class Machines {
    * Returns undefined if the lookup failed.
    */
   async #reportFromAdvert(peer: PeerId): Promise<Report | undefined> {
-    const adverts = await this.#adverts.find()
+    const adverts = await this.adverts.find()
     if (adverts === undefined) return undefined
     const advert = adverts.get(peer)
     const advertised = advert && ReportSchema.safeParse(advertReport(advert)).data

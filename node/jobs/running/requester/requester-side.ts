@@ -10,7 +10,6 @@ import type { AudienceRule, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { unlessAborted } from '../../../core/shared-work.ts'
-import { Adverts } from '../../machines/adverts.ts'
 import type { DataNode } from '../../../files/data/data-node.ts'
 import * as Job from '../../job.ts'
 import type { ProviderQueryResult, MapSource } from '../../node.ts'
@@ -58,7 +57,6 @@ export class RequesterSide {
   readonly datasetRules: DatasetRules
   readonly costs: WorkloadCosts
   protected readonly parts: NodeParts
-  readonly #adverts: Adverts
   readonly #pastRuns: PastRuns
   readonly #ports: JobPorts
   readonly #earlierJobs: EarlierJobs
@@ -74,7 +72,6 @@ export class RequesterSide {
     )
     this.#lineage = new Lineage(parts)
     this.datasetRules = new DatasetGuard({ parts, node: this, lineage: this.#lineage, rulesOf: this.#rulesOf })
-    this.#adverts = new Adverts(parts.p2p, parts.stopping.signal)
     this.#pastRuns = new PastRuns(parts.history)
     this.#ports = new JobPorts({
       untilRunning: async (job, signal) => await this.wait(job, { until: 'running', signal }),
@@ -178,12 +175,12 @@ export class RequesterSide {
     host: string,
     signal = this.parts.stopping.signal
   ): Promise<boolean> => {
-    const { people, tokens } = this.parts
+    const { people, tokens, machines } = this.parts
     const rules = this.#rulesOf(job)
     const { audience } = await this.datasetRules.check(job)
     const isAllowed = (peer: PeerId): boolean =>
       !tokens.isGone(peer) && isInAudience(people.contacts, rules, peer) && audience?.includes(peer) !== false
-    const adverts = [...((await unlessAborted(this.#adverts.find(), signal)) ?? [])]
+    const adverts = [...((await unlessAborted(machines.adverts.find(), signal)) ?? [])]
     const allowed = adverts.flatMap(([peer, advert]) => (isAllowed(peer) ? advert : []))
     return fitsOnlyArm(allowed, job.needs, host)
   }
