@@ -38,13 +38,16 @@ function setUp(t: ExecutionContext) {
     node,
     output,
     steps: open(),
-    begin: async (steps: Record<string, { run: string; map?: string[]; reads?: string }>, into = output) =>
+    begin: async (
+      steps: Record<string, { run: string; map?: string[]; reads?: string; image?: string }>,
+      into = output
+    ) =>
       await all.steps.begin({
         name: 'all',
         output: into,
-        steps: Object.entries(steps).map(([name, { run, map, reads }]) => {
+        steps: Object.entries(steps).map(([name, { run, map, reads, image }]) => {
           const data = reads === undefined ? [] : [{ name: 'input', path: `job:${reads}` }]
-          const job = { needs, command: ['sh', '-c', run, '_', '{}'], data, waitMs: 0 } as never
+          const job = { needs, command: ['sh', '-c', run, '_', '{}'], data, image, waitMs: 0 } as never
           return { name, after: [], job, dir, env: {}, ...(map && { map: { inputs: map, from: dir } }) }
         })
       }),
@@ -154,4 +157,21 @@ test('the warnings about the result of a step are repeated if it is reused', asy
   await begin(steps)
   t.deepEqual((await until('done done')).warnings, warnings)
   t.is(node.submitted.length, jobs)
+})
+
+test("a map step keeps its image's variant only if it has results", async (t) => {
+  const { node, begin, until } = setUp(t)
+  let fitting = ''
+  const pinImage = async (image: string, _job: object, earlier = '') =>
+    image === 'python' ? earlier || fitting : image
+  Object.assign(node, { pinImage })
+  const variantOf = async (variant: string, run: string, phase: string) => {
+    fitting = variant
+    await begin({ count: { run, map: ['1..1'], image: 'python' } })
+    await until(phase)
+    return node.submitted.at(-1)?.image
+  }
+  t.is(await variantOf('amd64', 'false', 'failed'), 'amd64')
+  t.is(await variantOf('arm64', 'echo one', 'done'), 'arm64')
+  t.is(await variantOf('amd64', 'echo two', 'done'), 'arm64')
 })

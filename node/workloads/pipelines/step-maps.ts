@@ -95,6 +95,10 @@ export class StepMaps {
     return await this.#maps.lastSources(this.nameOf(step))
   }
 
+  async hasResults(step: SavedStep): Promise<boolean> {
+    return step.map !== undefined && ((await this.#find(step))?.done ?? 0) > 0
+  }
+
   /** Whether the results of a step's map are unmodified. */
   async isIntact(step: string): Promise<boolean> {
     return await this.#maps.isIntact(this.nameOf(step))

@@ -271,6 +271,14 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
   async #pack(submission: StepsSubmission, saved: readonly SavedStep[] = []): Promise<PackedPipeline> {
     const { node, maxArchiveBytes } = this.#options
     const { name } = submission
+    const earlier: SavedStep[] = []
+    for (const step of saved)
+      if (
+        step.phase === StepPhase.done ||
+        step.phase === StepPhase.running ||
+        (await this.#maps(name).hasResults(step))
+      )
+        earlier.push(step)
     const steps = submission.steps.map((step) => ({
       ...step,
       job: withOrigin(node, this.withPins(name, step.job), step.dir)
@@ -282,9 +290,7 @@ export class Steps extends Runs<StepRun, StepsSetup, StepsView> {
         maps: this.#maps(name),
         programs: this.#programs(name),
         copiesDir: this.folder(name).copiesDir,
-        earlier: saved.filter(
-          ({ map, phase }) => map !== undefined || phase === StepPhase.done || phase === StepPhase.running
-        ),
+        earlier,
         into: join(this.root, name, '.packed'),
         maxBytes: maxArchiveBytes()
       }

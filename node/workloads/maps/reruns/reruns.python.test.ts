@@ -205,3 +205,16 @@ print(logging.config.BaseConfigurator({}).resolve(json.load(open(sys.argv[1]))['
   t.is(await run({ 'train.py': train, 'configs/a.json': config, 'models/net.py': 'SIZE = 1' }), '1\n')
   t.is(await run({ 'models/net.py': 'SIZE = 22' }), '22\n')
 })
+
+test("a rerun keeps the image's variant only if the map has results", async (t) => {
+  const { begin, ended, node } = setUp(t)
+  const kept: string[] = []
+  const pinImage = async (_image: string, _job: object, earlier = '') => (kept.push(earlier), 'variant')
+  Object.assign(node, { pinImage })
+  for (const command of [['false'], COPY, COPY]) {
+    const job = { needs: { termMs: 86_400_000, nodes: 1, maxPriceMicroPerGpuHour: 0 }, command, image: 'python' }
+    await begin(['a'], [], { job: job as unknown as MapSubmission['job'] })
+    await ended()
+  }
+  t.deepEqual(kept, ['', '', 'variant'])
+})
