@@ -142,6 +142,13 @@ it(`${NEEDS} a finished training is exported later as it would have been at once
   const later = join(lab.data, /load it with transformers: (\S+)/.exec(stderr)?.[1] ?? '')
   t.true(weights(later).length > 0)
   t.true(weights(later).equals(weights(join(adapter, '../merged'))))
+
+  const swarm = async (...words: string[]) => await stage.start(stage.requester, words, lab.data, hub).ended
+  const stopped = (await swarm(...args, '--detach')).stdout.trim()
+  await swarm('cancel', stopped)
+  await swarm('job', 'wait', stopped)
+  const advice = (await swarm('finetune', '--resume', stopped)).stderr
+  t.regex(advice, new RegExp(`export again: swarm finetune --resume (?!${stopped})j-`))
 })
 
 it(`${NEEDS} a cancelled split returns its adapter, and resumes to the losses of an uninterrupted run`, async (t) => {

@@ -78,6 +78,11 @@ export async function prepareResume(
   if (!isFinetune(view)) throw new UsageError(`${job} was not started with \`swarm finetune\`, so it cannot be resumed`)
   if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)
   const isFinished = view.outcome.cause === EndCause.succeeded
+  if (!isFinished && view.typedCommand?.includes('--resume') === true)
+    throw new UsageError(
+      `${job} is an export, which has no checkpoint`,
+      `export again: ${view.typedCommand.join(' ')} --export ${flags.export?.join() ?? 'FORMAT'}`
+    )
   if (isFinished && flags.export === undefined)
     throw new UsageError(
       `${job} has finished, so there is nothing to resume`,
