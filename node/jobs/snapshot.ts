@@ -150,6 +150,17 @@ export async function pinOnArrival(node: PinningNode, pinDir: string): Promise<v
   }
 }
 
+/** The names of the job's buckets and URLs that differ from their pins. Those that cannot be listed are left out. */
+export async function changedUrls(node: Pick<PinningNode, 'data'>, job: Pick<Pinnable, 'data'>): Promise<string[]> {
+  const names: string[] = []
+  for (const { name, path = '', endpoint, listing } of job.data ?? []) {
+    if (!isUrl(path) || listing === undefined) continue
+    const current = await node.data.pinUrl(path, endpoint).catch(() => ({ listing }))
+    if (current.listing !== listing) names.push(name)
+  }
+  return names
+}
+
 /** Adds the pins of the results that have arrived since `pinJob`. */
 export async function withArrivedResults<Job extends Pinnable>(node: PinningNode, job: Job): Promise<Job> {
   const data: RequestedData[] = []

@@ -56,8 +56,8 @@ export interface DataNode {
   /** Sets the login with which this node's jobs access these `s3://` URLs. */
   useBucketLogin(urls: readonly string[], login: BucketLogin): void
   forgetBucketLogins(): void
-  /** Pins a URL's current endpoint and file listing. Rejects with `BucketError`. */
-  pinUrl(url: string): Promise<Pick<RequestedData, 'endpoint' | 'listing'>>
+  /** Pins a URL's file listing, and by default its current endpoint. Rejects with `BucketError`. */
+  pinUrl(url: string, endpoint?: string): Promise<Pick<RequestedData, 'endpoint' | 'listing'>>
 }
 
 interface PinningParts {
@@ -101,8 +101,8 @@ export function createDataNode(
     describe: async (address, hub) => await models.describe(address, undefined, hub),
     useBucketLogin: (urls, login) => buckets.logins.set(urls, login),
     forgetBucketLogins: () => buckets.logins.clear(),
-    async pinUrl(url) {
-      const location = buckets.locate({ url })
+    async pinUrl(url, endpoint) {
+      const location = buckets.locate({ url, endpoint })
       const manifest = await buckets.list(location)
       await buckets.pinned.add(manifest)
       return { ...omitUndefined({ endpoint: location.endpoint }), listing: manifest.digest }

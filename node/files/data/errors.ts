@@ -49,8 +49,8 @@ export class ResultGoneError extends DataError {
 export class ChangedDatasetError extends DataError {
   readonly dataset: string
 
-  constructor(dataset: string, cause: Error) {
-    super(DataErrorCode.changed, `dataset ${dataset}: ${cause.message}`, { cause })
+  constructor(dataset: string, reason: string, options?: ErrorOptions) {
+    super(DataErrorCode.changed, `dataset ${dataset}: ${reason}`, options)
     this.dataset = dataset
   }
 }
@@ -62,7 +62,7 @@ export function isChangedData(error: unknown): boolean {
 /** Prefixes the dataset's name to any `DataError` that `work` rejects with. */
 export async function withDatasetName<T>(name: string, work: Promise<T>): Promise<T> {
   return await work.catch((error: unknown) => {
-    if (isChangedData(error)) throw new ChangedDatasetError(name, error as Error)
+    if (isChangedData(error)) throw new ChangedDatasetError(name, (error as Error).message, { cause: error })
     throw error instanceof DataError
       ? new DataError(error.code, `dataset ${name}: ${error.message}`, { cause: error })
       : error

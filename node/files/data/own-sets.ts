@@ -11,7 +11,7 @@ import type { Manifest } from '../blob/manifest.ts'
 import { isHubAddress } from '../models/address.ts'
 import type { Models } from '../models/models.ts'
 import { jobAddress } from './address.ts'
-import { DataError, DataErrorCode, withDatasetName, ResultGoneError } from './errors.ts'
+import { ChangedDatasetError, DataError, DataErrorCode, withDatasetName, ResultGoneError } from './errors.ts'
 import type { DatasetCopies } from './dataset-copies.ts'
 import type { InPlaceSet } from './in-place.ts'
 import type { KeptResult } from './kept-result.ts'
@@ -165,7 +165,7 @@ export class OwnSets {
     const sealed = pinned ?? (await buckets.list(location, signal))
     const label = `dataset ${name} (${redactedUrl(url)})`
     if ((listing ?? sealed.digest) !== sealed.digest)
-      throw new DataError(DataErrorCode.changed, `${label} changed after this run began: run the command again`)
+      throw new ChangedDatasetError(name, `${redactedUrl(url)} changed after this run began: run the command again`)
     try {
       checkPaths(sealed)
     } catch (cause) {

@@ -9,7 +9,7 @@ import { Services, type ServicesOptions, type ServiceSubmission } from './servic
 /** Longer than a timer of Node can wait. */
 const TERM_MS = 60 * 86_400_000
 const needs = { termMs: TERM_MS, nodes: 1, maxPriceMicroPerGpuHour: 0 }
-const job = { needs, command: ['python', 'main.py'] } as unknown as ServiceSubmission['job']
+export const job = { needs, command: ['python', 'main.py'] } as unknown as ServiceSubmission['job']
 
 export async function setUp(t: ExecutionContext, program: Program, options: Pick<ServicesOptions, 'webOrigins'> = {}) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-services-'))

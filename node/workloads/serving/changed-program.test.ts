@@ -4,7 +4,7 @@ import test from 'ava'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { polite, readyCount, strict } from './_engines.ts'
 import type { Program } from '../base/_fake-node.ts'
-import { setUp, until } from './_set-up.ts'
+import { job as baseJob, setUp, until } from './_set-up.ts'
 
 test('a changed program takes over without a failed request', async (t) => {
   const { node, services, begin, ask } = await setUp(t, strict)
@@ -130,3 +130,18 @@ test('a service stays up while its dataset is missing, and adds the replica once
   await until(services, ({ note }) => note.includes('weights does not exist'))
   t.is((await until(services, (view) => readyCount(view) === 2 || view.state !== 'ready')).state, 'ready')
 })
+
+for (const isChanged of [true, false])
+  test(`failed downloads from ${isChanged ? 'a changed bucket unpin it' : 'an unchanged bucket fail a new service'}`, async (t) => {
+    const { node, services, begin } = await setUp(t, polite)
+    node.data.pinUrl = async () => ({ listing: 'old' })
+    node.isBusy = true
+    await begin({ replicas: 4, job: { ...baseJob, data: [{ name: 'd', path: 's3://lab/in' }] } })
+    await until(services, ({ replicas }) => replicas.length === 4)
+    if (isChanged) node.data.pinUrl = async () => ({ listing: 'new' })
+    node.isBusy = false
+    for (const job of node.running) node.end(job, 'data-failed')
+    const view = await until(services, ({ state }) => state !== 'starting')
+    t.like(view, isChanged ? { state: 'ready', changedData: ['d'] } : { state: 'failed', changedData: undefined })
+    t.is(node.submitted.at(-1)?.data?.[0]?.listing, isChanged ? undefined : 'old')
+  })

@@ -9,6 +9,7 @@ import { stringify } from 'yaml'
 import { KEYS, SEAWEED_MISSING, startSeaweed } from '../../../files/buckets/_seaweed.ts'
 import { listen } from '../../../files/web/_server.ts'
 import { unavailableReason } from '../../../machine/privileged/_lab.ts'
+import { until } from '../../../network/p2p/_net.ts'
 import { socketPath } from '../../http/socket.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { makePlace, swarm } from '../_harness.ts'
@@ -42,7 +43,7 @@ async function startNode(t: ExecutionContext, settings: NodeJS.ProcessEnv) {
   return { ...place, env, run }
 }
 
-it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (needs ${missing})` : ''}`, async (t) => {
+it(`jobs, maps, pipelines and services read buckets, and jobs write them${missing ? ` (needs ${missing})` : ''}`, async (t) => {
   t.timeout(1_200_000)
   const { login, rclone, stop } = await startSeaweed()
   t.teardown(stop)
@@ -133,6 +134,21 @@ it(`jobs, maps and pipelines read buckets, and jobs write them${missing ? ` (nee
       [content]
     )
   }
+
+  // The object changes while the replica waits for its provider.
+  await rclone(['rcat', 's3:lab/in/a'], 'pinned')
+  await provider.run(['provider', 'pause'])
+  const server = ['--', 'sh', '-c', 'cat $SWARM_DATA/d/a && exec python -m http.server $PORT -d $SWARM_DATA/d']
+  await run(['serve', '--detach', '--name', 's', ...data, ...server], aws)
+  await rclone(['rcat', 's3:lab/in/a'], 'edited')
+  await provider.run(['provider', 'resume'])
+  const show = async () => JSON.parse((await run(['serve', 'show', 's', '--json'])).stdout)
+  await until(async () => (await show()).state !== 'starting', 'the service has started', 120_000)
+  const service = await show()
+  t.like(service, { state: 'ready', changedData: ['d'] })
+  t.regex((await run(['job', 'logs', service.replicas[0].job])).stdout, /^edited/)
+  t.regex((await run(['serve', 'scale', 's', '1'])).stderr, /the dataset d has changed/)
+  await run(['serve', 'stop', 's'])
 
   writeFileSync(join(workDir, 'steps.yaml'), stringify({ ...steps, output: 's3://lab/out' }))
   for (const args of [

@@ -70,6 +70,7 @@ export async function scaleService(invocation: Invocation<object>): Promise<void
     output.err.line(`${plain(view.name)} is scaled to zero: its replicas stop after finishing their current requests`)
     return output.err.line(`  swarm serve scale ${view.name} 1    scale it back up; its address and keys stay the same`)
   }
+  if (view.changedData !== undefined) warn(output.err, plain(view.note))
   output.err.line(`${plain(view.name)} will have ${replicasText(json.replicas)}; see swarm serve show ${view.name}`)
 }
 

@@ -5,9 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { EndCause, type JobId } from '../../../../protocol/messages/messages.ts'
 import type { WorkloadFolder } from '../workload-folder.ts'
 import { GrantError } from '../../../core/disk/granted.ts'
+import { BucketError } from '../../../files/buckets/errors.ts'
 import { ChangedDatasetError, DataError, isChangedData } from '../../../files/data/errors.ts'
 import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
+import { changedUrls } from '../../../jobs/snapshot.ts'
 import { type Cost, evadesBudget, priceLimit, committedCost } from './budget.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
 import type { ReplicaSetSetup } from './plan.ts'
@@ -334,6 +336,7 @@ export class ReplicaSet {
     this.#lastError = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id
+    if (outcome?.cause === EndCause.dataFailed && (await this.#recoverData(replica))) return
     if (replica.hasBeenReady) {
       this.#failures = 0
       // A crash loop, in which replicas become ready and soon exit, increases the backoff.
@@ -349,12 +352,29 @@ export class ReplicaSet {
     }
   }
 
+  /** A service that has worked keeps its replicas and tries again, since its files may just be being replaced. */
+  get #waitsForData(): boolean {
+    return this.#options.unpin !== undefined && this.#options.setup().hasAnswered === true
+  }
+
+  /**
+   * A changed bucket shows only when a download fails, because listing it for each replica would delay every start.
+   * Returns whether to try again without counting a failure.
+   */
+  async #recoverData({ job, generation }: Replica): Promise<boolean> {
+    const { node, unpin } = this.#options
+    if (unpin === undefined) return false
+    this.#earlyExits += 1
+    const changed = await changedUrls(node, job)
+    if (this.#detached.signal.aborted) return true
+    for (const dataset of changed) await unpin(dataset, generation)
+    return changed.length > 0 || this.#waitsForData
+  }
+
   /** Handles a failed submission. A dataset that has changed or is missing is not the program's fault. */
   async #onSubmitError(error: Error, generation: number): Promise<void> {
-    const { unpin, setup } = this.#options
-    // A service that has worked keeps its replicas and tries again, since its files may just be being replaced.
-    const mayRetry =
-      unpin !== undefined && setup().hasAnswered === true && (error instanceof DataError || error instanceof GrantError)
+    const { unpin } = this.#options
+    const mayRetry = this.#waitsForData && [DataError, GrantError, BucketError].some((kind) => error instanceof kind)
     if (!mayRetry && !isChangedData(error)) return await this.#onFailure(error.message)
     this.#earlyExits += 1
     if (unpin !== undefined && error instanceof ChangedDatasetError) return await unpin(error.dataset, generation)

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type JobId, type Outcome, RefusalCode } from '../../../../protocol/messages/messages.ts'
 import { type JobFunnel, JobPhase, type JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
+import type { PinningNode } from '../../../jobs/snapshot.ts'
 import { type Billing, type Cost, hourlyCost } from './budget.ts'
 import {
   type ReplicaRequest,
@@ -29,7 +30,8 @@ import type { Currency } from '../../../../protocol/messages/payment.ts'
 export type ReplicaNode = Pick<
   SwarmNode,
   'submit' | 'jobs' | 'job' | 'wait' | 'stop' | 'openPort' | 'unattestedMembers' | 'noteEvent' | 'costs'
->
+> &
+  Pick<PinningNode, 'data'>
 
 /** The default health check path. A program without this path counts as ready too, as long as it responds. */
 const DEFAULT_HEALTH = '/health'
