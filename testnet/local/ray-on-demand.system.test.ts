@@ -76,7 +76,9 @@ it(`${NEEDS} swarm job exec starts Ray in a running job`, async (t) => {
   const { requester } = stage
   const job = await stage.submit(requester, 'import time; print("here"); time.sleep(600)', { ray: true })
   await stage.waitForProgram(requester, job)
-  const { code, stdout, stderr } = await stage.swarm(requester, 'job', 'exec', job, '--', 'ray', 'list', 'nodes')
+  // On busy cores, the dashboard can take longer to start than Ray's default of 30 s.
+  const command = ['ray', 'list', 'nodes', '--timeout', '180']
+  const { code, stdout, stderr } = await stage.swarm(requester, 'job', 'exec', job, '--', ...command)
   t.is(code, 0, stdout + stderr)
   t.regex(stdout, /ALIVE/)
 })
