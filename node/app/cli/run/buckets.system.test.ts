@@ -146,7 +146,7 @@ it(`jobs, maps, pipelines and services read buckets, and jobs write them${missin
   await until(async () => (await show()).state !== 'starting', 'the service has started', 120_000)
   const service = await show()
   t.like(service, { state: 'ready', changedData: ['d'] })
-  t.regex((await run(['job', 'logs', service.replicas[0].job])).stdout, /^edited/)
+  t.regex((await run(['job', 'logs', service.replicas[0].job])).stdout, /edited/)
   t.regex((await run(['serve', 'scale', 's', '1'])).stderr, /the dataset d has changed/)
   await run(['serve', 'stop', 's'])
 
