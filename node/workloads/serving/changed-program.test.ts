@@ -145,3 +145,22 @@ for (const isChanged of [true, false])
     t.like(view, isChanged ? { state: 'ready', changedData: ['d'] } : { state: 'failed', changedData: undefined })
     t.is(node.submitted.at(-1)?.data?.[0]?.listing, isChanged ? undefined : 'old')
   })
+
+for (const isServing of [true, false])
+  test(`failed downloads ${isServing ? 'leave a serving replica alone' : 'fail a service that has no replica left'}`, async (t) => {
+    const { node, services, begin } = await setUp(t, polite)
+    await begin()
+    await until(services, () => services.get('chat')?.setup.hasAnswered === true)
+    const [first] = node.running
+    node.isBusy = true
+    await services.change('chat', { replicas: 4 })
+    await until(services, ({ replicas }) => replicas.length === 4)
+    if (!isServing) {
+      node.end(first!, 'data-failed')
+      await until(services, (view) => readyCount(view) === 0)
+    }
+    node.isBusy = false
+    for (const job of node.running) if (job !== first) node.end(job, 'data-failed')
+    const view = await until(services, (view) => view.state === 'failed' || readyCount(view) > 1)
+    t.is(view.state, isServing ? 'ready' : 'failed')
+  })

@@ -368,7 +368,8 @@ export class ReplicaSet {
     const changed = await changedUrls(node, job)
     if (this.#detached.signal.aborted) return true
     for (const dataset of changed) await unpin(dataset, generation)
-    return changed.length > 0 || this.#waitsForData
+    // Each try takes a lease, which may be billed. That is worth it only while the service is up.
+    return changed.length > 0 || (this.#waitsForData && this.ready.length > 0)
   }
 
   /** Handles a failed submission. A dataset that has changed or is missing is not the program's fault. */
