@@ -2,6 +2,7 @@
  * `swarm run steps.yaml` and `swarm pipeline watch`: start or resume a pipeline, and follow it until it finishes. The
  * API and its types call a pipeline `steps`.
  */
+import { StepPhase } from '../../../../protocol/steps/order.ts'
 import { StepsState, type StepsView } from '../../../workloads/pipelines/setup.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
@@ -85,6 +86,8 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
   await printPrices(client, output.err, view.steps)
+  if (view.steps.every(({ phase }) => phase === StepPhase.done))
+    output.err.line(`no step has changed; \`swarm pipeline remove ${view.name}\` forces a full run`)
   try {
     return await follow(client, output, view, flags.detach === true)
   } catch (error) {
