@@ -1,6 +1,7 @@
 /** Formats the status of services for the CLI. */
 import type { ReplicaView } from '../../workloads/base/replicas/plan.ts'
 import type { BatchView, ServiceView } from '../../workloads/serving/setup.ts'
+import { rateText } from './cost.ts'
 import { plain } from './text.ts'
 import { duration, roughly } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
@@ -19,6 +20,14 @@ export function rolloutFailure({ name, state, note, takenBack }: ServiceView): s
   if (state === 'failed') return `${plain(name)} is not running: ${plain(note)}`
   if (takenBack === undefined) return undefined
   return `${plain(name)} keeps running its previous version because the new one failed to run: ${plain(takenBack)}`
+}
+
+/** What a paid service costs per hour. Just after an update, that includes the replicas that it replaces. */
+export function serviceRateText(view: ServiceView): string {
+  const isReplacing = view.replicas.some(({ generation }) => generation !== view.generation)
+  return isReplacing
+    ? `it costs ${rateText(view)} during the update; \`swarm serve list\` shows the rate afterwards`
+    : `it costs ${rateText(view)}, also while it is idle`
 }
 
 /** A short description of a replica: where it runs, and its state if it is not ready. */

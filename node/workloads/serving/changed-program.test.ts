@@ -144,6 +144,7 @@ for (const isChanged of [true, false])
     const view = await until(services, ({ state }) => state !== 'starting')
     t.like(view, isChanged ? { state: 'ready', changedData: ['d'] } : { state: 'failed', changedData: undefined })
     t.is(node.submitted.at(-1)?.data?.[0]?.listing, isChanged ? undefined : 'old')
+    t.is(view.note.includes('run the command again with --replicas 4 '), isChanged)
   })
 
 for (const isServing of [true, false])

@@ -106,10 +106,12 @@ function noteOf(service: ServiceSnapshot): string {
     .join('; ')
 }
 
-function changedDataNotes({ changedData = [] }: ServiceSetup): string[] {
+function changedDataNotes({ changedData = [], replicas }: ServiceSetup): string[] {
+  // The original command alone would undo a later `swarm serve scale`.
+  const count = typeof replicas === 'number' ? Math.max(1, replicas) : `${replicas.min}..${replicas.max}`
   return changedData.map(
     (name) =>
-      `the dataset ${name} has changed, and new replicas get its current files: run the command again to update all replicas`
+      `the dataset ${name} has changed, and new replicas get its current files: run the command again with --replicas ${count} to update them all`
   )
 }
 

@@ -17,7 +17,14 @@ import { printUploadNotes, printRestrictions } from '../run/run.ts'
 import { failureLines, printPackageChanges } from '../../job-text/summary.ts'
 import { createSteps } from '../../format/steps.ts'
 import { fetchModelMetadata } from '../../engines/service/model.ts'
-import { isSettled, rolloutFailure, serviceActivityText, printAddress, replicaText } from '../../format/service.ts'
+import {
+  isSettled,
+  rolloutFailure,
+  serviceActivityText,
+  printAddress,
+  replicaText,
+  serviceRateText
+} from '../../format/service.ts'
 import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
 import { readService, refuseMistyped, type ServiceBody } from '../../engines/service/submission.ts'
@@ -165,7 +172,7 @@ async function untilReady(
   err.line(
     `${plain(view.name)} ${isDetached ? 'is starting' : `is ready: ${view.replicas.map(replicaText).join(', ')}`}`
   )
-  if (rateText(view) !== '') err.line(`it costs ${rateText(view)}, also while it is idle`)
+  if (rateText(view) !== '') err.line(serviceRateText(view))
   output.out.line(address)
   printAddress(err, { address, key }, view)
   return ExitCode.ok
