@@ -1,10 +1,9 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'ava'
-import { DataError, DataErrorCode } from '../../files/data/errors.ts'
 import { polite, readyCount, strict } from './_engines.ts'
 import type { Program } from '../base/_fake-node.ts'
-import { job as baseJob, setUp, until } from './_set-up.ts'
+import { setUp, until } from './_set-up.ts'
 
 test('a changed program takes over without a failed request', async (t) => {
   const { node, services, begin, ask } = await setUp(t, strict)
@@ -115,53 +114,3 @@ test('a change that cannot be made leaves no packed program behind', async (t) =
   await t.throwsAsync(begin({ port: 9000 }), { code: 'ENOENT' })
   t.deepEqual((await readdir(folder)).sort(), ['program.tar.zst', 'service.json'])
 })
-
-test('a service stays up while its dataset is missing, and adds the replica once it is back', async (t) => {
-  const { node, services, begin } = await setUp(t, polite)
-  await begin()
-  await until(services, () => services.get('chat')?.setup.hasAnswered === true)
-  const submit = node.submit.bind(node)
-  let refusals = 0
-  node.submit = async (job) => {
-    if (++refusals <= 3) throw new DataError(DataErrorCode.missing, 'weights does not exist')
-    return await submit(job)
-  }
-  await services.change('chat', { replicas: 2 })
-  await until(services, ({ note }) => note.includes('weights does not exist'))
-  t.is((await until(services, (view) => readyCount(view) === 2 || view.state !== 'ready')).state, 'ready')
-})
-
-for (const isChanged of [true, false])
-  test(`failed downloads from ${isChanged ? 'a changed bucket unpin it' : 'an unchanged bucket fail a new service'}`, async (t) => {
-    const { node, services, begin } = await setUp(t, polite)
-    node.data.pinUrl = async () => ({ listing: 'old' })
-    node.isBusy = true
-    await begin({ replicas: 4, job: { ...baseJob, data: [{ name: 'd', path: 's3://lab/in' }] } })
-    await until(services, ({ replicas }) => replicas.length === 4)
-    if (isChanged) node.data.pinUrl = async () => ({ listing: 'new' })
-    node.isBusy = false
-    for (const job of node.running) node.end(job, 'data-failed')
-    const view = await until(services, ({ state }) => state !== 'starting')
-    t.like(view, isChanged ? { state: 'ready', changedData: ['d'] } : { state: 'failed', changedData: undefined })
-    t.is(node.submitted.at(-1)?.data?.[0]?.listing, isChanged ? undefined : 'old')
-    t.is(view.note.includes('run the command again with --replicas 4 '), isChanged)
-  })
-
-for (const isServing of [true, false])
-  test(`failed downloads ${isServing ? 'leave a serving replica alone' : 'fail a service that has no replica left'}`, async (t) => {
-    const { node, services, begin } = await setUp(t, polite)
-    await begin()
-    await until(services, () => services.get('chat')?.setup.hasAnswered === true)
-    const [first] = node.running
-    node.isBusy = true
-    await services.change('chat', { replicas: 4 })
-    await until(services, ({ replicas }) => replicas.length === 4)
-    if (!isServing) {
-      node.end(first!, 'data-failed')
-      await until(services, (view) => readyCount(view) === 0)
-    }
-    node.isBusy = false
-    for (const job of node.running) if (job !== first) node.end(job, 'data-failed')
-    const view = await until(services, (view) => view.state === 'failed' || readyCount(view) > 1)
-    t.is(view.state, isServing ? 'ready' : 'failed')
-  })

@@ -106,9 +106,10 @@ function noteOf(service: ServiceSnapshot): string {
     .join('; ')
 }
 
-function changedDataNotes({ changedData = [], replicas }: ServiceSetup): string[] {
-  // The original command alone would undo a later `swarm serve scale`.
-  const count = typeof replicas === 'number' ? Math.max(1, replicas) : `${replicas.min}..${replicas.max}`
+function changedDataNotes({ changedData = [], replicas, targetRequests, idleMs }: ServiceSetup): string[] {
+  // The original command alone would undo a later `swarm serve scale`. Its autoscaling flags need a range.
+  const { min, max } = typeof replicas === 'number' ? { min: replicas || 1, max: replicas || 1 } : replicas
+  const count = min === max && (targetRequests ?? idleMs) === undefined ? max : `${min}..${max}`
   return changedData.map(
     (name) =>
       `the dataset ${name} has changed, and new replicas get its current files: run the command again with --replicas ${count} to update them all`

@@ -11,6 +11,7 @@ import { isStopping } from '../errors.ts'
 import { jobEnd } from '../../../jobs/job-end.ts'
 import { changedUrls } from '../../../jobs/snapshot.ts'
 import { type Cost, evadesBudget, priceLimit, committedCost } from './budget.ts'
+import { ExitStreak, MAX_FAILURES } from './exit-streak.ts'
 import { Replica, type ReplicaEnd, type ReplicaOptions, type ReplicaNode } from './replica.ts'
 import type { ReplicaSetSetup } from './plan.ts'
 import { mayBeStricter } from '../privacy.ts'
@@ -22,11 +23,6 @@ import { limitCurrency } from '../../../jobs/fields/limit-unit.ts'
 import { paidUnits } from '../../../jobs/prices/units.ts'
 import { SEARCH_MS } from '../program-job.ts'
 
-/** The program is considered broken after this many consecutive replicas fail before becoming ready. */
-const MAX_FAILURES = 3
-/** The initial and maximum backoff before starting a replica after a failure. */
-const BACKOFF_MS = 1_000
-const MAX_BACKOFF_MS = 60_000
 /**
  * An update is rolled back if no provider accepts it for this long after an old replica was stopped to free capacity.
  */
@@ -63,10 +59,7 @@ export class ReplicaSet {
   readonly #options: ReplicaSetOptions
   readonly #detached = new AbortController()
   readonly #replicas = new Map<string, Replica>()
-  /** The number of consecutive replicas that ended early, for any reason. It determines the backoff. */
-  #earlyExits = 0
-  /** The number of consecutive replicas whose program failed before becoming ready. */
-  #failures = 0
+  readonly #streak = new ExitStreak()
   /**
    * Whether providers have accepted replicas before. If so, they are worth waiting for, even if restrictions allow only
    * a few.
@@ -76,6 +69,8 @@ export class ReplicaSet {
   #lastError = ''
   #failedJob: JobId | undefined
   #starting: Promise<void> | undefined
+  /** While the datasets are compared with their pins, a new replica could get a stale pin. */
+  #isCheckingData = false
   #lacksCapacity = false
   /** Whether an old replica was stopped to free capacity for an update, and no new one has become ready since. */
   #isPaused = false
@@ -151,8 +146,7 @@ export class ReplicaSet {
   /** Resets the failure history, because the user has changed the configuration. */
   resetFailures(): void {
     this.#lastError = ''
-    this.#earlyExits = 0
-    this.#failures = 0
+    this.#streak.reset()
     this.#wasPlaced = false
   }
 
@@ -181,6 +175,7 @@ export class ReplicaSet {
     const isOld = (replica: Replica): boolean => replica.generation !== generation || replica.isExpiring
     const old = retained.filter(isOld)
     const current = retained.filter((replica) => !isOld(replica) && !replica.isUnreachable)
+    this.#streak.observe(current)
     // Old replicas serve until new ones take over. But one that never became ready is dropped now, because it may hold
     // the only GPU that a new one can get.
     const needed = wanted - current.filter(isReady).length
@@ -193,7 +188,7 @@ export class ReplicaSet {
     // An update replaces one replica at a time, so that a broken program causes no downtime and few extra GPUs are
     // needed.
     const mustWait = old.length > 0 && !current.every(isReady)
-    if (current.length >= wanted || mustWait || this.#starting !== undefined) return
+    if (current.length >= wanted || mustWait || this.#starting !== undefined || this.#isCheckingData) return
     const limit = priceLimit(budgetMicroPerHour, this.costs, job.needs)
     if (limit !== undefined) this.#starting = this.#startOne(limit)
     // The budget does not cover a new replica in addition to all the old ones.
@@ -236,8 +231,7 @@ export class ReplicaSet {
     const { signal } = this.#detached
     const startedGeneration = this.#options.setup().generation
     try {
-      if (this.#earlyExits > 0)
-        await delay(Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** (this.#earlyExits - 1)), undefined, { signal })
+      if (this.#streak.backoffMs > 0) await delay(this.#streak.backoffMs, undefined, { signal })
       const { node, folder, results, setup, isPacked = false } = this.#options
       const plan = setup()
       const { name, job, generation, port, openedAt } = plan
@@ -322,13 +316,18 @@ export class ReplicaSet {
 
   async #onEnded(replica: Replica, end: ReplicaEnd): Promise<void> {
     const { outcome, reason } = end
-    if (replica.state === ReplicaState.leaving && reason === '') return
+    const streak = this.#streak
+    if (replica.state === ReplicaState.leaving && reason === '') {
+      // With scale to zero, a good replica may never live long enough to count as stable.
+      if (replica.hasBeenReady) streak.reset()
+      return
+    }
+    const exit = { others: this.all, wasReady: replica.hasBeenReady }
     // A new dataset restriction or a lost attestation stops many replicas at once. Their program has not failed.
     if (replica.unattested !== undefined || (outcome?.cause === EndCause.stopped && reason === '')) {
       this.#wasPlaced ||= replica.unattested !== undefined
       this.#lastError = detailOf(end, replica.job)
-      this.#earlyExits ||= 1
-      return
+      return streak.add(exit, streak.exits || 1)
     }
     this.#wasPlaced ||= replica.hasBeenReady || this.#options.setup().hasAnswered === true
     const hasLog = reason !== '' || (outcome !== undefined && CAUSES_WITH_LOG.includes(outcome.cause))
@@ -336,16 +335,19 @@ export class ReplicaSet {
     this.#lastError = detail
     const isProgramsFault = reason !== '' || outcome === undefined || !['lost', 'unplaced'].includes(jobEnd(outcome))
     if (isProgramsFault) this.#failedJob = replica.id
-    if (outcome?.cause === EndCause.dataFailed && (await this.#recoverData(replica))) return
-    if (replica.hasBeenReady) {
-      this.#failures = 0
+    if (outcome?.cause === EndCause.dataFailed && this.#options.unpin !== undefined) {
+      if (streak.coversDownload(replica)) return
+      streak.add({ ...exit, isDownload: true })
+      if (!(await this.#recoverData(replica))) await this.#onFailure(detail, 'could not download their data')
+    } else if (replica.hasBeenReady) {
       // A crash loop, in which replicas become ready and soon exit, increases the backoff.
-      this.#earlyExits = isProgramsFault && !replica.isStable ? this.#earlyExits + 1 : 0
-    } else if (isProgramsFault) await this.#onFailure(detail)
-    else {
-      this.#earlyExits += 1
+      streak.add(exit, isProgramsFault && !replica.isStable ? streak.exits + 1 : 0)
+      streak.failures = 0
+    } else {
+      streak.add(exit)
+      if (isProgramsFault) return await this.#onFailure(detail)
       const isAnyPlaced = this.all.some((other) => other.isPlaced && other.generation === replica.generation)
-      if (isRuledOut(end) && !this.#wasPlaced && !isAnyPlaced && this.#earlyExits >= MAX_FAILURES)
+      if (isRuledOut(end) && !this.#wasPlaced && !isAnyPlaced && streak.exits >= MAX_FAILURES)
         await this.#giveUp(
           `no allowed provider accepts it: ${detail}. Check that one is online and fits, then run the command again`
         )
@@ -363,11 +365,11 @@ export class ReplicaSet {
    */
   async #recoverData({ job, generation }: Replica): Promise<boolean> {
     const { node, unpin } = this.#options
-    if (unpin === undefined) return false
-    this.#earlyExits += 1
+    this.#isCheckingData = true
     const changed = await changedUrls(node, job)
     if (this.#detached.signal.aborted) return true
-    for (const dataset of changed) await unpin(dataset, generation)
+    for (const dataset of changed) await unpin?.(dataset, generation)
+    this.#isCheckingData = false
     // Each try takes a lease, which may be billed. That is worth it only while the service is up.
     return changed.length > 0 || (this.#waitsForData && this.ready.length > 0)
   }
@@ -376,22 +378,21 @@ export class ReplicaSet {
   async #onSubmitError(error: Error, generation: number): Promise<void> {
     const { unpin } = this.#options
     const mayRetry = this.#waitsForData && [DataError, GrantError, BucketError].some((kind) => error instanceof kind)
+    this.#streak.add({ others: this.all })
     if (!mayRetry && !isChangedData(error)) return await this.#onFailure(error.message)
-    this.#earlyExits += 1
     if (unpin !== undefined && error instanceof ChangedDatasetError) return await unpin(error.dataset, generation)
     this.#lastError = error.message
     if (!mayRetry) await this.#giveUp(error.message)
   }
 
-  async #onFailure(detail: string): Promise<void> {
+  async #onFailure(detail: string, what = 'exited before becoming ready'): Promise<void> {
     this.#lastError = detail
-    this.#earlyExits += 1
-    this.#failures += 1
+    this.#streak.failures += 1
     // Roll back immediately: requests are waiting, and the previous program is known to work.
     if (this.isPaused && this.#capacityFreedAt !== undefined)
       return await this.#giveUp(`it exited before becoming ready: ${detail}`)
-    if (this.#failures < MAX_FAILURES) return
-    await this.#giveUp(`${MAX_FAILURES} replicas in a row exited before becoming ready; the last one: ${detail}`)
+    if (this.#streak.failures < MAX_FAILURES) return
+    await this.#giveUp(`${MAX_FAILURES} replicas in a row ${what}; the last one: ${detail}`)
   }
 
   async #giveUp(failure: string): Promise<void> {
