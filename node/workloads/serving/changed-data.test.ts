@@ -93,9 +93,9 @@ for (const isLazy of [false, true])
     t.is(node.submitted.length, 3)
   })
 
-test('failed cold starts with good ones between them do not add up', async (t) => {
+test('failed starts with good ones between them do not add up', async (t) => {
   const { node, services, begin } = await setUp(t, (id, submission) =>
-    ['j-1', 'j-2', 'j-4'].includes(id) ? () => node.end(id, 'data-failed') : polite(id, submission)
+    ['j-1', 'j-2', 'j-4'].includes(id) ? () => node.end(id, 'failed') : polite(id, submission)
   )
   await begin()
   await until(services, ({ state }) => state === 'ready')
