@@ -122,6 +122,23 @@ test('tokens are read wherever an answer is cut into pieces, and estimated where
   t.deepEqual(message.tokens, { prompt: 6, completion: 8 })
 })
 
+test('a prompt of 37 tokens counts as 37 in each API, however many were cached', (t) => {
+  for (const usages of [
+    [{ prompt_tokens: 37, prompt_tokens_details: { cached_tokens: 36 }, cache_read_input_tokens: 36 }],
+    [{ input_tokens: 37, input_tokens_details: { cached_tokens: 36 } }],
+    [{ cache_read_input_tokens: 36, input_tokens: 1 }],
+    [{ input_tokens: 1, cache_creation_input_tokens: 6, cache_read_input_tokens: 30 }, { input_tokens: 1 }],
+    [
+      { input_tokens: 37, cache_read_input_tokens: null },
+      { input_tokens: 1, cache_read_input_tokens: 36 }
+    ]
+  ]) {
+    const meter = new Meter(100, false)
+    for (const usage of usages) meter.read(Buffer.from(`data: ${JSON.stringify({ usage })}\n\n`), true)
+    t.is(meter.tokens.prompt, 37, JSON.stringify(usages))
+  }
+})
+
 test('a key whose removal cannot be saved goes on, because it would be back after a restart', async (t) => {
   const { file, open } = await makeKeys(t)
   const keys = open()

@@ -116,10 +116,23 @@ export class Meter {
     if (at < 0) return false
     // The field names of the Chat Completions, Responses and Messages APIs.
     const usage = text.slice(at, at + MAX_USAGE_CHARS)
-    const prompt = /"(?:prompt|input)_tokens"\s*:\s*(\d+)\s*[,}]/.exec(usage)?.[1]
-    const completion = /"(?:completion|output)_tokens"\s*:\s*(\d+)\s*[,}]/.exec(usage)?.[1]
-    if (prompt !== undefined) this.#reported.prompt = Number(prompt)
-    if (completion !== undefined) this.#reported.completion = Number(completion)
+    const prompt = countOf(usage, 'prompt') ?? inputTokens(usage)
+    const completion = countOf(usage, 'completion') ?? countOf(usage, 'output')
+    // A stream's later events may repeat the input tokens without the cached ones.
+    if (prompt !== undefined) this.#reported.prompt = Math.max(prompt, this.#reported.prompt ?? 0)
+    if (completion !== undefined) this.#reported.completion = completion
     return prompt !== undefined || completion !== undefined
   }
+}
+
+function countOf(usage: string, kind: string): number | undefined {
+  const digits = new RegExp(String.raw`"${kind}_tokens"\s*:\s*(\d+)\s*[,}]`).exec(usage)?.[1]
+  return digits === undefined ? undefined : Number(digits)
+}
+
+/** The Messages API leaves cached tokens out of `input_tokens`, unlike OpenAI's APIs. */
+function inputTokens(usage: string): number | undefined {
+  const input = countOf(usage, 'input')
+  if (input === undefined) return undefined
+  return input + (countOf(usage, 'cache_read_input') ?? 0) + (countOf(usage, 'cache_creation_input') ?? 0)
 }
