@@ -28,6 +28,15 @@ test('a service stays up while its dataset is missing, and adds the replica once
   t.is((await until(services, (view) => readyCount(view) === 2 || view.state !== 'ready')).state, 'ready')
 })
 
+test('a service warns before its last replica ends, if a missing dataset prevents its replacement', async (t) => {
+  const { node, services, begin } = await setUp(t, polite)
+  await begin()
+  await until(services, () => services.get('chat')?.setup.hasAnswered === true)
+  node.submit = async () => await Promise.reject(new DataError(DataErrorCode.missing, 'weights does not exist'))
+  node.askToLeave('j-1')
+  t.is((await until(services, ({ note }) => note.includes('weights does not exist'))).state, 'ready')
+})
+
 test('a changed bucket is listed once, and no replica starts with its old listing meanwhile', async (t) => {
   const { node, services, begin } = await setUp(t, polite)
   node.data.pinUrl = async () => ({ listing: 'old' })

@@ -132,7 +132,8 @@ function progressOf({ setup, replicas, scaler }: ServiceSnapshot): string {
   if (isScaledToZeroByUser(setup)) return `${name} is scaled to zero; \`swarm serve scale ${name} 1\` starts it`
   const { all, trouble, lacksRoom } = replicas
   const ready = replicas.ready.length
-  if (ready === scaler.wanted && all.length === ready) return ''
+  // A replica that expires without a replacement is an outage to come.
+  if (ready === scaler.wanted && all.length === ready && !all.some(({ isExpiring }) => isExpiring)) return ''
   const isWaitingForProvider = all.some(({ view }) => view.doing?.startsWith(WAITING_FOR_PROVIDER_TEXT) === true)
   const stateCounts = Object.values(ReplicaState).flatMap((state) => {
     const count = all.filter((replica) => replica.state === state).length
