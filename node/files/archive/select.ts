@@ -51,6 +51,8 @@ export interface SelectOptions {
   signal?: AbortSignal | undefined
   /** Skips links that leave the folder, because packing decides about them. */
   isListing?: boolean | undefined
+  /** Selects only the files whose path matches. The others are not examined, which speeds up a search. */
+  filePattern?: RegExp | undefined
   /** Set if the folder is the root of the job's repository. */
   repository?: Repository | undefined
 }
@@ -69,6 +71,7 @@ export async function selectEntries(
     signal,
     repository,
     isListing,
+    filePattern,
     included = { paths: [], large: [] }
   }: SelectOptions
 ): Promise<Selection> {
@@ -124,9 +127,10 @@ export async function selectEntries(
     const isSelfIgnoring = children.some(({ name }) => name === '.gitignore') && rules.ignores('.gitignore', false)
     const isGenerated = path !== '' && (isInIgnored || isSelfIgnoring) && (await ignored.isToolArtifact(path, true))
     for (const child of children) {
+      const name = path === '' ? child.name : `${path}/${child.name}`
+      if (!child.isFolder && filePattern?.test(name) === false) continue
       await pause()
       signal?.throwIfAborted()
-      const name = path === '' ? child.name : `${path}/${child.name}`
       if (excludedPaths.has(join(rootDir, name))) continue
       const isIgnored = isInIgnored || rules.ignores(child.name, child.isFolder)
       const matchedRule = isIgnored ? rules.gitRule(child.name, child.isFolder) : undefined

@@ -38,6 +38,17 @@ test('a variable is offered if the code names it, a package owns it, or it point
   )
 })
 
+test('outside a repository, the code in subdirectories counts, and data and ignored files do not', async (t) => {
+  const files = { 'src/a.py': '"EPOCHS"', 'in/a.txt': '"ROWS"', 'old/a.py': '"RATE"', '.swarmignore': 'old' }
+  const dir = projectFolder(t, files)
+  const env = { EPOCHS: '1', ROWS: '1', RATE: '1' }
+  const missing = await missingVariables({ root: dir, dir, fields: {}, command: ['make'], env })
+  t.deepEqual(
+    missing.map(({ name }) => name),
+    ['EPOCHS']
+  )
+})
+
 test('secrets and the variables of the machine and its tools are never offered', async (t) => {
   const names = `PWD OLDPWD PATH _ USER INIT_CWD npm_config_local_prefix PIP_CONSTRAINT UV_CACHE_DIR VIRTUAL_ENV
     CONDA_PREFIX CI GITHUB_WORKSPACE SLURM_SUBMIT_DIR SWARM_DATA_DIR CUDA_VISIBLE_DEVICES OMP_NUM_THREADS LOCAL_RANK

@@ -67,7 +67,7 @@ async function readCode({ dir, root }: ShellProject): Promise<string[]> {
   const listed = repositoryOf(root) === undefined ? '' : await git(root, args).then(String, () => '')
   const base = listed === '' ? dir : root
   // The upload reports a directory that cannot be listed.
-  const paths = listed === '' ? await listUploadedFiles(dir, []).catch(() => []) : listed.split('\0')
+  const paths = listed === '' ? await listUploadedFiles(dir, [], CODE_FILE).catch(() => []) : listed.split('\0')
   const isAbove = (file: string): number => Number(!file.startsWith(`${dir}/`))
   return paths
     .filter((path) => CODE_FILE.test(path) && !FOREIGN_CODE.test(path))

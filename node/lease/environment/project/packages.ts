@@ -432,10 +432,19 @@ function notNeeded(from: string): FoundProject {
   return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED_REASON } }) }
 }
 
-export async function listUploadedFiles(dir: string, without: readonly string[]): Promise<string[]> {
+export async function listUploadedFiles(
+  dir: string,
+  without: readonly string[],
+  filePattern?: RegExp
+): Promise<string[]> {
   const { selectEntries } = await import('../../../files/archive/select.ts')
   // With `--repository`, links may lead above the working directory.
   const isListing = existsSync(dir) && projectRoot(dir) !== dir
-  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, isListing })
+  const { entries } = await selectEntries(dir, {
+    maxEntries: ARCHIVE_LIMITS.maxEntries,
+    without,
+    isListing,
+    filePattern
+  })
   return entries.filter(({ type }) => type === 'file').map(({ path }) => path)
 }
