@@ -108,7 +108,7 @@ function noteOf(service: ServiceSnapshot): string {
 
 function changedDataNotes({ changedData = [], replicas, targetRequests, idleMs }: ServiceSetup): string[] {
   // The original command alone would undo a later `swarm serve scale`. Its autoscaling flags need a range.
-  const { min, max } = typeof replicas === 'number' ? { min: replicas || 1, max: replicas || 1 } : replicas
+  const { min, max } = rangeOf({ replicas: replicas === 0 ? 1 : replicas })
   const count = min === max && (targetRequests ?? idleMs) === undefined ? max : `${min}..${max}`
   return changedData.map(
     (name) =>
