@@ -56,11 +56,14 @@ const withoutBytes = (value: unknown): unknown => without(value, (field) => fiel
 const types = Object.keys(samples) as MessageType[]
 const golden = (name: string): URL => new URL(`../../proto/golden/${name}.json`, import.meta.url)
 /** The files of releases never change: 0.2.0 was released with 0.2.0-hold. */
-const LAST_RELEASE = '0.6.0'
+const LAST_RELEASE = '0.7.0'
 /** `WRITE_MESSAGES=1` writes today's messages to its file. */
-const NEXT_RELEASE = '0.7.0'
+const NEXT_RELEASE = '0.8.0'
 /** The fields and types that came after the last release. */
-const LATER_FIELDS: string[] = [
+const LATER_FIELDS: string[] = []
+const LATER_TYPES: MessageType[] = []
+/** The fields that 0.7.0 has and 0.6.0 has not. */
+const FIELDS_OF_070 = [
   'ptx',
   'reasonCode',
   'checkpointAttempt',
@@ -81,7 +84,6 @@ const LATER_FIELDS: string[] = [
   'endsInMs',
   'lostEpoch'
 ]
-const LATER_TYPES: MessageType[] = []
 /** The fields that 0.6.0 has and 0.5.0 has not. */
 const FIELDS_OF_060 = [
   'stopping',
@@ -149,8 +151,9 @@ test('golden vectors are decoded to the same messages as ever, which are encoded
 
 const MISSING_FIELDS = {
   [LAST_RELEASE]: LATER_FIELDS,
-  '0.5.0': [...FIELDS_OF_060, ...LATER_FIELDS],
-  '0.4.0': [...FIELDS_OF_050, ...FIELDS_OF_060, ...LATER_FIELDS]
+  '0.6.0': [...FIELDS_OF_070, ...LATER_FIELDS],
+  '0.5.0': [...FIELDS_OF_060, ...FIELDS_OF_070, ...LATER_FIELDS],
+  '0.4.0': [...FIELDS_OF_050, ...FIELDS_OF_060, ...FIELDS_OF_070, ...LATER_FIELDS]
 }
 
 for (const [release, missing] of Object.entries(MISSING_FIELDS)) {
