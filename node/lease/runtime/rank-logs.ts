@@ -38,6 +38,8 @@ const LAST_LINES = 20
  * the lines need time to arrive.
  */
 const DRAIN_MS = 4000
+/** That wait is counted in ticks, so that a stall of this node counts as one tick and not as a member's silence. */
+const DRAIN_TICKS = 20
 /** A backlog extends that wait up to this limit, while it keeps arriving. */
 const MAX_DRAIN_MS = 15_000
 
@@ -72,7 +74,9 @@ export class RankLogs {
   #stopTrimming: () => void
   #lastLines = new Map<PeerId, { lines: string[]; isReported: boolean }>()
   #timer: NodeJS.Timeout
-  #drainTimer: NodeJS.Timeout | undefined
+  #silentTicks = 0
+  /** How many followers are waiting for this node's disk, and not for a member. */
+  #diskWaits = 0
 
   constructor(options: RankLogsOptions) {
     this.#options = options
@@ -98,11 +102,14 @@ export class RankLogs {
     await Promise.race([Promise.all(others.map(([, following]) => following)), aborted(signal, this)])
   }
 
-  /** Waits for the last lines of the stopping processes, and completes the merged log. */
+  /** Waits for the last lines of the stopping processes, and completes the merged log. Complete `own` first. */
   async drain(timeoutMs: number = DRAIN_MS, maxMs: number = MAX_DRAIN_MS): Promise<void> {
-    using idle = setTimeout(() => this.#stop.abort(), timeoutMs)
-    using _ = setTimeout(() => this.#stop.abort(MISSING_END_LINE), maxMs)
-    this.#drainTimer = idle
+    const tick = (): void => {
+      if (this.#diskWaits === 0 && ++this.#silentTicks >= DRAIN_TICKS) this.#stop.abort()
+    }
+    using timers = new DisposableStack()
+    timers.use(setInterval(tick, timeoutMs / DRAIN_TICKS))
+    timers.use(setTimeout(() => this.#stop.abort(MISSING_END_LINE), maxMs))
     this.#draining.abort()
     await Promise.all(this.#followers.values())
     clearInterval(this.#timer)
@@ -119,16 +126,19 @@ export class RankLogs {
     const splitter = new StreamSplitter((bytes, isStderr) => (isStderr ? stderr : stdout).write(bytes))
     let isCutShort = false
     try {
-      let offset = 0
       if (member.peer !== this.#options.self) isCutShort = await this.#followOther(member.peer, splitter)
-      else
-        for await (const chunk of this.#options.own.read(0, this.#stop.signal))
-          offset += await this.#merge(chunk, offset, splitter)
+      else await this.#waitForDisk(this.#followOwn(splitter))
     } finally {
       for (const each of [splitter, stdout, stderr]) each.end()
       if (isCutShort || this.#stop.signal.reason === MISSING_END_LINE)
         stdout.write(Buffer.from(`${MISSING_END_LINE}\n`))
     }
+  }
+
+  async #followOwn(splitter: StreamSplitter): Promise<void> {
+    let offset = 0
+    for await (const chunk of this.#options.own.read(0, this.#stop.signal))
+      offset += await this.#merge(chunk, offset, splitter)
   }
 
   /**
@@ -169,9 +179,14 @@ export class RankLogs {
     const gap = gapBytes(chunk, offset)
     if (gap !== undefined) splitter.reset()
     splitter.write(chunk)
-    await this.#writing.run(async () => {})
-    this.#drainTimer?.refresh()
+    await this.#waitForDisk(this.#writing.run(async () => {}))
+    this.#silentTicks = 0
     return gap ?? chunk.length
+  }
+
+  async #waitForDisk(work: Promise<void>): Promise<void> {
+    this.#diskWaits++
+    await work.finally(() => this.#diskWaits--)
   }
 
   async #pause(ms: number): Promise<void> {

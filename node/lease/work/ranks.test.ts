@@ -1,9 +1,13 @@
+import { execFileSync } from 'node:child_process'
+import { closeSync, constants, openSync, readFileSync, rmSync } from 'node:fs'
 import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { aborted } from 'node:util'
 import test, { type ExecutionContext } from 'ava'
 import { LiveLog } from '../../files/logs/live-log.ts'
+import { openSparseLog } from '../../files/logs/sparse-log.ts'
 import { epoch, JOB, lease, testWork } from './_fakes.ts'
 import { RankLogs } from '../runtime/rank-logs.ts'
 import { LineSplitter } from '../runtime/tail.ts'
@@ -37,11 +41,13 @@ test('lines are split at their ends, however the pieces arrive, and when they ar
   )
 })
 
+const NEVER_MS = 600_000
+
 /** Merges the logs of two ranks: a file of this member, and the pieces that `follow` returns for the other one. */
 async function logs(
   t: ExecutionContext,
   follow: (offset: number, signal: AbortSignal) => AsyncIterable<Buffer>,
-  hasSucceeded = true
+  { hasSucceeded = true, openOwn = openSparseLog } = {}
 ) {
   const dir = await mkdtemp(join(tmpdir(), 'swarm-ranks-'))
   // A step that was under way when the test ended may still write there: then it is tried again.
@@ -49,7 +55,7 @@ async function logs(
   const ownFile = join(dir, 'rank.log')
   const file = join(dir, 'program.log')
   await Promise.all([writeFile(ownFile, ''), writeFile(file, '')])
-  const own = new LiveLog(ownFile)
+  const own = new LiveLog(ownFile, false, openOwn)
   const reported: Array<[string, string[]]> = []
   const ranks = new RankLogs({
     self: 'me',
@@ -71,6 +77,7 @@ async function logs(
     ranks,
     own,
     ownFile,
+    file,
     reported,
     lines: async () => (await readFile(file, 'utf8')).split('\n').slice(0, -1)
   }
@@ -87,7 +94,7 @@ test('the logs of all ranks are merged line by line, and a broken connection goe
   })
   await appendFile(ownFile, 'mine\npart')
   own.complete()
-  await ranks.drain()
+  await ranks.drain(NEVER_MS, NEVER_MS)
   t.deepEqual(asked, [0, 0, 9, 18])
   t.true(ranks.merged.isComplete)
   const all = await lines()
@@ -116,6 +123,52 @@ test('a silent member is waited for only until the timeout, and its last lines a
   t.is((await lines()).length, 30)
 })
 
+const SILENCE_MS = 100
+
+/** A member whose last line is ready as soon as the lead listens again. */
+async function* twoLines(signal: AbortSignal, between = () => {}): AsyncGenerator<Buffer> {
+  yield Buffer.from('first\n')
+  between()
+  await delay(1, undefined, { signal })
+  yield Buffer.from('last\n')
+}
+
+test.serial("a stall of the lead's event loop does not count as a member's silence", async (t) => {
+  const stall = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * SILENCE_MS)
+  const { ranks, own, lines } = await logs(t, (_, signal) => twoLines(signal, stall))
+  own.complete()
+  await ranks.drain(SILENCE_MS, NEVER_MS)
+  t.is((await lines()).at(-1), '(rank 1, ip=100.64.0.2) last')
+})
+
+test.serial("a slow write of the merged log does not count as a member's silence", async (t) => {
+  const start = Promise.withResolvers<void>()
+  const { ranks, own, file } = await logs(t, async function* (_, signal) {
+    await start.promise
+    yield* twoLines(signal)
+  })
+  // A write to a FIFO waits until it has a reader.
+  rmSync(file)
+  execFileSync('mkfifo', [file])
+  start.resolve()
+  own.complete()
+  const drained = ranks.drain(SILENCE_MS, NEVER_MS)
+  await delay(3 * SILENCE_MS)
+  const reader = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK)
+  t.teardown(() => closeSync(reader))
+  await drained
+  t.regex(readFileSync(reader, 'utf8'), /first\n.*last\n$/)
+})
+
+test("the lead's own log is merged whole, even if it is slow to read", async (t) => {
+  const openOwn = async (file: string) => await openSparseLog(await delay(3 * SILENCE_MS, file))
+  const { ranks, own, ownFile, lines } = await logs(t, async function* () {}, { openOwn })
+  await appendFile(ownFile, 'mine\n')
+  own.complete()
+  await ranks.drain(SILENCE_MS, NEVER_MS)
+  t.deepEqual(await lines(), ['(rank 0, ip=100.64.0.1) mine'])
+})
+
 test('readers of the merged log get several lines at a time', async (t) => {
   const { ranks, own } = await logs(t, async function* () {
     for (let at = 0; at < 200; at++) {
@@ -129,7 +182,7 @@ test('readers of the merged log get several lines at a time', async (t) => {
   const reading = (async () => {
     for await (const piece of ranks.merged.read(0, new AbortController().signal)) pieces.push(String(piece))
   })()
-  await ranks.drain(600_000, 600_000)
+  await ranks.drain(NEVER_MS, NEVER_MS)
   await reading
   t.is(pieces.join('').split('\n').length - 1, 200)
   t.true(pieces.length <= 3 + (performance.now() - startedAt) / 100, `${pieces.length} pieces`)
@@ -142,7 +195,7 @@ test("a gap in a rank's log is reported, and a broken connection resumes after i
     throw new Error('cut')
   })
   own.complete()
-  await ranks.drain()
+  await ranks.drain(NEVER_MS, NEVER_MS)
   const expected = ['one', gapLine(3, 5000).trim(), 'two', 'from 5004']
   t.deepEqual(
     await lines(),
@@ -194,9 +247,9 @@ for (const [rank, texts, responses, hasSucceeded, isReported] of [
       if (response === 'silence') await aborted(signal, t)
       if (response !== 'end') throw new TransferError(response === 'silence' ? 'cut' : response, '')
     }
-    const { ranks, own, lines } = await logs(t, follow, hasSucceeded)
+    const { ranks, own, lines } = await logs(t, follow, { hasSucceeded })
     own.complete()
-    await ranks.drain(30, 600_000)
+    await ranks.drain(30, NEVER_MS)
     t.is((await lines()).join().includes(MISSING_END_LINE), isReported)
   })
 
