@@ -19,6 +19,7 @@ export async function bundleDashboard(folder: string, outDir = join(folder, 'bun
     minify: true,
     format: 'esm',
     target: 'es2022',
+    tsconfigRaw: {},
     jsx: 'automatic',
     jsxImportSource: 'preact',
     alias: { 'node:util': join(client, 'parts', 'strip-ansi.ts') },

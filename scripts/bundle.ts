@@ -5,8 +5,11 @@
 import { readFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild'
+import { readManifest } from '../node/core/code/manifest.ts'
+import { withBundleCache } from './bundle-cache.ts'
 import { mergeStartupChunks } from './bundle-start.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
+import { ROOT } from './root.ts'
 
 /** Packages with native addons, which they load relative to their own files. */
 const NATIVE_PACKAGES = ['classic-level', 'udx-native']
@@ -123,6 +126,8 @@ function commonOptions(folder: string, outDir: string): BuildOptions {
     bundle: true,
     platform: 'node',
     format: 'esm',
+    // esbuild would look for a tsconfig.json in the folders above a copy, which differ from home to home.
+    tsconfigRaw: {},
     // Identifiers are not minified, to keep stack traces readable.
     minifyWhitespace: true,
     minifySyntax: true,
@@ -161,7 +166,11 @@ function preserveImportMeta(folder: string, outDir: string): Plugin {
 
 const [folder, entry] = process.argv.slice(2)
 if (import.meta.main && folder !== undefined && entry !== undefined) {
-  await bundle(folder, entry)
-  await bundleDashboard(folder)
-  await bundleMonitor(folder)
+  const buildAll = async (): Promise<void> => {
+    await bundle(folder, entry)
+    await bundleDashboard(folder)
+    await bundleMonitor(folder)
+  }
+  // A container image's folder is not a node's copy.
+  await (readManifest(folder) === undefined ? buildAll() : withBundleCache(ROOT, folder, buildAll))
 }

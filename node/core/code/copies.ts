@@ -55,8 +55,8 @@ export async function useCopy(source: Source, copiesDir: string, version: () => 
 }
 
 /**
- * Bundles the code in a copy of a clone, which takes several seconds. The npm package is already bundled. A node also
- * works without bundles, but needs more memory.
+ * Bundles the code in a copy of a clone, which takes several seconds unless the clone's cache has the result. The npm
+ * package is already bundled. A node also works without bundles, but needs more memory.
  */
 function withBundling({ root, isPackage }: Source, content: Content): Content {
   const bundler = join(root, BUNDLER)
