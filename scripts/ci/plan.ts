@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { type Durations, longestFirst, secondsOf } from '../runner/durations.ts'
 import { suiteOf } from '../runner/suite.ts'
 import { tierOf } from '../runner/tiers.ts'
-import { coveringTests } from './coverage.ts'
+import { coveringTests } from '../runner/coverage.ts'
 import type { History } from './history.ts'
 
 /**

@@ -2,7 +2,7 @@ import { existsSync, globSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { ROOT } from '../root.ts'
-import { findTests, isIn, suiteOf } from '../runner/suite.ts'
+import { findTests, isIn, suiteOf } from './suite.ts'
 import { COVERAGE, coveringTests } from './coverage.ts'
 
 const files = findTests()

@@ -3,7 +3,7 @@
  * they cover.
  */
 import { dirname } from 'node:path'
-import { isIn, suiteOf } from '../runner/suite.ts'
+import { isIn, suiteOf } from './suite.ts'
 
 const local = (...names: string[]): string[] => names.map((name) => `testnet/local/${name}.system.test.ts`)
 const rootless = (...names: string[]): string[] => names.map((name) => `testnet/rootless/${name}.system.test.ts`)
