@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -18,9 +18,15 @@ const PACKAGES: MiniPackage[] = [
   { name: 'git' }
 ]
 
+function tempDir(t: ExecutionContext): string {
+  const dir = mkdtempSync(join(tmpdir(), 'apt-'))
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }))
+  return dir
+}
+
 test('the packages and all that they need are listed, and nothing that every system has', async (t) => {
   const mirror = await testMirror(PACKAGES)
-  const packages = new DebianPackages({ dir: mkdtempSync(join(tmpdir(), 'apt-')), mirror: mirror.url })
+  const packages = new DebianPackages({ dir: tempDir(t), mirror: mirror.url })
   t.teardown(() => (packages.close(), mirror.close()))
   const { list, asked } = await packages.resolve('ffmpeg')
   const names = list.files.map(({ path }) => path.split('/').at(-1))
@@ -37,7 +43,7 @@ test('the packages and all that they need are listed, and nothing that every sys
 
 test('a name that the release lacks is refused with the nearest one', async (t) => {
   const mirror = await testMirror(PACKAGES)
-  const packages = new DebianPackages({ dir: mkdtempSync(join(tmpdir(), 'apt-')), mirror: mirror.url })
+  const packages = new DebianPackages({ dir: tempDir(t), mirror: mirror.url })
   t.teardown(() => (packages.close(), mirror.close()))
   const refused = async (asked: string, message: RegExp) =>
     await t.throwsAsync(packages.resolve(asked), { code: 'ERR_APT_UNKNOWN', message })
@@ -48,7 +54,7 @@ test('a name that the release lacks is refused with the nearest one', async (t) 
 
 test('a mirror that lacks the release or sends another list is named', async (t) => {
   const mirror = await testMirror(PACKAGES)
-  const open = (url: string) => new DebianPackages({ dir: mkdtempSync(join(tmpdir(), 'apt-')), mirror: url })
+  const open = (url: string) => new DebianPackages({ dir: tempDir(t), mirror: url })
   const packages = open(mirror.url)
   const lost = open(`${mirror.url}/debian`)
   t.teardown(() => (packages.close(), lost.close(), mirror.close()))
@@ -64,7 +70,7 @@ test('a mirror that lacks the release or sends another list is named', async (t)
 
 test('a provider asks its mirror for packages alone', async (t) => {
   const mirror = await testMirror(PACKAGES)
-  const packages = new DebianPackages({ dir: mkdtempSync(join(tmpdir(), 'apt-')), mirror: mirror.url })
+  const packages = new DebianPackages({ dir: tempDir(t), mirror: mirror.url })
   t.teardown(() => (packages.close(), mirror.close()))
   const { list } = await packages.resolve('git')
   t.truthy(packages.source(list))

@@ -70,7 +70,9 @@ withNumpy(
 withNumpy(
   '[needs numpy] a stranger is measured once before the first job there, and a processor does not pass for an H100',
   async (t) => {
-    const file = join(mkdtempSync(join(tmpdir(), 'swarm-measured-')), 'file')
+    const dir = mkdtempSync(join(tmpdir(), 'swarm-measured-'))
+    t.teardown(() => rmSync(dir, { recursive: true }))
+    const file = join(dir, 'file')
     const emitted: SwarmEvent[] = []
     let connections = 0
     const found = { peer: 'p1', advert: { units: [{ unit: 'GPU-1', model: 'h100' } as UnitOffer] } }

@@ -16,7 +16,12 @@ async function makeKeys(t: ExecutionContext) {
   t.teardown(async () => await rm(dir, { recursive: true, force: true }))
   const clock = { now: 1_000_000 }
   const file = join(dir, 'keys.json')
-  return { file, clock, open: () => new Keys(file, () => clock.now) }
+  const open = (): Keys => {
+    const keys = new Keys(file, () => clock.now)
+    t.teardown(async () => await keys.close())
+    return keys
+  }
+  return { file, clock, open }
 }
 
 test('keys outlast a restart with their usage, and nobody can read them from the disk', async (t) => {

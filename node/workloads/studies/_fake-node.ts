@@ -57,6 +57,11 @@ export class FakeNode implements StudyNode {
     this.#lost.add(job)
   }
 
+  /** Ends all jobs, which otherwise keep the event loop busy after a failed test. */
+  close(): void {
+    for (const job of this.views.keys()) this.#end(job, 'stopped')
+  }
+
   jobs(): JobView[] {
     return [...this.views.values()]
   }

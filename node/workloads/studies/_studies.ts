@@ -48,6 +48,7 @@ export function setUp(t: ExecutionContext, options: Partial<FakeOptions> = {}) {
   writeFileSync(join(dir, '.swarmignore'), 'data\n')
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   const node = new FakeNode({ providers: 3, steps: 9, program: learning, ...options })
+  t.teardown(() => node.close())
   const make = (more: Partial<StudiesOptions> = {}) => {
     const studies = new Studies({
       node: node as never,

@@ -63,7 +63,7 @@ test('new trials of a running study use changed files if it is submitted again, 
   t.is((await studies.begin(submission())).note, '')
   writeFileSync(join(dir, 'trial.py'), 'print(2)\n')
   const asked = submission()
-  const requirements = join(dir, '..', 'needs.txt')
+  const requirements = join(dir, 'data', 'needs.txt')
   writeFileSync(requirements, 'six')
   const job = { ...asked.job, data: [{ name: 'corpus', path: '/corpus' }], requirements }
   let listing = 'first'

@@ -3,7 +3,7 @@
  * package index, but they share this user's environment cache and find the environment there.
  */
 import { glob, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { tmpdir, userInfo } from 'node:os'
 import { dirname, join } from 'node:path'
 import { systemClock } from '../../../node/core/clock.ts'
 import { resolveConfig } from '../../../node/core/config/index.ts'
@@ -21,7 +21,7 @@ import { probeHost } from '../../../node/jobs/running/host/host.ts'
  * cleanup would also kill a running build, so a file lock serializes builds.
  */
 const OWNER = 'example-environment'
-const BUILD_LOCK_PATH = join(tmpdir(), `swarm-${OWNER}-${process.getuid?.()}.lock`)
+const BUILD_LOCK_PATH = join(userInfo().homedir, '.cache', 'swarm', `${OWNER}.lock`)
 
 /**
  * Builds the environment for a requirements file, unless it exists. Resolves with its folder, or with '' if Ray's own
