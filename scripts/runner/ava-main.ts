@@ -9,7 +9,6 @@
  * The V8 flags at the end also apply to all workers. A test file runs for a second or two, during which V8 collects its
  * small young generation many times. With a larger one, forty empty files need 8-25% less CPU time.
  */
-import { appendFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { relative } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
@@ -71,13 +70,10 @@ async function fixReporter(): Promise<void> {
 
   TapReporter.prototype.writeTimeout = function (this: Reporter, { period, pendingTests }) {
     for (const [testFile, titles] of pendingTests) {
-      // A file that still runs after all its tests have finished has leaked a handle. tally.ts reports that.
-      if (titles.size === 0) continue
       // In a shared worker, blame the oldest pending test's file. Later files were only waiting to start.
       const [oldest = ''] = titles
       const title = `${TITLE_WITH_FILE.exec(oldest)?.[1] ?? this.relativeFile(testFile)}: timed out, since no test ended for ${period / 1000} s`
       this.writeCrash({ logs: pending(titles) }, title)
-      markAsReported(testFile)
     }
   }
 
@@ -86,15 +82,6 @@ async function fixReporter(): Promise<void> {
     this.writeCrash({ logs: [...pending(pendingTests.get(testFile) ?? []), stack] }, title)
     this.filesWithMissingAvaImports.add(testFile)
   }
-}
-
-/**
- * Records a file whose timeout was reported, so that tally.ts does not report it again. ava-worker.ts records the files
- * that exit normally.
- */
-function markAsReported(testFile: string): void {
-  const endedFile = process.env['TEST_FILES_ENDED']
-  if (endedFile !== undefined) appendFileSync(endedFile, `${testFile}\n`)
 }
 
 function fixYamlWriter(): void {

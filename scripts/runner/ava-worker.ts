@@ -1,13 +1,11 @@
 /**
  * AVA loads this file into each worker, before the test file. It does two things:
- * - It appends the test files that exit normally to the file named by TEST_FILES_ENDED. If a test file leaks a socket
- *   or timer, AVA stops it after the idle timeout and prints nothing with --tap. tally.ts uses this list to report it.
+ * - It fails and stops a worker that goes on after its tests have ended. AVA would wait for its timeout of minutes.
  * - It loads the other test files that share this worker according to TEST_FILES_TOGETHER (see lanes.ts). AVA would
  *   start all their tests at once, and timers would then fire seconds late, so only TEST_FILES_AT_ONCE files run at a
  *   time.
  */
-import { appendFileSync } from 'node:fs'
-import { relative, resolve } from 'node:path'
+import { relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ExecutionContext } from 'ava'
 
@@ -18,12 +16,24 @@ type Body = (t: ExecutionContext, ...args: unknown[]) => unknown
 // AVA's internal state, which supplies the `test` function that test files import. AVA attributes all tests to the
 // worker's first file.
 const state = new URL('../lib/worker/state.js', import.meta.resolve('ava'))
-const { refs } = (await import(state.href)) as { refs: { runnerChain: Test } }
+const { refs, completionHandlers } = (await import(state.href)) as {
+  refs: { runnerChain: Test }
+  /** What `registerCompletionHandler` adds to. Importing that function here would fix `test` before it is wrapped. */
+  completionHandlers: Array<() => void>
+}
 const test = refs.runnerChain
 const firstFile = relative('.', fileURLToPath(test.meta.file))
 
-const endedFile = process.env['TEST_FILES_ENDED']
-if (endedFile !== undefined) process.on('exit', () => appendFileSync(endedFile, `${resolve(firstFile)}\n`))
+/** How long a worker may take to close its sockets and processes, also on a busy machine. */
+const EXIT_TIMEOUT_MS = 10_000
+// Tests may replace the global one with a fake clock's.
+const { setTimeout } = globalThis
+completionHandlers.push(() => {
+  setTimeout(() => {
+    const resources = [...new Set(process.getActiveResourcesInfo())].join(', ')
+    throw new Error(`stopped ${EXIT_TIMEOUT_MS / 1000} s after the last test of this worker; still open: ${resources}`)
+  }, EXIT_TIMEOUT_MS).unref()
+})
 
 const workerFiles = JSON.parse(process.env['TEST_FILES_TOGETHER'] ?? '[]') as string[]
 if (workerFiles.length > 1 && workerFiles[0] === firstFile)

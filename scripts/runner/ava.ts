@@ -1,26 +1,28 @@
 /** Runs one AVA process, and prints its results line by line. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, relative } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout } from 'node:timers/promises'
 import { ROOT } from '../root.ts'
 import type { AvaRun } from './lanes.ts'
 import type { SuiteName } from './suite.ts'
 import { type FileResult, Tally } from './tally.ts'
+import { makeTempDir, removeUnlessUsed } from './temp-dir.ts'
+
+/** How long AVA's output may stay open after its exit. Only a process that a test has left running keeps it open. */
+const CLOSE_TIMEOUT_MS = 5_000
 
 // Each running AVA process has an exit listener, and their number grows with the cores.
 process.setMaxListeners(0)
 
 /** @param root the directory that contains the test files and the package.json with AVA's settings */
 export async function runAva({ suite, files, flags }: AvaRun, root: string): Promise<FileResult[]> {
-  const tempDir = mkdtempSync(join(tmpdir(), 'swarm-suite-'))
-  const endedFile = join(tempDir, 'ended')
+  const tempDir = makeTempDir()
   const cli = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js')
   const preload = ['--preserve-symlinks', '--import', new URL('ava-main.ts', import.meta.url).href]
   const workerEnv = {
-    TEST_FILES_ENDED: endedFile,
+    TMPDIR: tempDir,
     TEST_FILES_TOGETHER: JSON.stringify(files),
     TEST_FILES_AT_ONCE: suite === 'unit' ? '6' : '1'
   }
@@ -28,31 +30,33 @@ export async function runAva({ suite, files, flags }: AvaRun, root: string): Pro
   const child = spawn(process.execPath, [...preload, cli, '--tap', ...flags, ...files.slice(0, 1)], {
     cwd: root,
     env: { ...testEnvironment(suite), ...workerEnv },
-    stdio: ['ignore', 'pipe', 'inherit']
+    stdio: ['ignore', 'pipe', 'pipe']
   })
-  const cleanUp = (): void => {
-    child.kill()
-    rmSync(tempDir, { recursive: true, force: true })
-  }
-  process.once('exit', cleanUp)
-  try {
-    const closed = once(child, 'close')
-    for await (const line of createInterface({ input: child.stdout })) tally.read(line, performance.now())
-    const [code, signal] = (await closed) as [number | null, NodeJS.Signals | null]
-    return tally.end(signal ?? code ?? 1, readEnded(endedFile, root), performance.now())
-  } finally {
-    process.off('exit', cleanUp)
-    cleanUp()
-  }
-}
+  createInterface({ input: child.stdout }).on('line', (line) => tally.read(line, performance.now()))
+  // What tests print themselves includes the errors that they provoke, so it is shown only after a failure.
+  const printed: string[] = []
+  createInterface({ input: child.stderr }).on('line', (line) => printed.push(`    ${line}`))
 
-/**
- * Reads which workers are accounted for: ava-worker.ts records those that exit normally, and ava-main.ts those whose
- * timeout it reported.
- */
-function readEnded(endedFile: string, root: string): Set<string> {
-  const lines = existsSync(endedFile) ? readFileSync(endedFile, 'utf8').trimEnd().split('\n') : []
-  return new Set(lines.map((file) => relative(root, file)))
+  const interrupt = (): void => {
+    child.kill()
+    removeUnlessUsed(tempDir)
+  }
+  process.once('exit', interrupt)
+  const closed = new Promise<boolean>((resolve) => child.once('close', () => resolve(true)))
+  const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null]
+  process.off('exit', interrupt)
+  if (!(await Promise.race([closed, setTimeout(CLOSE_TIMEOUT_MS, false, { ref: false })]))) {
+    tally.failWorker('left a process running')
+    child.stdout.destroy()
+    child.stderr.destroy()
+  }
+  const leftovers = removeUnlessUsed(tempDir)
+  if (leftovers.length > 0) tally.failWorker(`left files in ${tempDir}`, leftovers)
+
+  const results = tally.end(signal ?? code ?? 1, performance.now())
+  if (printed.length > 0 && (results.some(({ ok }) => !ok) || process.env['SHOW_OUTPUT'] !== undefined))
+    console.log([`  output of ${tally.workerName}:`, ...printed].join('\n'))
+  return results
 }
 
 /** The environment for tests. It omits the user's SWARM_* settings, which would change the results. */

@@ -24,7 +24,7 @@ const FAILURE_LINES = 200
 
 const MARKS = { passed: '✓', failed: '✗', skipped: '-', todo: '…' }
 
-/** Counts the results itself, because AVA's summary counts `test.failing` twice and does not mention leaked handles. */
+/** Counts the results itself, because AVA's summary counts `test.failing` twice. */
 export class Tally {
   readonly #results: FileResult[]
   readonly #print: (line: string) => void
@@ -63,19 +63,32 @@ export class Tally {
     this.#print(`  ${MARKS[type]} ${title}`)
   }
 
+  /** AVA knows a worker by its first file. */
+  get workerName(): string {
+    const [first, ...others] = this.#results
+    return `${first?.file}${others.length === 0 ? '' : ` and ${others.length} more in its worker`}`
+  }
+
+  /** Counts a failure that no single test has reported. */
+  failWorker(problem: string, lines: string[] = []): void {
+    this.#fail(this.#results, `${this.workerName}: ${problem}`, lines)
+  }
+
   /**
-   * Returns the results. If AVA failed although no test did, that counts as a failure.
+   * Returns the results. If AVA failed although no test did, that counts as a failure. So does a file that has
+   * reported nothing.
    * @param exitStatus AVA's exit code, or the signal that killed it
-   * @param ended the first file of each worker that exited normally, or whose timeout was reported
    */
-  end(exitStatus: number | string, ended: ReadonlySet<string>, nowMs: number): FileResult[] {
+  end(exitStatus: number | string, nowMs: number): FileResult[] {
     const results = this.#results
     if (this.#last.result !== undefined) this.#chargeTime(this.#last.result, nowMs)
-    if (exitStatus === 0) return results
-    if (!ended.has(results[0]?.file ?? '')) {
-      const explanation = 'they could not be loaded, or left a socket, timer, worker or child process open:'
-      this.#fail(results, 'files that did not end by themselves', [explanation, ...results.map(({ file }) => file)])
-    } else if (results.every(({ ok }) => ok)) this.#fail(results, `AVA ended with ${exitStatus}, but no test failed`)
+    // AVA exits with 1 after a failed test. With any other status, it has not run all tests.
+    if (exitStatus !== 0 && (exitStatus !== 1 || results.every(({ ok }) => ok)))
+      this.failWorker(`AVA ended with ${exitStatus}`)
+    for (const result of results) {
+      const isSilent = Object.values(result.totals).every((count) => count === 0)
+      if (isSilent && result.ok) this.#fail([result], `${result.file}: no test ran`)
+    }
     return results
   }
 
@@ -115,6 +128,6 @@ export function titlePrefix(file: string): string {
   return `${file.replace(/\.test\.[jt]s$/, '').replaceAll('/', ' › ')} › `
 }
 
-function emptyResult(file: string): FileResult {
+export function emptyResult(file: string): FileResult {
   return { file, ok: true, totals: { passed: 0, failed: 0, skipped: 0, todo: 0 }, skips: [], failures: [], ms: 0 }
 }
