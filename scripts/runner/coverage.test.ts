@@ -30,22 +30,30 @@ test('every directory of the product has a row in the table, or lies in one that
   )
 })
 
-test('a changed test comes first, then the tests of the feature, then those of its layer', (t) => {
-  const [mdns, volumes, job] = ['mdns', 'volumes', 'job'].map((name) => `testnet/local/${name}.system.test.ts`)
-  const tests = coveringTests(['node/lease/volumes/gone.ts', 'testnet/local/mdns.system.test.ts'], files)
-  t.deepEqual(tests.slice(0, 3), [mdns, volumes, job])
+const local = (name: string): string => `testnet/local/${name}.system.test.ts`
+const SOURCES = new Map([
+  [local('mdns'), "import './_stage.ts'\npage('docs/guides/nat.md')"],
+  ['testnet/local/_stage.ts', "import '../../scripts/root.ts'\nimport '../../node/a.ts'"],
+  [local('weather'), "import '../../node/a.ts'"]
+])
+
+test('a change names the tests of its feature and of its layer, and a changed test names itself', (t) => {
+  const tests = coveringTests(['node/lease/volumes/gone.ts', local('mdns')], files, SOURCES)
+  t.deepEqual(
+    tests.filter((file) => file.startsWith('testnet/local/')),
+    ['job', 'mdns', 'volumes'].map(local)
+  )
 })
 
-test('a changed helper brings the tests beside it', (t) => {
-  t.deepEqual(coveringTests(['testnet/soak/_helper.ts'], files), ['testnet/soak/soak.system.test.ts'])
-})
+for (const [change, path, tests] of [
+  ['a helper names the tests beside it', 'testnet/soak/_helper.ts', ['testnet/soak/soak.system.test.ts']],
+  ['a module of the product names the tests that import it themselves', 'node/a.ts', [local('weather')]],
+  ['a page names the test that runs it', 'docs/guides/nat.md', [local('mdns')]],
+  ['a page that no test runs names none', 'protocol/README.md', []],
+  ['a unit test names none', 'node/lease/a.test.ts', []]
+] as const)
+  test(change, (t) => t.deepEqual(coveringTests([path], files, SOURCES), [...tests]))
 
-test('pages, unit tests and deleted tests bring no system test', (t) => {
-  const changed = [
-    'docs/guides/volumes.md',
-    'protocol/README.md',
-    'node/lease/a.test.ts',
-    'node/lease/gone.system.test.ts'
-  ]
-  t.deepEqual(coveringTests(changed, files), [])
+test('a fixture names the tests that use it through other fixtures', (t) => {
+  t.true(coveringTests(['scripts/root.ts'], files, SOURCES).includes(local('mdns')))
 })

@@ -1,13 +1,14 @@
 /**
- * Maps code to the system tests that cover it. These tests run Swarm as a subprocess, so their imports do not show what
- * they cover.
+ * Maps changed files to the system tests that cover them. These tests run Swarm as a subprocess, so their imports show
+ * only a part of what they cover, and a table has the rest.
  */
 import { dirname } from 'node:path'
-import { isIn, suiteOf } from './suite.ts'
+import { importsOf, isTestFile, readSources, resolveImport, type Sources } from '../imports.ts'
+import { isIn, suiteOf, systemFiles } from './suite.ts'
 
-const local = (...names: string[]): string[] => names.map((name) => `testnet/local/${name}.system.test.ts`)
-const rootless = (...names: string[]): string[] => names.map((name) => `testnet/rootless/${name}.system.test.ts`)
-const cli = (...names: string[]): string[] => names.map((name) => `node/app/cli/${name}.system.test.ts`)
+const local = (...names: string[]): string[] => systemFiles('testnet/local', ...names)
+const rootless = (...names: string[]): string[] => systemFiles('testnet/rootless', ...names)
+const cli = (...names: string[]): string[] => systemFiles('node/app/cli', ...names)
 const differential = (name: string): string => `testnet/differential/${name}.system.test.ts`
 
 const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
@@ -22,6 +23,8 @@ const ENGINE_TESTS = [
   'testnet/examples/serve',
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
+const CONFINED_TESTS = [...local('confined', 'confined-offer'), ...cli('grant/grant', 'start/confined')]
+const MANUAL_TESTS = 'scripts/docs'
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const INTEROP_TEST = 'testnet/examples/py-libp2p'
 const REFUSAL_TEST = 'testnet/guarantees/refusals.system.test.ts'
@@ -59,6 +62,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/dev': local('dev'),
   'node/app/cli/dev-sync': local('dev'),
   'node/app/cli/finetune': [...local('finetune'), 'testnet/examples/large-model'],
+  'node/app/cli/job': local('map'),
   'node/app/cli/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/app/cli/map': [...local('map'), differential('map')],
   'node/app/cli/notebook': local('notebook', 'jupyterlab'),
@@ -70,16 +74,16 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/app/cli/wallet': local('payment'),
   'node/app/client': ['scripts/package.system.test.ts'],
   'node/app/command': cli('commands', 'usage', 'own-node/distrust'),
-  'node/app/connection': [...cli('node'), ...local('users'), ...rootless('tokens')],
+  'node/app/connection': [...cli('node', 'commands', 'run/on-host'), ...local('users'), ...rootless('tokens')],
   'node/app/daemon': ['node/app/cli/start', ...cli('node'), ...local('leaving')],
   'node/app/daemon/slurm': ['testnet/clusters/slurm'],
   'node/app/dashboard': local('dashboard'),
   'node/app/doctor': [...cli('own-node/doctor-report', 'macos'), ...rootless('levels', 'gpu-doctor')],
   'node/app/engines': ENGINE_TESTS,
   'node/app/engines/training': [...local('finetune'), 'testnet/examples/large-model', 'node/app/dashboard'],
-  'node/app/format': cli('commands'),
+  'node/app/format': [...cli('commands'), MANUAL_TESTS],
   'node/app/http': [...cli('commands'), 'node/app/mcp', 'node/app/client', ...local('job'), REFUSAL_TEST],
-  'node/app/job-text': cli('run'),
+  'node/app/job-text': [...cli('run', 'commands'), MANUAL_TESTS],
   'node/app/mcp': [...cli('commands'), 'node/app/client'],
   'node/app/remote': cli('run/on-host'),
   'node/app/schema': [...cli('commands'), 'node/app/client', REFUSAL_TEST],
@@ -116,7 +120,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/buckets': cli('run/buckets', 'run/bucket-output'),
   'node/files/data': [...local('data-files', 'split-weights'), ...cli('run/buckets')],
   'node/files/debian': ['node/lease/image'],
-  'node/files/images': [...local('images'), 'node/lease/image'],
+  'node/files/images': [...local('images', 'confined'), 'node/lease/image'],
   'node/files/job-api': [...local('storage', 'map'), ...rootless('features')],
   'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
   'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
@@ -166,7 +170,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],
-  'node/machine/privileged/monitor': local('confined-offer'),
+  'node/machine/privileged/monitor': [...CONFINED_TESTS, 'scripts/docs/pages/providers.system.test.ts'],
 
   'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST, OUTAGE_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
@@ -190,7 +194,8 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_conda': local('conda'),
   'node/python/_swarm_debug': local('debug'),
   'node/python/_swarm_dev': local('dev'),
-  'node/python/_swarm_ray': RAY_TESTS,
+  'node/python/_swarm_project.py': local('project', 'volumes'),
+  'node/python/_swarm_ray': [...RAY_TESTS, ...rootless('demo')],
   'node/python/_swarm_lead': [differential('ray-files')],
   'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
@@ -207,6 +212,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/workloads': [...local('released'), GUARANTEE_TESTS],
   'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],
   'node/workloads/maps': [...local('map'), differential('map')],
+  'node/workloads/maps/inputs': CONFINED_TESTS,
   'node/workloads/serving': ENGINE_TESTS,
   'node/workloads/studies': cli('tune/tune'),
 
@@ -220,27 +226,36 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 }
 
 /**
- * The system tests for the changed paths, most relevant first: changed tests, then `COVERAGE` entries from the deepest
- * directory upwards, then tests in the same directory as a changed file. Ties keep the order of `changed`.
- * @param files every test file
+ * The system tests among `files` that cover a changed path: by `COVERAGE`, by lying in its directory, by importing it,
+ * or by naming it, as the tests of the manual name their pages.
  */
-export function coveringTests(changed: string[], files: string[]): string[] {
-  const system = files.filter((file) => suiteOf(file) === 'system')
+export function coveringTests(changed: string[], files: string[], sources: Sources = readSources()): string[] {
   const code = changed.filter((path) => !path.endsWith('.test.ts') && !path.endsWith('.md'))
-  const rows = code
-    .flatMap((path) => Object.entries(COVERAGE).filter(([covered]) => isIn(path, covered)))
-    .sort(([a], [b]) => depthOf(b) - depthOf(a))
-  const testPaths = new Set(rows.flatMap(([covered, tests]) => [...tests, covered]))
+  const testPaths = Object.entries(COVERAGE)
+    .filter(([covered]) => code.some((path) => isIn(path, covered)))
+    .flatMap(([covered, tests]) => [covered, ...tests])
   const directories = new Set(code.map((path) => dirname(path)))
-  return [
-    ...new Set([
-      ...changed.filter((path) => system.includes(path)),
-      ...[...testPaths].flatMap((testPath) => system.filter((file) => isIn(file, testPath))),
-      ...system.filter((file) => directories.has(dirname(file)))
-    ])
-  ]
+  const importers = withImporters(changed, sources)
+  const covers = (file: string): boolean =>
+    testPaths.some((path) => isIn(file, path)) ||
+    directories.has(dirname(file)) ||
+    importers.has(file) ||
+    changed.some((path) => path.endsWith('.md') && sources.get(file)?.includes(`'${path}'`))
+  return files.filter((file) => suiteOf(file) === 'system' && covers(file))
 }
 
-function depthOf(path: string): number {
-  return path.split('/').length
+/**
+ * The paths, the tests that import them, and the tests that use a changed fixture through other fixtures. Imports of the
+ * product are not followed further, since through them every test depends on everything.
+ */
+function withImporters(paths: string[], sources: Sources): Set<string> {
+  const isFixture = (path: string): boolean => isTestFile(path) || /^(testnet|scripts)\//.test(path)
+  const imports = [...sources]
+    .filter(([file]) => isFixture(file))
+    .flatMap(([file, text]) => importsOf(text).map((specifier) => ({ file, target: resolveImport(file, specifier) })))
+  const byTarget = Map.groupBy(imports, ({ target }) => target)
+  const found = new Set(paths)
+  for (const path of found)
+    for (const { file } of byTarget.get(path) ?? []) if (isFixture(path) || file.endsWith('.test.ts')) found.add(file)
+  return found
 }

@@ -13,13 +13,13 @@ const FILES = {
   d: "import './_shared-stage.ts'"
 }
 
-function workersOf(t: ExecutionContext, leftMs: number): string[][] {
+function workersOf(t: ExecutionContext): string[][] {
   const root = mkdtempSync(join(tmpdir(), 'swarm-lanes-'))
   t.teardown(() => rmSync(root, { recursive: true }))
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(root, name), text)
   const queue = new SystemQueue(Object.keys(FILES), root)
   return Object.keys(FILES)
-    .flatMap(() => queue.take(leftMs) ?? [])
+    .flatMap(() => queue.take() ?? [])
     .map(({ files }) => files)
 }
 
@@ -31,10 +31,5 @@ test('lanes follow the cores, as far as the memory allows', (t) => {
 })
 
 test('system files share a worker with files of their kind, and one with its own last hook with none', (t) => {
-  t.deepEqual(workersOf(t, Infinity), [['a', 'c'], ['hook'], ['b', 'd']])
-})
-
-test('shortly before the last start no file waits in a shared worker, and after it none starts', (t) => {
-  t.deepEqual(workersOf(t, 60_000), [['a'], ['hook'], ['b'], ['c'], ['d']])
-  t.deepEqual(workersOf(t, 0), [])
+  t.deepEqual(workersOf(t), [['a', 'c'], ['hook'], ['b', 'd']])
 })

@@ -27,11 +27,6 @@ const LANE_BYTES = 4 * 2 ** 30
 /** Limits on the system test files in one worker, because a hung test blocks all later ones. */
 const MAX_FILES_PER_WORKER = 10
 const MAX_SECONDS_PER_WORKER = 240
-/**
- * With less time than this until the deadline for starting files, each file gets its own worker, so that none starts
- * too late.
- */
-const MIN_TIME_FOR_SHARING_MS = 3 * MAX_SECONDS_PER_WORKER * 1000
 
 /**
  * Code that would affect other files' tests in the same worker: hooks before or between tests, `only`, module hooks,
@@ -109,20 +104,16 @@ export class SystemQueue {
     this.#waiting = new Map(files.map((file) => [file, workerKind(file, readFileSync(join(root, file), 'utf8'))]))
   }
 
-  /**
-   * Dequeues the first file, and later ones that can share its worker.
-   * @param leftMs the time until the deadline for starting files
-   */
-  take(leftMs: number): AvaRun | undefined {
+  /** Dequeues the first file, and later ones that can share its worker. */
+  take(): AvaRun | undefined {
     const [firstKind] = this.#waiting.values()
-    if (firstKind === undefined || leftMs <= 0) return undefined
-    const maxFiles = leftMs < MIN_TIME_FOR_SHARING_MS ? 1 : MAX_FILES_PER_WORKER
+    if (firstKind === undefined) return undefined
     const files: string[] = []
     let seconds = 0
     for (const [file, kind] of this.#waiting) {
       if (kind !== firstKind) continue
       seconds += secondsOf(file)
-      if (files.length === maxFiles || (files.length > 0 && seconds > MAX_SECONDS_PER_WORKER)) break
+      if (files.length === MAX_FILES_PER_WORKER || (files.length > 0 && seconds > MAX_SECONDS_PER_WORKER)) break
       files.push(file)
       this.#waiting.delete(file)
     }

@@ -4,7 +4,13 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../root.ts'
+import { UNKNOWN_COMMIT } from './git.ts'
 import type { FileResult } from './tally.ts'
+
+export interface SavedResult extends FileResult {
+  /** The code that the file ran on. */
+  commit: string
+}
 
 export class SavedResults {
   readonly #dir: string
@@ -14,12 +20,14 @@ export class SavedResults {
     mkdirSync(dir, { recursive: true })
   }
 
-  get(file: string): FileResult | undefined {
+  get(file: string): SavedResult | undefined {
     const path = this.#pathOf(file)
-    return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as FileResult) : undefined
+    if (!existsSync(path)) return undefined
+    // Earlier releases saved no commit.
+    return { commit: UNKNOWN_COMMIT, ...(JSON.parse(readFileSync(path, 'utf8')) as FileResult) }
   }
 
-  save(result: FileResult): void {
+  save(result: SavedResult): void {
     const path = this.#pathOf(result.file)
     writeFileSync(`${path}.${process.pid}`, JSON.stringify(result))
     renameSync(`${path}.${process.pid}`, path)

@@ -10,18 +10,16 @@ export interface RunOptions {
   onResult: (result: FileResult) => void
   /** How many system test files run in parallel. By default it depends on this machine's cores and memory. */
   lanes?: number | undefined
-  /** The deadline for starting files, as a `Date.now()` timestamp. */
-  lastStartMs?: number
   /** The directory that contains the test files and the package.json with AVA's settings. */
   root?: string
 }
 
 /** Runs the files. System test files start in the given order. */
 export async function runFiles(files: string[], options: RunOptions): Promise<void> {
-  const resolvedOptions = { root: ROOT, lastStartMs: Infinity, ...options, lanes: options.lanes ?? laneCount() }
+  const resolvedOptions = { root: ROOT, ...options, lanes: options.lanes ?? laneCount() }
   for (const suite of SUITES) {
     const suiteFiles = files.filter((file) => suiteOf(file) === suite)
-    if (suiteFiles.length === 0 || Date.now() >= resolvedOptions.lastStartMs) continue
+    if (suiteFiles.length === 0) continue
     console.log(
       `${suite}: ${suiteFiles.length} files${suite === 'system' ? `, ${resolvedOptions.lanes} at a time` : ''}`
     )
@@ -53,11 +51,11 @@ async function runShared(suite: SuiteName, files: string[], { root, onResult }: 
   return results
 }
 
-async function runSystem(files: string[], { root, lanes, lastStartMs, onResult }: Options): Promise<FileResult[]> {
+async function runSystem(files: string[], { root, lanes, onResult }: Options): Promise<FileResult[]> {
   const queue = new SystemQueue(files, root)
   const results: FileResult[] = []
   const runLane = async (): Promise<void> => {
-    for (let run; (run = queue.take(lastStartMs - Date.now())) !== undefined; ) {
+    for (let run; (run = queue.take()) !== undefined; ) {
       for (const result of await runAva(run, root)) {
         results.push(result)
         onResult(result)

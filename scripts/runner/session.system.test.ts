@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { ROOT } from '../root.ts'
+import { describeCommit } from './git.ts'
 import { SavedResults } from './results.ts'
 import type { Selection } from './selection.ts'
 
@@ -47,8 +48,8 @@ function projectOf(t: ExecutionContext, files: Record<string, string>, serial = 
       exitOnInterrupt()
       process.env.RUNNER = process.pid
       const selection = ${JSON.stringify({ files: Object.keys(files), ...flags })}
-      process.exitCode = (await runSelection(selection, new SavedResults('results'), process.cwd())) ? 0 : 1`
-    const env = { ...process.env, NODE_OPTIONS: `--import=${join(root, 'clock.mjs')}` }
+      process.exitCode = (await runSelection(selection, new SavedResults('results'), { root: process.cwd() })) ? 0 : 1`
+    const env = { ...process.env, TMPDIR: root, NODE_OPTIONS: `--import=${join(root, 'clock.mjs')}` }
     const { status, stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', program], {
       cwd: root,
       env,
@@ -121,7 +122,7 @@ test('an interrupted run continues, --failed repeats only what failed, and the t
   const interrupts = `if (fs.existsSync('mended')) return t.pass()
     process.kill(Number(process.env.RUNNER), 'SIGTERM')
     await new Promise(() => setInterval(() => {}, 1000))`
-  const { root, run } = projectOf(t, {
+  const { root, run, saved } = projectOf(t, {
     'a.test.js': `${noting('a')}\ntest.skip('[needs a GPU] trains', () => {})`,
     'b.python.test.js': noting('b', "t.true(fs.existsSync('mended'))"),
     'c.network.test.js': noting('c', interrupts)
@@ -133,7 +134,11 @@ test('an interrupted run continues, --failed repeats only what failed, and the t
   t.like(repeated, { status: 1, closing: '2 passed, 0 failed, 1 skipped' })
   t.regex(repeated.stdout, /files without a result.*\n {2}c\.network\.test\.js\n/)
 
+  const first = saved.get('a.test.js')
+  t.is(first?.commit, describeCommit(ROOT))
+  if (first !== undefined) saved.save({ ...first, commit: 'cff2485' })
   const continued = run({ continue: true })
+  t.regex(continued.stdout, /the totals include earlier results:\n {2}1 file on cff2485\n {2}1 file on /)
   t.is(continued.status, 0)
   t.regex(continued.stdout, /skipped tests:\n {2}1 needs a GPU\n\n3 passed, 0 failed, 1 skipped\n$/)
   t.is(readFileSync(join(root, 'ran'), 'utf8'), 'a b c b c ')
@@ -167,6 +172,42 @@ test('workers share no process, so that none inherits a script that another is w
 test('a test that is skipped without a reason fails', (t) => {
   const { run } = projectOf(t, { 'a.test.js': `${noting('a')}\ntest.skip('later', () => {})` })
   t.like(run(), { status: 1, closing: '1 passed, 1 failed' })
+})
+
+test('a file without tests fails, although it shares a worker', (t) => {
+  const { run, saved } = projectOf(t, { 'a.test.js': noting('a'), 'b.test.js': "import 'node:fs' // async" })
+  t.like(run(), { status: 1, closing: '1 passed, 1 failed' })
+  t.like(saved.get('b.test.js')?.failures, [{ title: 'b.test.js: no test ran' }])
+})
+
+test('a worker that stays busy after its tests is stopped, and so is the wait for a process that it left', (t) => {
+  const { root, run, saved } = projectOf(t, {
+    'busy.test.js': `${noting('a', 'const spin = () => setImmediate(spin); spin(); t.pass()')}
+      test.before(() => {})`,
+    'orphan.test.js': `import { spawn } from 'node:child_process'
+      ${noting('b', "const child = spawn('sleep', ['600'], { stdio: 'inherit' }); child.unref(); fs.writeFileSync('orphan', String(child.pid)); t.pass()")}`
+  })
+  t.teardown(() => process.kill(Number(readFileSync(join(root, 'orphan'), 'utf8'))))
+  t.is(run().status, 1)
+  t.regex(JSON.stringify(saved.get('busy.test.js')?.failures), /busy\.test\.js.*after the last test.*Immediate/)
+  t.like(saved.get('orphan.test.js')?.failures, [{ title: 'orphan.test.js: left a process running' }])
+})
+
+test('each worker has its own temporary directory, and fails if it leaves a file there', (t) => {
+  const using = (name: string, body: string): string =>
+    `${noting(name, `console.error('printed by ${name}'); fs.mkdirSync(process.env.TMPDIR + '/same'); ${body}; t.pass()`)}
+    test.before(() => {})`
+  const { root, run, saved } = projectOf(t, {
+    'clean.test.js': using('clean', ''),
+    'leaky.test.js': using('leaky', "fs.writeFileSync(process.env.TMPDIR + '/same/needs.txt', '')")
+  })
+  const { closing, stdout } = run()
+  t.is(closing, '2 passed, 1 failed')
+  const kept = globSync(join(root, 'ava-*'))
+  t.like(saved.get('leaky.test.js')?.failures, [
+    { title: `leaky.test.js: left files in ${kept.join()}`, lines: ['same'] }
+  ])
+  t.deepEqual(stdout.match(/printed by \w+/g), ['printed by leaky'])
 })
 
 test('in a shared worker a file waits until the one before it has ended, while its own tests run together', (t) => {

@@ -3,38 +3,58 @@
  */
 import { ROOT } from '../root.ts'
 import { longestFirst, recordDurations } from './durations.ts'
-import { laneCount } from './lanes.ts'
+import { describeCommit } from './git.ts'
 import type { SavedResults } from './results.ts'
 import { runFiles } from './run.ts'
 import type { Selection } from './selection.ts'
-import { section, summary } from './summary.ts'
+import { filesByCommit, section, summary } from './summary.ts'
+import type { FileResult } from './tally.ts'
 
-/** Returns whether every selected file has passed. */
+export interface SessionOptions {
+  /** The directory that contains the test files and the package.json with AVA's settings. */
+  root?: string
+  /** Applies further rules to a file's result before it is saved. */
+  judge?: (result: FileResult) => FileResult
+  /** Results of other steps, which count in the totals. */
+  otherResults?: FileResult[]
+}
+
+/** Returns whether every selected file has run and passed. */
 export async function runSelection(
   selection: Selection,
   savedResults: SavedResults,
-  root: string = ROOT
+  { root = ROOT, judge = (result) => result, otherResults = [] }: SessionOptions = {}
 ): Promise<boolean> {
-  const { files, lanes = laneCount() } = selection
+  const { files, lanes } = selection
   const needsRun = (file: string): boolean => {
     if (selection.continue !== true && selection.failed !== true) return true
     const last = savedResults.get(file)
     return last === undefined ? selection.continue === true : selection.failed === true && !last.ok
   }
   const filesToRun = files.filter(needsRun)
+  const earlier = files.filter((file) => !needsRun(file)).flatMap((file) => savedResults.get(file) ?? [])
   savedResults.forget(filesToRun)
-  const startMs = performance.now()
-  await runFiles(longestFirst(filesToRun), { lanes, onResult: (result) => savedResults.save(result), root })
 
-  const results = files.flatMap((file) => savedResults.get(file) ?? [])
-  const missing = files.filter((file) => savedResults.get(file) === undefined)
-  const isOk = missing.length === 0 && results.every(({ ok }) => ok)
-  if (isOk && selection.record === true) recordDurations(results, lanes)
+  const commit = describeCommit(root)
+  const startMs = performance.now()
+  // Another run in this clone may replace the saved results, so the totals do not read them back.
+  const current: FileResult[] = []
+  const onResult = (reported: FileResult): void => {
+    const result = judge(reported)
+    current.push(result)
+    savedResults.save({ ...result, commit })
+  }
+  await runFiles(longestFirst(filesToRun), { lanes, onResult, root })
+  if (selection.record === true) recordDurations([...earlier, ...current])
+
+  const results = [...otherResults, ...earlier, ...current]
+  const missing = files.filter((file) => !results.some((result) => result.file === file))
   const minutes = ((performance.now() - startMs) / 60_000).toFixed(1)
-  const reusedCount = results.length - filesToRun.length
+  console.log(`ran ${current.length} of ${files.length} files in ${minutes} min, on ${commit}\n`)
   console.log(
-    `ran ${filesToRun.length} files in ${minutes} min${reusedCount > 0 ? `; ${reusedCount} results are from earlier runs` : ''}\n`
+    section('the totals include earlier results', filesByCommit(earlier)) +
+      section('files without a result, which --continue runs', missing) +
+      summary(results)
   )
-  console.log(section('files without a result, which --continue runs', missing) + summary(results))
-  return isOk
+  return missing.length === 0 && results.every(({ ok }) => ok)
 }

@@ -12,7 +12,7 @@ test('every file is in exactly one shard', (t) => {
 
 test('shards are balanced by duration, not by the number of files', (t) => {
   const [a = '', b = '', c = '', d = ''] = ['a', 'b', 'c', 'd'].map((name) => `${name}.system.test.ts`)
-  const durations = { lanes: 1, otherSuites: 0, files: { [a]: 10, [b]: 30, [c]: 10, [d]: 10 } }
+  const durations = { [a]: 10, [b]: 30, [c]: 10, [d]: 10 }
   t.deepEqual(shardOf([a, b, c, d], 1, 2, durations), [b])
   t.deepEqual(shardOf([a, b, c, d], 2, 2, durations), [a, c, d])
 })

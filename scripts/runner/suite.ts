@@ -28,3 +28,8 @@ export function findTests(): string[] {
 export function isIn(file: string, path: string): boolean {
   return file === path || file.startsWith(`${path}/`)
 }
+
+/** The paths of system test files in a directory, given without their suffix. */
+export function systemFiles(dir: string, ...names: string[]): string[] {
+  return names.map((name) => `${dir}/${name}.system.test.ts`)
+}

@@ -3,6 +3,7 @@
  * long log from the end.
  */
 import { hasPrivilege } from '../../node/machine/privileged/capabilities.ts'
+import type { SavedResult } from './results.ts'
 import { describeFailure, type FileResult } from './tally.ts'
 import { addTotals, closingLine, skipReason } from './tap.ts'
 
@@ -31,6 +32,12 @@ export function skipsByReason(titles: string[], isPrivileged: boolean): string[]
   return [...groups]
     .sort(([, a], [, b]) => b.length - a.length)
     .map(([needs, { length }]) => `${length} ${length === 1 ? 'needs' : 'need'} ${needs}`)
+}
+
+/** One line for each commit. */
+export function filesByCommit(results: SavedResult[]): string[] {
+  const groups = Map.groupBy(results, ({ commit }) => commit)
+  return [...groups].map(([commit, { length }]) => `${length} ${length === 1 ? 'file' : 'files'} on ${commit}`)
 }
 
 /** A heading, indented lines and an empty line; nothing if there are no lines. */

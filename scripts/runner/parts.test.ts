@@ -1,0 +1,27 @@
+import test from 'ava'
+import { isQuick, partOf, PARTS } from './parts.ts'
+import { findTests, isIn } from './suite.ts'
+
+const files = findTests()
+
+test('every test file is in the gate or in a part', (t) => {
+  t.deepEqual(
+    files.filter((file) => partOf(file) === undefined),
+    [],
+    'add these to scripts/runner/parts.ts'
+  )
+  t.is(partOf('testnet/local/unlisted.system.test.ts'), undefined)
+})
+
+test('every listed path has tests, and is listed once', (t) => {
+  const paths = Object.values(PARTS).flat()
+  t.deepEqual(
+    paths.filter((path, at) => paths.indexOf(path) !== at || !files.some((file) => isIn(file, path))),
+    []
+  )
+})
+
+test('the gate has all of `npm test`, also where a part lists the directory', (t) => {
+  t.deepEqual(new Set(files.filter(isQuick).map(partOf)), new Set(['gate']))
+  t.is(partOf('scripts/docs/unlisted.system.test.ts'), 'interfaces')
+})
