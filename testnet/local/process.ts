@@ -16,6 +16,9 @@ export const cliMain: string = otherClone
 /** The `swarm` launcher that users run, which applies its Node.js and glibc settings. */
 export const SWARM: string = otherClone ? `${otherClone}/scripts/swarm` : `${COMMANDS_FOLDER}/swarm`
 
+/** The pause between requests to a starting node. Each one takes CPU time from the start. */
+export const START_POLL_MS = 100
+
 /** The environment of a testnet process. It has none of the caller's `SWARM_*` variables. */
 export function testnetEnvironment(extra: Record<string, string>): Record<string, string> {
   const inherited = Object.fromEntries(
@@ -41,7 +44,8 @@ export function inNamespace(namespace: string, argv: string[]): string[] {
 export async function until<T>(
   description: string,
   check: () => Promise<T | undefined> | T | undefined,
-  timeoutMs = 30_000
+  timeoutMs = 30_000,
+  pauseMs = 25
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
@@ -49,7 +53,7 @@ export async function until<T>(
     if (value !== undefined && value !== false) return value
     if (performance.now() > deadline)
       throw new TestnetError('ERR_TESTNET_TIMEOUT', `${description}: not within ${timeoutMs / 1000} s`)
-    await new Promise((resolve) => setTimeout(resolve, 25))
+    await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
 

@@ -2,7 +2,7 @@
 import { responseJson, type ApiClient } from '../../node/app/http/client.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import type { NodePlan } from './plan.ts'
-import { until } from './process.ts'
+import { START_POLL_MS, until } from './process.ts'
 import { TestnetError } from './command.ts'
 
 interface TestnetNodes {
@@ -49,7 +49,7 @@ export async function waitForProviders(
       )
       return found.providers.length >= expectedCount ? true : undefined
     }
-    await until(`${node.name} to find ${expectedCount} providers`, search, timeoutMs)
+    await until(`${node.name} to find ${expectedCount} providers`, search, timeoutMs, START_POLL_MS)
   }
 }
 

@@ -33,7 +33,7 @@ import {
 import { logTail, startNode } from './node-process.ts'
 import { type NodePlan, planTestnet, type TestnetOptions } from './plan.ts'
 import { waitForProviders } from './providers.ts'
-import { killProcess, stopProcess, until } from './process.ts'
+import { killProcess, START_POLL_MS, stopProcess, until } from './process.ts'
 import { changeAddress, type Router, setPower, setReachable } from './router.ts'
 import { removeState, readState, type TestnetState, writeState } from './state.ts'
 import { hasJobFiles, sweepNode } from './sweep.ts'
@@ -198,7 +198,8 @@ export class Testnet {
           throw new TestnetError('ERR_TESTNET_START', `${node.name} exited during startup:\n${logTail(node)}`)
         return await this.status(node)
       },
-      START_TIMEOUT_MS
+      START_TIMEOUT_MS,
+      START_POLL_MS
     ).catch((cause: Error) => {
       if (!isAlive(id)) throw cause
       throw new TestnetError('ERR_TESTNET_START', `${cause.message}; last lines of its log:\n${logTail(node)}`, {
@@ -408,7 +409,7 @@ export class Testnet {
         ? true
         : undefined
     }
-    await until('every node to be connected', areConnected, START_TIMEOUT_MS)
+    await until('every node to be connected', areConnected, START_TIMEOUT_MS, START_POLL_MS)
     // Providers behind NAT can be discovered only once they have relays.
     if (this.#bootstrapNodes.length > 0)
       await waitForProviders(
