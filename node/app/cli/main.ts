@@ -35,9 +35,9 @@ const needsCopy = (command === 'start' || command === 'update') && !argv.some((w
 // Jobs run as other users, who must be able to read the files that a provider writes for them. systemd gives services
 // the same umask.
 if (needsCopy && process.getuid?.() === 0) process.umask(0o022)
-// Only for `start`: changing V8's flags invalidates the code cache of Node's built-in modules, which would slow down
+// Only for a node: changing V8's flags invalidates the code cache of Node's built-in modules, which would slow down
 // every other command.
-if (command === 'start') await import('../daemon/v8-settings.ts')
+if (command === 'start' && needsCopy) await import('../daemon/v8-settings.ts')
 const codeFolder = join(import.meta.dirname, '../../..')
 // In a user's clone, results and caches go to that user. A node leaves this to the other commands.
 if (command !== 'start' && process.getuid?.() === 0 && statSync(codeFolder).uid !== 0) {
