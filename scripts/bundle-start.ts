@@ -3,7 +3,7 @@
  * modules: 400 in all, half of which load at startup. Resolving and reading them took a tenth of the startup time.
  */
 import { basename } from 'node:path'
-import { build, type BuildOptions, type BuildResult, type Plugin } from 'esbuild'
+import { build, type BuildOptions, type BuildResult, type OutputFile, type Plugin } from 'esbuild'
 
 /**
  * Two generated modules. `PRELOAD_MODULE` statically imports the startup modules and registers them in
@@ -17,12 +17,13 @@ const REGISTRY_MODULE = 'found-at-start.js'
  * @param parts the in-memory result of building `entry.js` with code splitting
  * @param startupModules dynamically imported modules that are needed at startup, without their extension
  * @param options the esbuild options for the final bundle
+ * @returns its files, if the options have `write: false`
  */
 export async function mergeStartupChunks(
   { outputFiles, metafile }: BuildResult<{ write: false; metafile: true }>,
   startupModules: readonly string[],
   options: BuildOptions
-): Promise<void> {
+): Promise<OutputFile[]> {
   const outputs = new Map(Object.entries(metafile.outputs).map(([path, output]) => [basename(path), output]))
   const isStartupModule = ({ entryPoint = '' }): boolean => startupModules.includes(entryPoint.replace(/\.[jt]s$/, ''))
   const lazyStartupChunks = [...outputs].filter(([, output]) => isStartupModule(output)).map(([name]) => name)
@@ -67,7 +68,8 @@ export async function mergeStartupChunks(
       onLoad({ filter: /./, namespace: 'part' }, ({ path }) => ({ contents: textOf(path), loader: 'js' }))
     }
   }
-  await build({ ...options, entryPoints: ['./entry.js'], splitting: true, plugins: [readParts] })
+  const merged = await build({ ...options, entryPoints: ['./entry.js'], splitting: true, plugins: [readParts] })
+  return merged.outputFiles ?? []
 }
 
 function importStatement(clause: string, name: string): string {

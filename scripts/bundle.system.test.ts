@@ -24,7 +24,7 @@ test('the bundle of a clone answers as the clone does, and finds its programs wh
   t.regex(await answerOf('config', '--json', '--data-dir', dir), /"maxConnections"/)
 
   // Each of these would take a MiB or more of every idle node.
-  const start = [...readFileSync(join(to, 'entry.js'), 'utf8').matchAll(/"\.\/(chunk-\w+\.js)"/g)]
+  const start = [...readFileSync(join(to, 'main.js'), 'utf8').matchAll(/"\.\/(chunk-\w+\.js)"/g)]
     .map(([, chunk = '']) => readFileSync(join(to, chunk), 'utf8'))
     .join('\n')
   t.true(start.includes('Invalid PeerData'), 'libp2p is loaded at the start')

@@ -7,6 +7,7 @@ import { dirname, join, relative } from 'node:path'
 import { build, type BuildOptions, type Metafile, type Plugin } from 'esbuild'
 import { readManifest } from '../node/core/code/manifest.ts'
 import { withBundleCache } from './bundle-cache.ts'
+import { writeAsScripts } from './bundle-scripts.ts'
 import { mergeStartupChunks } from './bundle-start.ts'
 import { bundleDashboard } from './bundle-dashboard.ts'
 import { ROOT } from './root.ts'
@@ -15,12 +16,10 @@ import { ROOT } from './root.ts'
 const NATIVE_PACKAGES = ['classic-level', 'udx-native']
 /** Dynamically imported CommonJS packages. Node detects their named exports, but esbuild exposes only `default`. */
 const LAZY_COMMON_JS = ['pino']
-/** The banner of each chunk. It defines `require` for CommonJS packages, and `__join` for `preserveImportMeta`. */
-const BANNER = [
-  "import{createRequire as __createRequire}from'node:module'",
-  "import{join as __join}from'node:path'",
-  'const require=__createRequire(import.meta.url);'
-].join(';')
+/** Defines `__join` for `preserveImportMeta`. */
+const JOIN_BANNER = "import{join as __join}from'node:path';"
+/** The banner of a chunk that stays an ES module. It also defines `require` for CommonJS packages. */
+const BANNER = `${JOIN_BANNER}import{createRequire as __createRequire}from'node:module';const require=__createRequire(import.meta.url);`
 
 /** Dynamically imported modules that every node loads at startup. */
 const NODE_STARTUP_MODULES = [
@@ -48,10 +47,14 @@ const UNBUNDLED_COMMANDS = /node\/app\/(?:cli\/start\/start|mcp\/mcp)\.[jt]s$/
  * @param entry the entry module, relative to `folder`
  */
 export async function bundle(folder: string, entry: string, outDir = join(folder, 'bundle')): Promise<Metafile> {
-  return await bundleWithSplitting(join(folder, entry), NODE_STARTUP_MODULES, commonOptions(folder, outDir))
+  const options = commonOptions(folder, outDir)
+  const parts = await split(join(folder, entry), options)
+  const inMemory = { ...options, banner: { js: JOIN_BANNER }, write: false }
+  await writeAsScripts(await mergeStartupChunks(parts, NODE_STARTUP_MODULES, inMemory), folder, outDir)
+  return parts.metafile
 }
 
-/** Like `bundle`, but for the CLI. */
+/** Like `bundle`, but for the CLI, whose chunks stay ES modules. */
 export async function bundleCommands(folder: string, entry: string, outDir: string): Promise<Metafile> {
   const excludeCommands: Plugin = {
     name: 'unbundled commands',
@@ -63,18 +66,13 @@ export async function bundleCommands(folder: string, entry: string, outDir: stri
     }
   }
   const options = { ...commonOptions(folder, outDir), plugins: [excludeCommands, preserveImportMeta(folder, outDir)] }
-  return await bundleWithSplitting(join(folder, entry), CLI_STARTUP_MODULES, options)
+  const parts = await split(join(folder, entry), options)
+  await mergeStartupChunks(parts, CLI_STARTUP_MODULES, { ...options, banner: { js: BANNER } })
+  return parts.metafile
 }
 
-async function bundleWithSplitting(
-  entry: string,
-  startupModules: readonly string[],
-  baseOptions: BuildOptions
-): Promise<Metafile> {
-  const options: BuildOptions = { ...baseOptions, target: 'node24' }
-  const parts = await build({ ...options, entryPoints: { entry }, splitting: true, write: false, metafile: true })
-  await mergeStartupChunks(parts, startupModules, { ...options, banner: { js: BANNER } })
-  return parts.metafile
+async function split(entry: string, options: BuildOptions) {
+  return await build({ ...options, entryPoints: { entry }, splitting: true, write: false, metafile: true })
 }
 
 /**
@@ -85,7 +83,6 @@ export async function bundleMonitor(folder: string): Promise<void> {
   await build({
     ...commonOptions(folder, join(folder, 'bundle')),
     entryPoints: { monitor: join(folder, 'node/machine/privileged/monitor/main') },
-    target: 'node24',
     banner: { js: BANNER }
   })
 }
@@ -126,6 +123,7 @@ function commonOptions(folder: string, outDir: string): BuildOptions {
     bundle: true,
     platform: 'node',
     format: 'esm',
+    target: 'node24',
     // esbuild would look for a tsconfig.json in the folders above a copy, which differ from home to home.
     tsconfigRaw: {},
     // Identifiers are not minified, to keep stack traces readable.

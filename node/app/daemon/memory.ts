@@ -9,10 +9,10 @@ import { runInNewContext } from 'node:vm'
 import type { LogEvent } from '../../core/events/events.ts'
 
 /**
- * The delay before the first collection. It doubles after each one, up to the maximum: collecting every 30 s would
- * account for a third of an idle node's CPU time.
+ * The delay before the first collection, since a job often follows a start. It doubles after each one, up to the
+ * maximum: collecting every 30 s would account for a third of an idle node's CPU time.
  */
-const INITIAL_DELAY_MS = 10_000
+const INITIAL_DELAY_MS = 30_000
 const MAX_WAIT_MS = 240_000
 /** If the node is busy, it is checked again after this time. */
 const BUSY_RECHECK_MS = 60_000
@@ -28,7 +28,7 @@ type Collect = (options: { type: 'major'; execution: 'sync'; flavor: 'last-resor
 export interface CollectOptions {
   /** @default V8's own */
   collect?: Collect
-  /** @default 10000 */
+  /** @default 30000 */
   firstMs?: number
   /** @default 60000 */
   busyMs?: number
@@ -71,8 +71,11 @@ export function trackIdle(
   return { isIdle: () => !isBusy() && now() - lastWorkAt >= IDLE_AFTER_MS, ended: follow() }
 }
 
-/** Returns V8's `gc`. Only contexts created after the flag is set have it, so the main context does not. */
+/** Returns V8's `gc`. Only contexts created while the flag is set have it, so the main context does not. */
 function exposeGc(): Collect {
   setFlagsFromString('--expose-gc')
-  return runInNewContext('gc') as Collect
+  const gc = runInNewContext('gc') as Collect
+  // The next node would reject a code cache that was taken with other flags than it starts with.
+  setFlagsFromString('--no-expose-gc')
+  return gc
 }
