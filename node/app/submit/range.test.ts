@@ -31,6 +31,9 @@ test('a job that a stranger may join gets no default volume', (t) => {
   const hasVolume = (flags: RunFlags): boolean => 'volumes' in jobVolumes(accepted(flags), [])
   t.false(hasVolume({ nodes }) || hasVolume({ nodes: 2, minNodes: 1 }))
   t.true(hasVolume({ nodes, only: 'mine' }) && hasVolume({ minNodes: 1 }))
+  t.true(hasVolume({ nodes: 4, minNodes: 2, only: 'anna' }))
+  for (const only of ['anna,ben', 'mine,anna', 'friends', 'attested', 'anyone'])
+    t.false(hasVolume({ nodes: 4, minNodes: 2, only }), only)
 })
 
 test('--nodes replaces the whole range of an earlier job, and --max-nodes its end', (t) => {
