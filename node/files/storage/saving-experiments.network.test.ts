@@ -103,3 +103,15 @@ two = restarted(subdir="step1")
 print(*inner.names(), two.read("step1/model"), two.read("data/model"))`
   t.deepEqual(await linesOf(t, program), ['repository/data/model work/model inside above'])
 })
+
+test('experiments are not saved if the job leaves them on the provider', async (t) => {
+  const program = `
+one = Member("leaving", leaves_ray_results=True)
+checkpoint(one, 1)
+one.write("model")
+one.after(10)
+two = restarted()
+print(two.read("model"), *files_of(two))
+`
+  t.deepEqual(await linesOf(t, program), ['x'])
+})

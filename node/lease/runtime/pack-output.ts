@@ -50,6 +50,8 @@ export interface ResultFolders {
   subdir?: string | undefined
   /** Where `ray_results` lies, if the job or its image has another home directory than the sandbox. */
   home?: string | undefined
+  /** Whether `ray_results` stays on the provider. */
+  leavesRayResults?: boolean | undefined
 }
 
 /** What a member packs. */
@@ -86,6 +88,7 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     workdir,
     home,
     subdir: options.subdir,
+    leavesRayResults: options.leavesRayResults,
     withoutWork,
     keepsFiles: options.keepsFiles,
     maxBytes,

@@ -297,7 +297,7 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
 
 
 def pack_ray_results(out: ResultTar) -> None:
-    folder = find_ray_results()
+    folder = None if given.get("leavesRayResults") else find_ray_results()
     # A link in another result may have sent it already.
     if folder is None or folder in sent_folders or not os.path.isdir(folder) or not os.listdir(folder):
         return

@@ -14,7 +14,7 @@ const PACKAGE = fileURLToPath(new URL('../../python', import.meta.url))
  * What a requester gets if a program runs `script` in a new output folder. `work` is its working directory, in which
  * `train.py` was sent. Names are bytes in Latin-1.
  */
-async function outputOf(t: ExecutionContext, script: string, maxBytes = 1e9, withoutWork = '') {
+async function outputOf(t: ExecutionContext, script: string, maxBytes = 1e9, withoutWork = '', more: object = {}) {
   const base = mkdtempSync(join(tmpdir(), 'swarm-pack-'))
   t.teardown(() => {
     execFileSync('chmod', ['-R', 'u+rwX', base])
@@ -33,7 +33,7 @@ os.chdir(out)
 `
   execFileSync('python3', ['-c', prelude + script])
   const [output, work, sent, layer] = ['output', 'work', 'sent', 'layer'].map((name) => join(base, name))
-  const given = { package: PACKAGE, output, work, sent, layer, withoutWork, maxBytes, maxEntries: 1000 }
+  const given = { package: PACKAGE, output, work, sent, layer, withoutWork, maxBytes, maxEntries: 1000, ...more }
   const tar = execFileSync('python3', ['-I', '-B', '-c', programSource('pack.py'), JSON.stringify(given)], {
     maxBuffer: 1e9,
     env: { LANG: 'C.UTF-8' }
@@ -260,4 +260,10 @@ write(work + "/model", "b" * 70_000)
   t.is(read('ray_results2/run/state'), 'from home')
   t.regex(leftBehind, /^ray_results2\/run\/large: /)
   t.is(lost, '')
+})
+
+test('~/ray_results can stay on the provider, without a note', async (t) => {
+  const script = 'write(base + "/ray_results/run/state", "a"); write(work + "/model", "b")'
+  const { files, leftBehind } = await outputOf(t, script, 1e9, '', { leavesRayResults: true })
+  t.deepEqual([files, leftBehind], [['model'], ''])
 })

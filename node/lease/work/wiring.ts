@@ -97,6 +97,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const resultFolders = (): ResultFolders => ({
     workdir: image.workdir,
     home: program.home ?? image.home,
+    leavesRayResults: program.leavesRayResults,
     ...(program.subdir !== '' && { subdir: program.subdir })
   })
   const saving = new LeaseSaving({

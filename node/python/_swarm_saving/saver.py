@@ -45,7 +45,7 @@ class Saver:
 
     def __init__(
         self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False,
-        home="", subdir="", has_older_members=False
+        home="", subdir="", has_older_members=False, leaves_ray_results=False
     ):
         self.attempt, self.member, self.members = attempt, member, members
         self.uploads = Uploads(attempt, member, is_lead, members)
@@ -71,7 +71,7 @@ class Saver:
         self.problems = []
         work = self.watch.places["work"]
         folder = ray_results.folder(self.watch.places.get("output", work), work, workdir, home)
-        self.experiments = Experiments(folder if is_lead else None, self.uploads, self.problems)
+        self.experiments = Experiments(folder if is_lead and not leaves_ray_results else None, self.uploads, self.problems)
         # Called whenever there is a new list, with the number of its files, and of members that have them.
         self.on_listed = lambda files, copies: None
         # Called when `problems` cannot wait for the end of a look.

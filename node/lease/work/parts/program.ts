@@ -78,6 +78,8 @@ export class LeaseProgram {
   home: string | undefined
   /** The working directory below `/work`, likewise. */
   subdir = ''
+  /** Whether the job has turned off the download and backup of `~/ray_results`, likewise. */
+  leavesRayResults = false
   #options: LeaseProgramOptions
   #env: Promise<Record<string, string>> | undefined
   #extraEnv: Record<string, string> = {}
@@ -146,6 +148,7 @@ export class LeaseProgram {
     const env = await this.fetchEnv()
     this.home = env['HOME']
     this.subdir = decodeFields(env).subdir
+    this.leavesRayResults = env['SWARM_RAY_RESULTS'] === '0'
     const { network, effect } = this.#options
     // A proxy cannot reach the members.
     const hosts = hostNames(network.members, effect).flatMap(({ address, names }) => [address, ...names])

@@ -173,13 +173,15 @@ export class LeaseSaving {
     const { members = [], driver, sync, hasLeadFiles, addedIndex } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
+    const { leavesRayResults, ...folders } = resultFolders() ?? {}
     const settings = {
       attempt,
       member: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
       is_lead: driver === self,
       members: members.length,
       max_bytes: maxBytes,
-      ...resultFolders(),
+      ...folders,
+      leaves_ray_results: leavesRayResults,
       has_older_members: hasLeadFiles === false,
       ...(sync?.mode === 'local' && { resilient: true })
     }
