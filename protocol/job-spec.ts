@@ -19,6 +19,8 @@ export interface JobSpec {
   driverReason?: string
   /** Fallback requirements, tried in order if the job cannot start. Without any, the job fails. */
   otherwise?: Demands[]
+  /** What to try, in order of preference, if no provider can take the job with any of those requirements. */
+  alternatives?: Alternative[]
   /** Set on the fallback of a job that may run without its project's packages. */
   withoutPackages?: true
   /** Data sets that the members fetch while the job runs. Default: none. */
@@ -100,6 +102,20 @@ export interface AudienceRule {
 
 /** A job's hardware and package requirements. */
 export type Demands = Pick<JobSpec, 'needs' | 'requirements' | 'driverReason' | 'withoutPackages'>
+
+/** What a job gives up in an `Alternative`. */
+export interface Concessions {
+  /** It installs PyPI's build of torch instead of the user's. */
+  pypiTorch?: true
+  /** It accepts drivers below this one, which its vLLM needs for some kernels. */
+  driverBelow?: string
+}
+
+/** Replaces a job's requirements and their fallbacks. */
+export interface Alternative {
+  concessions: Concessions
+  choices: [Demands, ...Demands[]]
+}
 
 /** The user's timeouts for one job. A missing value means the requester's default. */
 export interface JobTimes {

@@ -60,6 +60,9 @@ export const GRANT_GRACE_MS = 50
 export const COMMIT_MS = 5_000
 /** Added to `phaseTimeoutMs` at the requester while the gang (the job's members) forms. */
 export const FORMING_GRACE_MS = 10_000
+/** How long a waiting job gives unresponsive providers, which may be restarting, before it takes an alternative. */
+export const ALTERNATIVE_AFTER_MS = 120_000
+
 /** After this many failed attempts the job ends. */
 export const MAX_FAILED_ATTEMPTS = 10
 /** The default limit on consecutive restarts without progress after losing a provider. */

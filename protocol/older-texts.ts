@@ -42,6 +42,11 @@ export function withReasonCode<T extends (Reason & { cause: string }) | undefine
   return reasonCode === undefined ? end : { ...end, reasonCode }
 }
 
+/** Whether a failure concerns a CUDA build of torch, such as `torch==2.13.0+cu126`. No field names the package. */
+export function namesTorchBuild(detail: string): boolean {
+  return /\btorch(vision|audio)?(==| )[\d.]+\+cu\d/.test(detail)
+}
+
 /** How a strict job differs from its project. Empty for any other outcome. */
 export function differencesIn(detail: string): string[] {
   return STRICT.test(detail) ? detail.replace(STRICT, '').split('; ') : []

@@ -90,8 +90,13 @@ export interface JobSubmission extends PartOf<'job'> {
     | undefined
   /** The project's declared requirements. Providers compare them with what is installed. */
   declared?: Declarations | undefined
-  /** The user's own environment. `changes` go into the summary, but do not fail a strict job. */
-  local?: { changes?: string[] | undefined; aliases?: EnvironmentAliases | undefined } | undefined
+  /**
+   * The user's own environment. `changes` go into the summary, but do not fail a strict job. `withPypiTorch` replaces
+   * `packages.text` if no provider can take the user's build of torch.
+   */
+  local?:
+    | { changes?: string[] | undefined; aliases?: EnvironmentAliases | undefined; withPypiTorch?: string | undefined }
+    | undefined
   /** Uploads the repository around the working directory. */
   repository?: Repository | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */

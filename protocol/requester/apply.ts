@@ -2,7 +2,7 @@
 import { emptyFunnel, type Funnel } from '../market/funnel.ts'
 import type { JobId, PeerId } from '../messages/messages.ts'
 import { pairOf, withPair } from './apart.ts'
-import { type Gang, type Job, applyFallback } from './job.ts'
+import { type Gang, type Job, applyAlternative, applyFallback } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
@@ -142,7 +142,9 @@ function applyJob(job: Job, record: RequesterDurable): Job {
         ...(record.restart === true ? afterRestart(job) : {})
       }
     case 'requester/relaxed':
-      return applyFallback(asUnsplit(job), record)
+      return record.alternative === undefined
+        ? applyFallback(asUnsplit(job), record)
+        : applyAlternative(asUnsplit(job), record.attempt, record.alternative)
     case 'requester/stopAsked':
       return {
         ...job,

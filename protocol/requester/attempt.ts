@@ -12,7 +12,7 @@ import { type Exclusion, gangOf, type Job, memberOf, endKey, hasJoined } from '.
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
 import { outcomeOf, reasonFrom } from '../messages/make.ts'
-import { dropPackages, relax, relaxUnsolved } from './relax.ts'
+import { dropPackages, relax, relaxUnsolved, takeAlternative } from './relax.ts'
 import type { Transition } from './transition.ts'
 import { payingNeeds } from './payment/allowance.ts'
 import { leaveQueues } from './queues.ts'
@@ -121,6 +121,8 @@ export function retryAttempt(transition: Transition, id: JobId, retry: Retry): v
   if (relaxUnsolved(transition, id, failure) || failures < MAX_FAILED_ATTEMPTS) return
   const last = transition.job(id).lastFailure ?? outcomeOf(EndCause.noProvider, '')
   if (relax(transition, id, last.detail, funnel)) return
+  const lostToOtherJobs = failure === undefined || failure.cause === EndCause.noProvider
+  if (!lostToOtherJobs && takeAlternative(transition, id, last.detail, funnel)) return
   // A job that ran but could not restart ends with the cause of its original loss.
   const { cause, peer, reasonCode } = job.loss ?? last
   const { reasonCode: _, ...rest } = last

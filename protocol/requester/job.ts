@@ -4,7 +4,7 @@ import type { Funnel } from '../market/funnel.ts'
 import type { Link } from '../market/links.ts'
 import type { RunTime } from '../market/run-time.ts'
 import type { Relation } from '../contacts.ts'
-import type { AwaitedJob, Demands, JobSpec } from '../job-spec.ts'
+import type { AwaitedJob, Concessions, Demands, JobSpec } from '../job-spec.ts'
 import type {
   Commit,
   Digest,
@@ -271,6 +271,8 @@ export interface Job {
   lostConda?: true
   /** Why the job runs without its project's packages. */
   lostPackages?: string
+  /** Set once the job has switched to one of its `alternatives`. */
+  concessions?: Concessions
   /** How many members the current attempt was planned with. Default: as many as the job asks for. */
   chosen?: number
   /** The original requirements while the job is split, because `spec.needs` then describes a single member. */
@@ -355,9 +357,11 @@ export function applyFallback(job: Job, { attempt, lostPackages }: { attempt: nu
   if (next === undefined) return job
   const { requirements: _, driverReason: _reason, otherwise: _otherwise, ...spec } = job.spec
   const { fitting: _fitting, ...rest } = job
+  // An alternative is only for a job that nobody fits, and these providers fit the looser requirements too.
+  const keepsFitting = spec.alternatives !== undefined && keepsPackages(job, next)
   const losesConda = needsConda(spec.needs) && !needsConda(next.needs)
   return {
-    ...rest,
+    ...(keepsFitting ? job : rest),
     spec: { ...spec, ...next, ...(otherwise.length === 0 ? {} : { otherwise }) },
     relaxed: attempt,
     ...(lostPackages === undefined ? {} : { lostPackages }),
@@ -367,6 +371,23 @@ export function applyFallback(job: Job, { attempt, lostPackages }: { attempt: nu
       : { projectPython: job.projectPython ?? spec.needs.python }),
     failures: 0,
     ...(keepsPackages(job, next) && !losesConda ? {} : { excluded: {}, lastFailure: undefined })
+  }
+}
+
+/** Switches to an entry of `spec.alternatives`. `lastFailure` stays: it explains the end if nobody fits that either. */
+export function applyAlternative(job: Job, attempt: number, index: number): Job {
+  const [alternative, ...alternatives] = job.spec.alternatives?.slice(index) ?? []
+  if (alternative === undefined) return job
+  const [next, ...otherwise] = alternative.choices
+  const { requirements: _, driverReason: _reason, ...spec } = job.spec
+  const { fitting: _fitting, lostConda: _conda, ...rest } = job
+  return {
+    ...rest,
+    spec: { ...spec, ...next, otherwise, alternatives },
+    relaxed: attempt,
+    concessions: alternative.concessions,
+    failures: 0,
+    ...(keepsPackages(job, next) ? {} : { excluded: {} })
   }
 }
 

@@ -74,8 +74,8 @@ export type RequesterDurable =
       /** Providers that fit and were busy. */
       busy?: PeerId[]
     }
-  /** The job could not start, and falls back to the next entry of `JobSpec.otherwise`. */
-  | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string }
+  /** The job could not start, and falls back to the next entry of `JobSpec.otherwise`, or to one of `alternatives`. */
+  | { type: 'requester/relaxed'; job: JobId; attempt: number; lostPackages?: string; alternative?: number }
   | { type: 'requester/stopAsked'; job: JobId; unpaid?: string; unpaidCode?: string }
   | ({ type: 'requester/finished'; job: JobId; attempt: number; outcome: Outcome } & Judged)
   /** With `again`, another attempt follows. With `replaced`, the outcome's peer did not fail but is being replaced. */

@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { JobSpec } from '../job-spec.ts'
-import { EndCause, RefusalCode } from '../messages/messages.ts'
+import { EndCause, ReasonCode, type Refusal, RefusalCode } from '../messages/messages.ts'
 import { finish, leadOf, leaseEnd, peersOf, refusal } from './_messages.ts'
 import { bidOf, needsOf, Script, specOf, versions } from './_script.ts'
 import { isRuledOut } from './placing/plan.ts'
@@ -193,4 +193,78 @@ test('a job keeps its own Ray while its only provider is silent', (t) => {
     script.pass(1000)
   }
   t.like(script.job(), { relaxed: undefined, spec: { needs: { features: ['other-ray'] } } })
+})
+
+const pypi = { sha256: 'b'.repeat(64), sizeBytes: 9 }
+const withOwnTorch = (waitMs = 0): JobSpec => ({
+  ...preferringPython(),
+  waitMs,
+  alternatives: [
+    {
+      concessions: { pypiTorch: true },
+      choices: [{ requirements: pypi, needs: needsOf({ requirements: pypi.sha256 }) }]
+    }
+  ]
+})
+const TOO_NEW = refusal(RefusalCode.gpuCompute)
+const BUSY = refusal(RefusalCode.busy, { final: false, retryAfterMs: 5_000 })
+
+/** Answers each offer until the job concedes or ends, or the time is over. A provider without an answer is silent. */
+function search(script: Script, answers: Record<string, Refusal | undefined>, seconds: number): Script {
+  for (let ms = 0; ms < seconds * 1000; ms += 100) {
+    const { state, attempt, concessions } = script.job()
+    if (state === 'ended' || concessions !== undefined) break
+    if (state === 'offered') {
+      for (const [peer, answer] of Object.entries(answers)) if (answer) script.receive(peer, { ...answer, attempt })
+      script.candidates(Object.keys(answers))
+    }
+    script.pass(100)
+  }
+  return script
+}
+
+test("a provider that cannot get the user's torch runs PyPI's, also after a restart of the requester", (t) => {
+  for (const failure of [
+    { cause: EndCause.preparing, reasonCode: ReasonCode.environment, detail: 'no index' },
+    { cause: EndCause.preparing, detail: 'no index, says 0.6.0' },
+    { cause: EndCause.environmentFailed, detail: "'torch==2.13.0+cu126': no such version" }
+  ]) {
+    const script = new Script().offered(['p1'], withOwnTorch()).grant('p1').lease('p1')
+    search(script.receive('p1', leaseEnd(script, 'p1', failure)), {}, 60)
+    t.like(
+      script.events.findLast(({ event }) => event === 'job:relaxed'),
+      { pypiTorch: true, why: failure.detail }
+    )
+    script.restart()
+    runAgain(script, ['p1'])
+    t.like(script.job(), { state: 'running', spec: { requirements: pypi } })
+  }
+})
+
+test("a job keeps the user's torch if that is not the obstacle", (t) => {
+  const missing = new Script().offered(['p1'], withOwnTorch()).grant('p1').lease('p1')
+  missing.receive('p1', leaseEnd(missing, 'p1', { cause: EndCause.environmentFailed, detail: 'no numpy' }))
+  const small = search(new Script().offered([], withOwnTorch()), { p1: refusal(RefusalCode.gpuMemory) }, 60)
+  const busy = search(new Script().offered([], withOwnTorch()), { p1: TOO_NEW, p2: BUSY }, 60)
+  for (const script of [missing, small, busy]) t.like(script.job(), { state: 'ended', concessions: undefined })
+})
+
+test("a job waits for a busy provider that fits the user's torch, even while that restarts", (t) => {
+  const script = search(new Script().offered([], withOwnTorch(3_600_000)), { p1: TOO_NEW, p2: BUSY }, 300)
+  search(script, { p1: TOO_NEW, p2: undefined }, 300)
+  runAgain(script, ['p2'])
+  t.like(script.job(), { state: 'running', concessions: undefined, spec: { requirements } })
+})
+
+test('a provider that has never answered delays the fallback by minutes, not for the whole wait', (t) => {
+  const script = new Script().offered([], withOwnTorch(3_600_000))
+  t.is(search(script, { p1: TOO_NEW, p2: undefined }, 100).job().concessions, undefined)
+  t.deepEqual(search(script, { p1: TOO_NEW, p2: undefined }, 200).job().concessions, { pypiTorch: true })
+})
+
+test('a job tries an older driver before it drops optional packages', (t) => {
+  const choices: [JobSpec] = [preferringPython()]
+  const spec = { ...optional(), driverReason: 'vllm', alternatives: [{ concessions: { driverBelow: '595' }, choices }] }
+  const script = search(new Script().offered([], spec), { p1: refusal(RefusalCode.driver) }, 60)
+  t.like(script.job(), { concessions: { driverBelow: '595' }, lostPackages: undefined, spec: { requirements } })
 })

@@ -1,9 +1,11 @@
 /**
  * Fallback requirements for a job that cannot start: any Python version instead of the project's, or wheels instead of
  * a conda environment, or the provider's Ray. Packages are dropped only if the job was submitted with that fallback.
+ * As a last resort, a job takes one of its alternatives: PyPI's build of torch, or an older driver.
  */
 import { needsConda, needsOtherRay } from '../fit/features.ts'
-import type { Demands } from '../job-spec.ts'
+import { meetsMinVersion } from '../fit/nvidia.ts'
+import type { Alternative, Demands } from '../job-spec.ts'
 import { EndCause, type JobId, type Outcome, RefusalCode, ReasonCode } from '../messages/messages.ts'
 import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
@@ -28,12 +30,62 @@ export function relax(transition: Transition, id: JobId, why: string, funnel?: J
     if (dropsConda) transition.emit(job, 'job:relaxed', { why, packages: true, conda: false })
     return true
   }
-  if (!keepsPackages(job, next)) return blamesPackages(job, next, funnel) && dropPackages(transition, id, why)
+  if (!keepsPackages(job, next))
+    return (
+      takeAlternative(transition, id, why, funnel) ||
+      (blamesPackages(job, next, funnel) && dropPackages(transition, id, why))
+    )
   transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt })
   // A different Ray version needs no event here: it is reported when the installed packages are compared.
   const losesRay = needsOtherRay(job.spec.needs) && !needsOtherRay(next.needs)
   if (!losesRay) transition.emit(job, 'job:relaxed', { why, packages: true })
   return true
+}
+
+/**
+ * Switches to the first alternative that removes a reason for which providers did not take the job. Call it only if
+ * none of them is merely busy.
+ * @returns whether it switched, in which case the caller starts another attempt
+ */
+export function takeAlternative(transition: Transition, id: JobId, why: string, funnel?: Job['funnel']): boolean {
+  const job = asUnsplit(transition.job(id))
+  const { alternatives = [], withoutPackages } = job.spec
+  if (job.stopAsked || lastStarted(job) > 0 || withoutPackages === true) return false
+  const index = alternatives.findIndex((each) => mayHelp(job, each, funnel))
+  const { pypiTorch, driverBelow } = alternatives[index]?.concessions ?? {}
+  if (index < 0) return false
+  const losesTorch = pypiTorch !== job.concessions?.pypiTorch
+  transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt, alternative: index })
+  transition.emit(job, 'job:relaxed', {
+    why: (losesTorch ? failedInstallation(job)?.detail : undefined) ?? why,
+    packages: true,
+    ...(losesTorch ? { pypiTorch } : { driverBelow })
+  })
+  return true
+}
+
+function mayHelp(job: Job, { concessions, choices: [next] }: Alternative, funnel: Job['funnel'] | undefined): boolean {
+  const wasRefused = (code: RefusalCode): boolean =>
+    funnel?.refused[code] !== undefined || funnel?.unfit.some((each) => each.code === code) === true
+  if (concessions.pypiTorch === job.concessions?.pypiTorch) return wasRefused(RefusalCode.driver)
+  const acceptsOlderDrivers = !meetsMinVersion(next.needs.gpus?.minDriver, job.spec.needs.gpus?.minDriver)
+  return (
+    wasRefused(RefusalCode.gpuCompute) ||
+    wasRefused(RefusalCode.environment) ||
+    (wasRefused(RefusalCode.driver) && acceptsOlderDrivers) ||
+    failedInstallation(job) !== undefined
+  )
+}
+
+/** The latest failure that may come from the packages. Providers before 0.7.0 give no reason code. */
+function failedInstallation({ ends, lastFailure }: Job): Pick<Outcome, 'detail'> | undefined {
+  return [...(lastFailure === undefined ? [] : [lastFailure]), ...Object.values(ends).map(({ end }) => end)].findLast(
+    (end) => {
+      const code = reasonCodeOf(end)
+      if (code !== undefined) return code === ReasonCode.environment || code === ReasonCode.packages
+      return end.cause === EndCause.preparing || end.cause === EndCause.environmentFailed
+    }
+  )
 }
 
 /** Skips to the job's fallback with wheels if its conda environment cannot be solved. */

@@ -82,6 +82,13 @@ for (const { nodes, sandbox, ray } of ROWS)
     t.is(stdout, `${ANSWERS.best}\n${ANSWERS.shards.shard0}`, 'the experiments load without Swarm')
   })
 
+test(`${NEEDS} ~/ray_results stays on the provider with SWARM_RAY_RESULTS=0`, async (t) => {
+  const machine = await open(t, 1, 'full')
+  await machine.write({ 'main.py': 'import os\nos.system("mkdir ~/ray_results; touch ~/ray_results/state model")' })
+  const output = await run(machine, ['--ray=none', '--env', 'SWARM_RAY_RESULTS=0'])
+  t.deepEqual(globSync('anna/*', { cwd: output }), ['anna/model'])
+})
+
 test(`${NEEDS} writes stay on each member with SWARM_LEAD_FILES=0 and with --per-node`, async (t) => {
   const machine = await open(t, 2, 'full')
   await machine.write({ 'main.py': WRITERS, 'requirements.txt': 'pyarrow' })

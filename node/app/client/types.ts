@@ -298,6 +298,8 @@ export interface ProgramJob {
               conda?: string | undefined
             }
           | undefined
+        /** replaces `packages.text` if no provider can take the user's build of torch */
+        withPypiTorch?: string | undefined
       }
     | undefined
   project?:

@@ -6,11 +6,16 @@ import { type GpuRequest, NO_REQUIREMENTS } from '../../../protocol/messages/mes
 import { bidOf } from '../../../protocol/requester/_script.ts'
 import { scratch } from '../../files/data/_sets.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
-import { demandsOf, packCandidates } from '../../jobs/running/requester/demands.ts'
+import { alternativesOf, demandsOf, packCandidates } from '../../jobs/running/requester/demands.ts'
 import { knownModel } from './_models.ts'
 import { VLLM } from './vllm.ts'
 
-async function demandsFor(t: ExecutionContext, config: object = {}, explicit: Partial<GpuRequest> = {}) {
+async function demandsFor(
+  t: ExecutionContext,
+  config: object = {},
+  explicit: Partial<GpuRequest> = {},
+  own: Partial<JobSubmission> = {}
+) {
   const model = knownModel({ 'model.safetensors': 1 }, { 'config.json': config })
   const service = VLLM.service({ address: 'hf:a/b', repository: 'a/b', model, flags: { gpus: '1' }, words: [] })
   const job = {
@@ -18,10 +23,13 @@ async function demandsFor(t: ExecutionContext, config: object = {}, explicit: Pa
     command: service.command,
     env: service.variables,
     source: { dir: await scratch(t) },
-    requirementsText: readFileSync(String(service.flags.requirements), 'utf8')
+    requirements: service.flags.requirements,
+    requirementsText: readFileSync(String(service.flags.requirements), 'utf8'),
+    ...own
   } as unknown as JobSubmission
   const candidates = await packCandidates(job, await scratch(t))
-  return demandsOf(job, { archive: { sha256: '', sizeBytes: 0 }, data: [], image: undefined, candidates }, 'me')[0]
+  const parts = { archive: { sha256: '', sizeBytes: 0 }, data: [], image: undefined, candidates }
+  return { ...demandsOf(job, parts, 'me')[0], alternatives: alternativesOf(job, parts, 'me') }
 }
 
 const gpu = (compute: string) => ({ ...bidOf().units[0]!, unit: `GPU-${compute}`, model: 'any', compute })
@@ -57,4 +65,20 @@ test('a provider with mixed GPUs is still asked, and a refusal names vLLM', asyn
   t.is(driverMismatch(needs.gpus, { driver: '580.1' }, [gpu('12.0'), gpu('8.9')]), undefined)
   t.like(driverMismatch(needs.gpus, { driver: '580.1' }, [gpu('12.0')]), { asked: '595', have: '580.1' })
   t.regex(driverReason, /from compute capability 10.0, vllm \S+ needs driver 595/)
+})
+
+test("only a user's own vLLM may fall back to an older driver, if its requirements allow the version with PTX", async (t) => {
+  t.deepEqual((await demandsFor(t)).alternatives, [])
+  const own = async (requirementsText: string) =>
+    await demandsFor(t, {}, {}, { requirements: '/own.txt', requirementsText })
+  for (const text of ['vllm==0.35.0\ntorch==2.14.0', 'vllm==0.35.0', 'vllm>=0.30', 'vllm']) {
+    const { needs, alternatives } = await own(text)
+    t.is(needs.gpus?.ptx?.driver, '595', text)
+    // Without `minCuda`, a provider with 0.7.0 applies the rule by itself.
+    t.like(alternatives[0]?.choices[0].needs.gpus, { ptx: undefined, minCuda: '0' }, text)
+  }
+  for (const text of ['vllm==0.34.0', 'vllm<0.35', 'vllm\ntorch==2.9.0', 'torch==2.14.0']) {
+    const { needs, alternatives } = await own(text)
+    t.deepEqual([needs.gpus?.ptx, alternatives], [undefined, []], text)
+  }
 })

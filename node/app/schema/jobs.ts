@@ -139,7 +139,15 @@ const SubmitFields = z.object({
     'what the project declares, which providers compare with what is installed'
   ),
   local: z
-    .object({ changes: z.array(z.string()).optional(), aliases: EnvironmentAliases.optional() })
+    .object({
+      changes: z.array(z.string()).optional(),
+      aliases: EnvironmentAliases.optional(),
+      withPypiTorch: z
+        .string()
+        .max(MAX_REQUIREMENTS_BYTES)
+        .optional()
+        .describe("replaces `packages.text` if no provider can take the user's build of torch")
+    })
     .optional()
     .describe("how the job differs from the user's Python environment, and what its scripts call that environment"),
   project: z

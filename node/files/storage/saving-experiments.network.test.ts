@@ -109,6 +109,7 @@ test('experiments are not saved if the job leaves them on the provider', async (
 one = Member("leaving", leaves_ray_results=True)
 checkpoint(one, 1)
 one.write("model")
+one.rest()
 one.after(10)
 two = restarted()
 print(two.read("model"), *files_of(two))

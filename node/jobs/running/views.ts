@@ -5,6 +5,7 @@
 import { Feature } from '../../../protocol/fit/features.ts'
 import { othersWaiting } from '../../../protocol/requester/running/contention.ts'
 import { LOST_CONDA } from '../../lease/environment/check/declarations.ts'
+import { meetsMinVersion } from '../../../protocol/fit/nvidia.ts'
 import { formatGpuRequest } from '../../../protocol/fit/gpu-grammar.ts'
 import { wholeUnitOf } from '../../../protocol/fit/slots.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
@@ -159,9 +160,10 @@ function noLongerAllowed({ requester }: PeerState, job: Job): Pick<JobView, 'noL
  */
 function plannedChanges(job: Job, record: JobRecord | undefined): string[] | undefined {
   const isChecked = job.plan.every(({ versions }) => versions.features?.includes(Feature.strict))
-  if (isChecked && record?.isDeclared === true) return record.localChanges
+  const known = [...(record?.localChanges ?? []), ...concessionChanges(job)]
+  if (isChecked && record?.isDeclared === true) return known.length === 0 ? undefined : known
   const changes = [
-    ...(record?.localChanges ?? []),
+    ...known,
     (job.lostConda ?? record?.lostConda) && LOST_CONDA,
     ...(record?.packageChanges ?? []),
     job.lostPackages !== undefined && `none of the project's packages: ${job.lostPackages.split('\n', 1)[0]}`,
@@ -169,6 +171,18 @@ function plannedChanges(job: Job, record: JobRecord | undefined): string[] | und
     record?.installsProject && projectChange(job)
   ].filter((change) => typeof change === 'string')
   return changes.length === 0 ? undefined : changes
+}
+
+function concessionChanges({ concessions = {}, plan }: Job): string[] {
+  const { pypiTorch, driverBelow } = concessions
+  const drivers = plan.flatMap(({ role, versions }) => (role === 'member' && versions.driver) || [])
+  const oldDriver = drivers.find((driver) => !meetsMinVersion(driver, driverBelow))
+  return [
+    ...(pypiTorch === true ? ["PyPI's build of torch instead of yours"] : []),
+    ...(oldDriver === undefined
+      ? []
+      : [`driver ${oldDriver} instead of ${driverBelow}, which some kernels of vLLM need`])
+  ]
 }
 
 function pythonChange({ projectPython, plan, spec }: Job): string | undefined {

@@ -3,21 +3,21 @@
  * layers across several providers.
  */
 import { needsOtherRay } from '../../fit/features.ts'
-import { RESTART_SEARCH_MS, MAX_BUSY_MS } from '../../limits.ts'
+import { ALTERNATIVE_AFTER_MS, RESTART_SEARCH_MS, MAX_BUSY_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import { describeFunnel, type Funnel, refusalExample } from '../../market/funnel.ts'
 import { type Outcome, ReasonCode, EndCause, RefusalCode } from '../../messages/messages.ts'
 import { endJob, retryAttempt } from '../attempt.ts'
 import { describeAudience, needsAttested } from '../audience.ts'
-import type { Job } from '../job.ts'
+import { type Job, queuedAt } from '../job.ts'
 import { seekIntroductions } from '../introductions.ts'
 import { JobState } from '../job-states.ts'
 import { fewestNodes, lastStarted, restartsOf } from '../losses.ts'
 import { outcomeOf } from '../../messages/make.ts'
 import { hasFitting, isRuledOut } from './plan.ts'
 import { arePoolsUnresponsive, isUnfitPool, waitForPools } from './pools.ts'
-import { relax } from '../relax.ts'
+import { relax, takeAlternative } from '../relax.ts'
 import { rulesOf } from '../state.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import type { Transition } from '../transition.ts'
@@ -63,6 +63,7 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
     splitsBeforeQueueing: splitsBeforeQueueing(transition, job),
     maySplit: maySplit(transition, job),
     mayWait: hasTime || mayWait(transition, job),
+    mayTakeAlternative: job.spec.alternatives !== undefined && !expectsProvider(transition, job, bids),
     hasOpenFallback:
       busy.length > 0 &&
       busy.every(([, { closure }]) => closure !== undefined) &&
@@ -104,12 +105,26 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
     relax: () =>
       relax(transition, id, (job.lastFailure ?? noProvider(transition, job, funnel)).detail, funnel) && retry(1),
     split: () => offerSplit(transition, job, funnel),
+    takeAlternative: () =>
+      takeAlternative(transition, id, noProvider(transition, job, funnel).detail, funnel) && retry(1),
     retryOrEnd: () => {
       const usable = bids.filter(({ peer }) => !isRuledOut(job, peer))
       retryOrEnd(transition, job, busy.length === 0 || isSplit(job) ? withShortfall(job, usable, funnel) : funnel)
     }
   }
   for (const step of steps) if (actions[step]() !== false) return
+}
+
+/**
+ * Whether a waiting job may still get providers for its present requirements. One that has never answered may be
+ * switched off for days, so it gets only the time for a restart.
+ */
+function expectsProvider(transition: Transition, job: Job, bids: ReceivedBid[]): boolean {
+  if (waitLeftMs(transition, job) <= 0) return false
+  const fitting = new Set([...(job.fitting ?? []), ...bids.map(({ peer }) => peer)])
+  if ([...fitting].filter((peer) => !isRuledOut(job, peer)).length >= fewestNodes(job)) return true
+  if (hasBidAboveCeiling(transition, job) || hasChainOutage(transition, job)) return true
+  return silentPeers(transition, job).length > 0 && transition.at.wallMs - queuedAt(job) < ALTERNATIVE_AFTER_MS
 }
 
 function hasBidAboveCeiling(transition: Transition, job: Job): boolean {

@@ -16,6 +16,7 @@ const NOBODY: SearchFacts = {
   maySplit: false,
   mayWait: false,
   mayRelax: false,
+  mayTakeAlternative: false,
   hasOpenFallback: false
 }
 const BUSY = { busy: 1, mayWait: true }

@@ -20,6 +20,8 @@ export interface SearchFacts {
   mayWait: boolean
   /** False if a more expensive or silent provider may meet the requirements. */
   mayRelax: boolean
+  /** The job has alternatives, and no reason to expect a provider that takes it as it is. */
+  mayTakeAlternative: boolean
   /** All providers that fit are closed, and an open one lacks only a version or a feature. */
   hasOpenFallback: boolean
 }
@@ -39,6 +41,7 @@ const POLICY = {
     search.attempt === 1 && search.silent > 0 && search.bids + search.silent >= search.fewestNodes,
   relax: (search) => search.busy === 0 && search.mayRelax,
   split: (search) => search.busy === 0 && search.maySplit,
+  takeAlternative: (search) => search.busy === 0 && search.mayTakeAlternative,
   retryOrEnd: () => true
 } satisfies Record<string, (facts: SearchFacts) => boolean>
 

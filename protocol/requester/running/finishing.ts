@@ -49,7 +49,7 @@ export function onFinish(transition: Transition, message: Signed<Finish>): void 
   const gang = job?.gangs[finish.attempt]
   if (job === undefined || gang?.driver !== from) return
   // A dataset may fail before the start, which is final, or after it, in which case a Result follows.
-  const isFinal = isFinalFault(finish.outcome.cause, job.spec)
+  const isFinal = isFinalFault(finish.outcome, job.spec)
   if ((isFinal && gang.startedAt === undefined) || neverStarted(finish.outcome))
     acknowledge(transition, finish.job, finish.attempt, [from])
   else noteStart(transition, job, gang)

@@ -64,7 +64,7 @@ function applyLeaseEnd(transition: Transition, job: Job, gang: Gang, message: Si
       const hard = isHardFailure(end.cause) ? [from] : []
       const soft = pair === undefined ? [from] : []
       transition.emit(job, 'job:member-failed', outcomeFields(outcome))
-      if (isFinalFault(end.cause, job.spec)) return endUnrunnable(transition, job, outcome)
+      if (isFinalFault(end, job.spec)) return endUnrunnable(transition, job, outcome)
       return failAttempt(transition, job.job, { outcome, soft, hard, counted: true, settled: isLead })
     }
     case JobState.withdrawing:

@@ -63,8 +63,9 @@ export async function printDryRun(options: {
     output.err.line(timeLine(rows))
     for (const line of planNotes(planned, rows, (options.needs.minNodes ?? 0) > 0)) output.err.line(line)
   }
-  const relaxed = events.findLast(({ event }) => event === 'job:relaxed')
-  if (!output.json && relaxed !== undefined) output.err.line(relaxedText(relaxed))
+  const relaxed = events.filter(({ event }) => event === 'job:relaxed')
+  const shown = relaxed.filter((each) => each === relaxed.at(-1) || 'pypiTorch' in each || 'driverBelow' in each)
+  if (!output.json) for (const each of shown) output.err.line(relaxedText(each))
   await printDryRunEnd(options, view)
   return exitCode
 }

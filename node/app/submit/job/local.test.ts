@@ -507,3 +507,16 @@ test("an extra index's copy of a public wheel is not sent, but its own build is"
     t.is(said.includes('sending kit'), held !== linux, said)
   }
 })
+
+test("the fallback with PyPI's torch is the same list without PyTorch's index, unless --with names a build", async (t) => {
+  const builds = ['torch', 'torchaudio'].map((name) => ({ name, version: '2.9.0+cu126' }))
+  const described = async (installed: Installed[], flags: FieldFlags = {}) => {
+    const { root, base } = desk(t, [...installed, { name: 'rich', version: '1.0' }])
+    const job = { command: ['make'], needs: { gpus: { count: 1 } }, ...readExtras({ ...LOCAL, ...flags }) }
+    return (await withProject<ProjectFields>(job, join(root, 'p'), false, base)).job
+  }
+  const plain = await described(builds.map(({ name }) => ({ name, version: '2.9.0' })))
+  t.is(plain.local?.withPypiTorch, undefined)
+  t.is((await described(builds)).local?.withPypiTorch, plain.packages?.text)
+  t.is((await described(builds, { with: ['torch==2.9.0+cu126'] })).local?.withPypiTorch, undefined)
+})

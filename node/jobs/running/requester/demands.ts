@@ -1,23 +1,31 @@
 /** Derives a job's requirements and their fallbacks, including its packages. */
 import { createHmac } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
+import { mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Feature, needsConda, withFeature } from '../../../../protocol/fit/features.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isMpiLocal, mpiLaunches } from '../../../lease/mpi/command.ts'
 import type { IndexNeeds } from '../../../../protocol/fit/indexes.ts'
-import type { Demands } from '../../../../protocol/job-spec.ts'
+import type { Alternative, Concessions, Demands } from '../../../../protocol/job-spec.ts'
 import { NO_RAY, satisfiesMinor } from '../../../../protocol/fit/versions.ts'
 import {
   type Blob,
   type Digest,
+  type GpuRequest,
   type PeerId,
   PLAIN_PROGRAM,
   type Requirements
 } from '../../../../protocol/messages/messages.ts'
 import type { JobData } from '../../../files/data/own-sets.ts'
 import { LayerError, LayerErrorCode } from '../../../lease/environment/errors.ts'
-import { type CudaNeed, cudaNeed, cudaReason, withCuda } from '../../../lease/environment/packages/cuda.ts'
+import {
+  type CudaNeed,
+  cudaNeed,
+  cudaReason,
+  mayHavePtx,
+  ptxFor,
+  withCuda
+} from '../../../lease/environment/packages/cuda.ts'
 import { wantsOtherRay, withRayVersion } from '../../../lease/environment/packages/ray/declared-ray.ts'
 import { cudaOfIndex, takeIndexes } from '../../../lease/environment/packages/indexes.ts'
 import { withRaylessMarker } from '../../../lease/environment/packages/ray/ray-use.ts'
@@ -51,6 +59,8 @@ interface PackedRequirements {
   indexes: IndexNeeds
   /** The CUDA requirements that the packages imply. */
   cuda: CudaNeed | undefined
+  /** Whether its vLLM may need a newer driver on some GPUs. */
+  mayHavePtx: boolean
   /** The Ray version that the file pins, or ''. */
   ray: string
   /** Whether the job needs a Ray version that providers must install first. */
@@ -102,6 +112,21 @@ export async function packCandidates(
   return [{ packed, python }, ...otherPythons.map((other) => ({ packed, python: other })), { packed }]
 }
 
+/** The candidates with PyPI's build of torch instead of the user's. A strict job has none. */
+export async function packPypiCandidates(
+  { local, packages, strict, ...submission }: JobSubmission,
+  dir: string,
+  secret?: Uint8Array
+): Promise<PackedParts['pypiCandidates']> {
+  const text = local?.withPypiTorch
+  if (text === undefined || packages === undefined || strict === true) return undefined
+  return await packCandidates(
+    { ...submission, packages: { ...packages, text } },
+    await mkdtemp(join(dir, 'pypi-')),
+    secret
+  )
+}
+
 /**
  * Validates each line of a requirements file before any provider is contacted, and writes the text to `file`. Returns
  * undefined if the file requires nothing.
@@ -115,7 +140,7 @@ async function packRequirements(
 ): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(rawText)
   const requirements = parseRequirements(text)
-  const { ray, supplied, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
+  const { ray, supplied, preferred, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
   const hasOtherRay = wantsOtherRay(text, rayFlag)
   const hasLines = requirements.some(({ isConstraint }) => isConstraint !== true)
   // The job's Ray version is recorded only in comment lines, so a file without requirement lines may still be needed.
@@ -129,7 +154,17 @@ async function packRequirements(
     return createHmac('sha256', secret).update(hashInput).digest('base64url')
   })
   const sketch = packageSketch(hashes)
-  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), hasOtherRay, needsBuilds, sketch }
+  return {
+    file,
+    blob,
+    indexes,
+    cuda,
+    mayHavePtx: mayHavePtx(requirements, cuda, preferred?.['vllm']),
+    ray: pinnedRay(requirements),
+    hasOtherRay,
+    needsBuilds,
+    sketch
+  }
 }
 
 /** A job's packed files and pinned inputs. */
@@ -142,6 +177,8 @@ export interface PackedParts {
   /** Debian packages that are added to the providers' systems. */
   packages?: PinnedPackages | undefined
   candidates: readonly [Candidate, ...Candidate[]]
+  /** The same with PyPI's build of torch, if the job may fall back to that. */
+  pypiCandidates?: PackedParts['candidates'] | undefined
 }
 
 /**
@@ -191,6 +228,39 @@ function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
   return mustInstallRay(demands.needs) ? [installingRay] : [installingRay, demands]
 }
 
+function ptxOf({ needs, env }: JobSubmission): GpuRequest['ptx'] {
+  return needs.gpus && ptxFor(needs.gpus, env['MODEL_QUANTIZATION'])
+}
+
+/** The directory of Swarm's engines. Stored services name it, so it does not move. */
+const ENGINE_DIR = /\/cli\/serve\/engine(\/|$)/
+
+/** Swarm's engine uses the kernels that need the newer driver. A user's own vLLM can choose others. */
+function usesSwarmEngine(submission: JobSubmission): boolean {
+  return ENGINE_DIR.test(submission.requirements ?? localDirOf(submission))
+}
+
+/** What the job tries if no provider can take it with any of `demandsOf`. */
+export function alternativesOf(submission: JobSubmission, parts: PackedParts, self: PeerId): Alternative[] {
+  const { needs } = submission
+  const withOlderDriver = (concessions: Concessions, candidates: PackedParts['candidates']): Alternative[] => {
+    const ptx = candidates[0].packed?.mayHavePtx === true ? ptxOf(submission) : undefined
+    if (ptx === undefined || needs.gpus === undefined || usesSwarmEngine(submission)) return []
+    // Any `minCuda` waives the rule for PTX, also at providers with 0.7.0, which derive it from the lock.
+    const waived = { ...submission, needs: { ...needs, gpus: { ...needs.gpus, minCuda: '0' } } }
+    const choices = demandsOf(waived, { ...parts, candidates }, self)
+    return [{ concessions: { ...concessions, driverBelow: ptx.driver }, choices }]
+  }
+  const withOwnTorch = withOlderDriver({}, parts.candidates)
+  const { pypiCandidates: candidates } = parts
+  if (candidates === undefined) return withOwnTorch
+  return [
+    ...withOwnTorch,
+    { concessions: { pypiTorch: true }, choices: demandsOf(submission, { ...parts, candidates }, self) },
+    ...withOlderDriver({ pypiTorch: true }, candidates)
+  ]
+}
+
 /** The job's requirements for each candidate environment. */
 export function demandsOf(
   submission: JobSubmission,
@@ -225,7 +295,9 @@ export function demandsOf(
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
     const baseNeeds = commonNeeds(requirements?.sha256 ?? '')
-    const gpus = needs.gpus && withCuda(needs.gpus, cuda, submission.env?.['MODEL_QUANTIZATION'])
+    const ptx = packed?.mayHavePtx === true ? ptxOf(submission) : undefined
+    const cudaGpus = needs.gpus && withCuda(needs.gpus, cuda)
+    const gpus = cudaGpus && ptx ? { ...cudaGpus, ptx } : cudaGpus
     return {
       needs: {
         ...baseNeeds,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { GRACE_MS, MAX_RETENTION_MS } from '../../../../protocol/limits.ts'
 import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
-import type { AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
+import type { Alternative, AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
 import { survivesLosses, mostNodes } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
@@ -23,7 +23,7 @@ import { isDiskFull } from '../../../core/disk/disk-space.ts'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { checkResultFolder } from '../../../core/disk/folder.ts'
 import { jobVolumes } from '../../volumes/job-volumes.ts'
-import { demandsOf, type PackedParts, packCandidates } from './demands.ts'
+import { alternativesOf, demandsOf, type PackedParts, packCandidates, packPypiCandidates } from './demands.ts'
 import { Feature, isDevSession, withDev, withFeature, withSlurm } from '../../../../protocol/fit/features.ts'
 import { commandIn, rejectImageWithApt, rejectAlpineForGpuJob } from './image-demands.ts'
 import type { JobSubmission, SubmittedImage, SubmittedJob, SubmittedPackages } from '../../job.ts'
@@ -155,6 +155,7 @@ async function packAndStore(
       tempDir,
       secret
     )
+    const pypiCandidates = image === undefined ? await packPypiCandidates(submission, tempDir, secret) : undefined
     for (const each of parts === undefined ? [{ ...blob, file }] : [parts.base, parts.patch])
       await blobs.adopt(each.file, each, archiveOwner(job), clock.wallMs())
     // Fingerprint the base archive if there is one: it differs little from the patched archive, and providers cache the
@@ -162,7 +163,7 @@ async function packAndStore(
     const archiveSketch = isCached ? await uploader.sketch(parts?.base ?? blob) : undefined
     const groupList = list && uploader.offerPatch(blob, list)
     // Two candidate environments can share their packages.
-    const packed = new Set(candidates.flatMap((candidate) => candidate.packed ?? []))
+    const packed = new Set([...candidates, ...(pypiCandidates ?? [])].flatMap((candidate) => candidate.packed ?? []))
     for (const each of packed) await blobs.adopt(each.file, each.blob, archiveOwner(job), clock.wallMs())
     const { output, env, recipe, notify } = submission
     const upload = submission.uploadTo && pendingUpload(submission.uploadTo)
@@ -203,7 +204,11 @@ async function packAndStore(
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: withAudienceRules(
         {
-          ...specOf(submission, { archive: blob, archiveSketch, groupList, data, image, packages, candidates }, self),
+          ...specOf(
+            submission,
+            { archive: blob, archiveSketch, groupList, data, image, packages, candidates, pypiCandidates },
+            self
+          ),
           ...volumes
         },
         only
@@ -326,11 +331,9 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
   const { name, command, waitMs, dryRun, confirm, times = {}, maxRestarts, replaceSlow, prefer, doneBy } = submission
   const { split, earlierStages, trustsMembers } = submission
   const needs = { ...submission.needs, isolation: isolationOf(submission) }
-  const [first, ...otherwise] = demandsOf(
-    { ...submission, needs: withDev(withSlurm(needs, command), command) },
-    packed,
-    self
-  )
+  const complete = { ...submission, needs: withDev(withSlurm(needs, command), command) }
+  const [first, ...otherwise] = demandsOf(complete, packed, self)
+  const alternatives = alternativesOf(complete, packed, self)
   const systemImage = systemImageOf(image, packages)
   return {
     name,
@@ -344,6 +347,7 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
     dryRun: dryRun === true,
     confirm: confirm === true,
     ...(otherwise.length === 0 ? {} : { otherwise }),
+    ...(alternatives.length === 0 ? {} : { alternatives }),
     outlastsSilence: outlastsSilence(submission),
     prices: submission.prices ?? [],
     hasCeiling: submission.prices !== undefined && hasCeiling(submission),
@@ -383,7 +387,14 @@ function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
     ...demands,
     needs: { ...demands.needs, relayCommit: true }
   })
-  return { ...withRelayCommit(spec), only, ...omitUndefined({ otherwise: spec.otherwise?.map(withRelayCommit) }) }
+  const otherwise = spec.otherwise?.map(withRelayCommit)
+  const alternatives = spec.alternatives?.map(
+    ({ concessions, choices: [first, ...rest] }): Alternative => ({
+      concessions,
+      choices: [withRelayCommit(first), ...rest.map(withRelayCommit)]
+    })
+  )
+  return { ...withRelayCommit(spec), only, ...omitUndefined({ otherwise, alternatives }) }
 }
 
 function submittedPackages({ list }: PinnedPackages): SubmittedPackages {

@@ -15,6 +15,7 @@ import { BuildQueue } from './build-queue.ts'
 import { Bytecode } from './bytecode.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { withFileLock } from '../../../core/disk/file-lock.ts'
+import { withIndexName } from '../packages/explain.ts'
 import { withIndexes } from '../packages/indexes.ts'
 import { buildLayer, type LayerRequest } from './layer.ts'
 import { LayerIndex } from './layer-index.ts'
@@ -122,6 +123,11 @@ export class Layers {
   async indexesFor(needs: IndexNeeds, text: string, signal: AbortSignal): Promise<IndexNeeds> {
     const { withCpuIndex } = await import('../package-index/cpu-index.ts')
     return await withCpuIndex(this.#options, needs, text, signal)
+  }
+
+  /** Names the index in the error of a build, if one of the job's was unreachable. */
+  withIndexName(error: unknown, needs: IndexNeeds): unknown {
+    return withIndexName(error, needs, this.#options.indexes ?? [])
   }
 
   /** What a job with these indexes may download through the job API. */

@@ -118,17 +118,17 @@ test('the driver that the user names replaces the one that the packages need, an
   t.is(withCuda(gpus, undefined), gpus)
 })
 
-test('a provider refuses a lock whose PTX its driver cannot compile, unless the user set a minimum', (t) => {
+test('a provider refuses a lock whose PTX its driver cannot compile only if the request says so, and warns otherwise', (t) => {
   const lock = parseRequirements('vllm==0.35.0\ntorch==2.14.0\ncuda-toolkit==13.2.1')
-  const check =
-    (compute: string, minDriver = '') =>
-    () =>
-      checkGpus(
-        lock,
-        { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, minDriver },
-        { driver: '580.1', compute: [compute] }
-      )
-  t.throws(check('12.0'), { message: /needs driver 595.*has 580.1/ })
-  t.notThrows(check('8.9'))
-  t.notThrows(check('12.0', '580'))
+  const check = (compute: string, asked: object): string | undefined =>
+    checkGpus(
+      lock,
+      { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ...asked },
+      { driver: '580.1', compute: [compute] }
+    )
+  const ptx = { compute: '10.0', driver: '595' }
+  t.throws(() => check('12.0', { ptx }), { message: /needs driver 595.*has 580.1/ })
+  t.is(check('8.9', { ptx }), undefined)
+  t.regex(check('12.0', { minDriver: '580', driverIfKnown: true }) ?? '', /needs driver 595.*has 580.1/)
+  t.is(check('12.0', { minDriver: '580' }), undefined)
 })

@@ -1,4 +1,5 @@
 /** Explains a pip failure: which line or package caused it, what is wrong, and what to do. */
+import { allowedIndex, indexesOf, type IndexNeeds } from '../../../../protocol/fit/indexes.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { WITHOUT_RAY_ADVICE } from './base.ts'
 import { nameIn, parseCause, type PipProblem } from './pip-problem.ts'
@@ -7,6 +8,43 @@ import { normalName, formatRequirementLocation, type Requirement } from './requi
 const HOST_CONSTRAINT_PREFIX = 'this provider’s pip settings allow only'
 /** How many versions of a package a message lists. */
 const MAX_VERSIONS = 6
+
+/** Its message reaches the requester, so it has no address from the owner's settings. */
+class UnreachableIndexError extends LayerError {
+  readonly #problem: PipProblem
+
+  /** @param index the index as the job names it. Default: the provider's own */
+  constructor(problem: PipProblem, index?: string) {
+    const cause = problem.cause === '' ? '' : ` (${problem.cause})`
+    super(
+      LayerErrorCode.unreachable,
+      index === undefined
+        ? `this provider cannot reach its package index${cause}; its owner sets it with pip.conf or PIP_INDEX_URL`
+        : `this provider cannot reach the package index ${index}${cause}`
+    )
+    this.#problem = problem
+  }
+
+  get problem(): PipProblem {
+    return this.#problem
+  }
+}
+
+/**
+ * Names the index in the error, if the one that was unreachable is one of the job's.
+ * @param allowed the indexes that the owner allows, with their mirrors
+ */
+export function withIndexName(error: unknown, needs: IndexNeeds, allowed: readonly string[]): unknown {
+  if (!(error instanceof UnreachableIndexError)) return error
+  const address = `${error.problem.address}/`
+  const index = indexesOf(needs).find((url) => {
+    const used = (allowedIndex(allowed, url) ?? url).replace(/\/?$/, '/')
+    const path = URL.parse(used)?.pathname ?? '/'
+    // pip prints only the path, and most indexes have one of these.
+    return address.startsWith(used) || (!['/', '/simple/'].includes(path) && address.startsWith(path))
+  })
+  return index === undefined ? error : new UnreachableIndexError(error.problem, index)
+}
 
 /**
  * Builds the error for a pip failure.
@@ -36,10 +74,7 @@ export function explainPip(
         { isFinal: !isForeign }
       )
     case 'unreachable':
-      return new LayerError(
-        LayerErrorCode.unreachable,
-        `this provider cannot reach its package index${problem.cause === '' ? '' : ` (${problem.cause})`}; its owner sets it with pip.conf or PIP_INDEX_URL`
-      )
+      return new UnreachableIndexError(problem)
     case 'full':
       return new LayerError(LayerErrorCode.full, 'no space is left on this provider for the environment')
     case 'other':

@@ -12,6 +12,8 @@ export interface PipProblem {
   causes: string[]
   /** For an unreachable index: the network error, such as `Connection refused`, or ''. */
   cause: string
+  /** For an unreachable index: the URL that failed, or only its path. It may be private. */
+  address?: string | undefined
   /** pip's last lines, for problems that are not recognised. */
   lastLines: string[]
 }
@@ -97,7 +99,11 @@ function unreachableProblem(lines: string[]): Partial<PipProblem> {
     /Name or service not known|Temporary failure in name resolution|Connection refused|Network is unreachable|No route to host|certificate verify failed|timed out/.exec(
       lines.join('\n')
     ) ?? []
-  return { kind: 'unreachable', cause }
+  const address = lines
+    .findLast((line) => line.includes('WARNING: Retrying (Retry'))
+    ?.split(' ')
+    .at(-1)
+  return { kind: 'unreachable', cause, ...(address !== undefined && { address }) }
 }
 
 /**

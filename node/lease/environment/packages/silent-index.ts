@@ -29,7 +29,15 @@ export async function withIndexWatchdog<T>(
   const probe = async (): Promise<void> => {
     if (!(await isIndexUnresponsive(pip, silentMs, finished.signal))) return
     timedOut.abort(
-      explainPip({ ...UNKNOWN_PIP_PROBLEM, kind: 'unreachable', cause: `no answer in ${silentMs / 1000} s` }, [])
+      explainPip(
+        {
+          ...UNKNOWN_PIP_PROBLEM,
+          kind: 'unreachable',
+          cause: `no answer in ${silentMs / 1000} s`,
+          address: pip['PIP_INDEX_URL']
+        },
+        []
+      )
     )
   }
   const timer = setTimeout(() => void probe(), askAfterMs)

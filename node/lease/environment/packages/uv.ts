@@ -110,7 +110,8 @@ export function throwIfIndexUnreachable(output: string): void {
     /Connection refused|Network is unreachable|No route to host|Name or service not known|Temporary failure in name resolution|timed out|connection closed|[45]\d\d [A-Z][\w ]+(?=\) for url)/.exec(
       output
     ) ?? []
-  if (cause !== undefined) throw explainPip({ ...UNKNOWN_PIP_PROBLEM, kind: 'unreachable', cause }, [])
+  const address = /(?:Failed to fetch:? `|for url \()([^`)\s]+)/.exec(output)?.[1]
+  if (cause !== undefined) throw explainPip({ ...UNKNOWN_PIP_PROBLEM, kind: 'unreachable', cause, address }, [])
 }
 
 /** Extracts uv's reason: its last `error: …` or `cause: …` paragraph. URLs are redacted. */

@@ -15,6 +15,7 @@ import type { DependencySelection } from './extras.ts'
 import type { LocalEnvironment } from './local/environment.ts'
 import type { LocalChoice, LocalEnvironmentUsage } from './local/use.ts'
 import { type ProgramNeeds, programNeeds } from './program/imports.ts'
+import { takeSendLines } from '../packages/supplied.ts'
 import { isPlainCommand } from './program/plain-command.ts'
 import { declaresNothing } from './merged-files.ts'
 import { type FileReader, projectFiles, findUnsupportedFile, describeReadError } from './project-files.ts'
@@ -30,6 +31,8 @@ export interface ProjectPackages {
   from: string
   /** The packages, in requirements file format. */
   text: string
+  /** The same with PyPI's build of torch, if `text` has that of the local environment. */
+  withPypiTorch?: string
   count: number
   /** The selected extras and groups, such as `extra plots`. */
   chosen?: string[]
@@ -356,7 +359,10 @@ async function allPackages(
   const needsFetch =
     env !== undefined && all.packages.some(({ origin, indexes }) => origin ?? indexes?.pinned ?? indexes?.main)
   if (needsFetch) all = await (await import('./supplier.ts')).supplyPackages(all, dir, { env, without, root })
-  const { text, count, leftOut, sent } = (await import('./job-packages.ts')).jobPackages(all, dir, needs)
+  const { jobPackages } = await import('./job-packages.ts')
+  const { text, count, leftOut, sent } = jobPackages(all, dir, needs)
+  const pypiFile =
+    options.isAllLocal === true ? (await import('./local/packages.ts')).withPypiTorch(all, options.added) : undefined
   const found = {
     leftOut,
     read: { from, file },
@@ -371,6 +377,7 @@ async function allPackages(
   const [first = '', ...alsoFrom] = [from || [], file.alsoFrom ?? [], addedFrom].flat()
   const hasDownloadSizes = from.endsWith('uv.lock') && addedFrom.length === 0
   const details = omitUndefined({
+    withPypiTorch: pypiFile && takeSendLines(jobPackages(pypiFile, dir, needs).text).text,
     sent: unlessEmpty(sent),
     isDynamic: (needsFetch && isDynamic(all)) || undefined,
     downloadBytes: hasDownloadSizes ? (await import('./fetch/download-size.ts')).lockedBytes(path, text) : undefined,

@@ -154,7 +154,9 @@ export class LeaseEnvironment {
     const { layers } = (python && (await python())) ?? this.#options
     const reportProgress = (): void => onPreparing(this.#options.sources?.doing ?? this.#progressLine)
     if (info()?.requirements !== undefined) reportProgress()
-    await withProgress(reportProgress, async () => await this.#make(layers))
+    await withProgress(reportProgress, async () => await this.#make(layers)).catch((error: unknown) => {
+      throw layers?.withIndexName(error, this.indexes) ?? error
+    })
   }
 
   /** Emits an event, and updates the progress line from it. */
@@ -187,20 +189,20 @@ export class LeaseEnvironment {
       packageSketch,
       ...members
     }
-    const checkGpuSupport = (lock: string): void => {
-      if (gpus !== undefined && gpuVersions !== undefined) checkGpus(parseLock(lock), gpus, gpuVersions)
-    }
+    const checkGpuSupport = (lock: string): string | undefined =>
+      gpus && gpuVersions && checkGpus(parseLock(lock), gpus, gpuVersions)
     const acquireLayer = async (lock: string, stop = signal): Promise<UsedLayer> => {
       this.#layer = await layers.use({ ...layerRequest, lock }, this.#emit, stop)
       this.#compile = () => void layers.compile(lock, emitWithoutJob)
       return this.#layer
     }
-    checkGpuSupport(splitLock(initial.lock).lock)
+    let gpuWarning = checkGpuSupport(splitLock(initial.lock).lock)
     const { using, ...resolved } = initial.isUntried
       ? await this.#buildSourcesInParallel(layers, file, initial, acquireLayer)
       : initial
     let lock = this.#extractSourceBuilds(resolved.lock)
-    if (resolved.lock !== initial.lock) checkGpuSupport(lock)
+    if (resolved.lock !== initial.lock) gpuWarning = checkGpuSupport(lock)
+    if (gpuWarning !== undefined) this.#options.onNote?.(`swarm: ${gpuWarning}`)
     this.#resolvedLock = lock
     this.#lock.resolve(resolved.lock)
     const attachedLayer = await this.#options.timeStep('environment', async () => {

@@ -116,6 +116,27 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
   }
 }
 
+/**
+ * The file with PyPI's build of torch instead of the local CUDA build. Undefined if it has none, or if something else
+ * needs that build: another package from its index, or a line that the user has added.
+ */
+export function withPypiTorch(file: ProjectFile, added: readonly string[] = []): ProjectFile | undefined {
+  const isBuild = ({ name, line }: DeclaredPackage): boolean => TORCH.test(name) && /\+cu\d+$/.test(line)
+  const indexLinesOf = ({ indexes }: DeclaredPackage): string[] => pytorchOptions(indexes?.pinned)
+  const indexLines = file.packages.filter(isBuild).flatMap(indexLinesOf)
+  const isShared = file.packages.some(
+    (each) => !isBuild(each) && indexLinesOf(each).some((line) => indexLines.includes(line))
+  )
+  if (indexLines.length === 0 || isShared || added.some((line) => line.includes('+cu'))) return undefined
+  return {
+    ...file,
+    packages: file.packages.map((each) =>
+      isBuild(each) ? { ...each, line: each.line.replace(/\+cu\d+$/, ''), indexes: undefined } : each
+    ),
+    options: file.options.filter((line) => !indexLines.includes(line))
+  }
+}
+
 /** The provider's build of torch chooses its own CUDA libraries. */
 function withoutTorchLibraries(all: Distributions, distributions: readonly Distribution[]): Distribution[] {
   const libraries = withDependencies(all, [{ name: 'torch' }]).filter(({ name }) => CUDA_LIBRARY.test(name))
