@@ -39,7 +39,7 @@ const COMMANDS = {
   soak: { needs: 'provider', run: ['testnet/soak/main.ts'], root: true },
   test: { needs: 'what there is', run: ['scripts/test.ts', 'quick'], anySandbox: true },
   'test:all': { needs: 'what there is', run: ['scripts/test.ts', 'all'], testPrograms: true },
-  'test:ci': { needs: 'what there is', run: ['scripts/ci/main.ts'], testPrograms: true },
+  'test:ci': { needs: 'what there is', run: ['scripts/ci/main.ts'] },
   'test:slow': { needs: 'what there is', run: ['scripts/test.ts', 'slow'] },
   'test:release': { needs: 'what there is', run: ['scripts/test.ts', 'release'] },
   'test:unit': { needs: 'packages', run: ['scripts/test.ts', 'unit'] },

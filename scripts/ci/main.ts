@@ -15,20 +15,22 @@ import { findTests } from '../runner/suite.ts'
 import { emptyResult, type FileResult } from '../runner/tally.ts'
 import { failAvoidableSkips } from './skips.ts'
 
-/** Failed checks count as a failed test, so that the last line does not say `0 failed`. */
-function runChecks(): FileResult {
-  const result = emptyResult('scripts/check.ts')
-  // The unit tests run next.
-  const { status } = spawnSync(process.execPath, [join(ROOT, result.file), '--without-tests'], { stdio: 'inherit' })
-  if (status === 0) return result
-  const failures = [{ title: 'npm run check: its findings stand above the tests', lines: [] }]
+/** A failed step counts as a failed test, so that the last line does not say `0 failed`. */
+function runStep(file: string, ...args: string[]): FileResult {
+  const result = emptyResult(file)
+  const program = file.endsWith('.ts') ? process.execPath : 'bash'
+  if (spawnSync(program, [join(ROOT, file), ...args], { stdio: 'inherit' }).status === 0) return result
+  const failures = [{ title: `${file}: its output stands above the tests`, lines: [] }]
   return { ...result, ok: false, totals: { ...result.totals, failed: 1 }, failures }
 }
 
 const selection = select(process.argv.slice(2), findTests(), 'gate')
 if (selection.list === true) console.log(listing(selection))
 else {
-  const otherResults = selection.files.some((file) => partOf(file) === 'gate') ? [runChecks()] : []
+  const otherResults = [runStep('scripts/setup/test-programs.sh')]
+  // The unit tests run next.
+  if (selection.files.some((file) => partOf(file) === 'gate'))
+    otherResults.push(runStep('scripts/check.ts', '--without-tests'))
   exitOnInterrupt()
   const isOk = await runSelection(selection, new SavedResults(), { judge: failAvoidableSkips, otherResults })
   process.exitCode = isOk ? 0 : 1

@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
+import { ROOT } from '../root.ts'
 import { isQuick, partOf, PARTS } from './parts.ts'
 import { findTests, isIn } from './suite.ts'
 
@@ -24,4 +27,11 @@ test('every listed path has tests, and is listed once', (t) => {
 test('the gate has all of `npm test`, also where a part lists the directory', (t) => {
   t.deepEqual(new Set(files.filter(isQuick).map(partOf)), new Set(['gate']))
   t.is(partOf('scripts/docs/unlisted.system.test.ts'), 'interfaces')
+})
+
+test('no test is marked with `only`, which would hide the others of its file', (t) => {
+  t.deepEqual(
+    files.filter((file) => /\b(test|it|serial)\.only\(/.test(readFileSync(join(ROOT, file), 'utf8'))),
+    []
+  )
 })

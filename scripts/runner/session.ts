@@ -4,7 +4,7 @@
 import { ROOT } from '../root.ts'
 import { longestFirst, recordDurations } from './durations.ts'
 import { describeCommit } from './git.ts'
-import type { SavedResults } from './results.ts'
+import type { SavedResult, SavedResults } from './results.ts'
 import { runFiles } from './run.ts'
 import type { Selection } from './selection.ts'
 import { filesByCommit, section, summary } from './summary.ts'
@@ -13,7 +13,7 @@ import type { FileResult } from './tally.ts'
 export interface SessionOptions {
   /** The directory that contains the test files and the package.json with AVA's settings. */
   root?: string
-  /** Applies further rules to a file's result before it is saved. */
+  /** Applies further rules to each file's result, also to a saved one. */
   judge?: (result: FileResult) => FileResult
   /** Results of other steps, which count in the totals. */
   otherResults?: FileResult[]
@@ -26,13 +26,17 @@ export async function runSelection(
   { root = ROOT, judge = (result) => result, otherResults = [] }: SessionOptions = {}
 ): Promise<boolean> {
   const { files, lanes } = selection
+  const lastResult = (file: string): SavedResult | undefined => {
+    const saved = savedResults.get(file)
+    return saved && { ...saved, ...judge(saved) }
+  }
   const needsRun = (file: string): boolean => {
     if (selection.continue !== true && selection.failed !== true) return true
-    const last = savedResults.get(file)
+    const last = lastResult(file)
     return last === undefined ? selection.continue === true : selection.failed === true && !last.ok
   }
   const filesToRun = files.filter(needsRun)
-  const earlier = files.filter((file) => !needsRun(file)).flatMap((file) => savedResults.get(file) ?? [])
+  const earlier = files.filter((file) => !needsRun(file)).flatMap((file) => lastResult(file) ?? [])
   savedResults.forget(filesToRun)
 
   const commit = describeCommit(root)

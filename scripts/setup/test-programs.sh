@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the programs that tests need beyond `npm run setup`, if run as root on Debian. Elsewhere it prints the commands.
-# It always exits with 0: a test whose program is missing is skipped, and its title says so.
+# A test whose program is missing is skipped, and its title says so. The status is 1 if a Debian package is missing.
 set -uo pipefail
 cd "$(dirname "$(realpath "$0")")/../.."
 PATH=$PATH:/usr/sbin:/sbin
@@ -59,6 +59,7 @@ provide() {
     "${@:3}" >/dev/null && return
   fi
   printf 'missing for some tests: %s\n  %s\n' "$1" "$2" >&2
+  return 1
 }
 
 updated=
@@ -95,6 +96,7 @@ missing=()
 for package in "${!PACKAGES[@]}"; do has "${PACKAGES[$package]}" || missing+=("$package"); done
 [ "${#missing[@]}" -eq 0 ] ||
   provide "${missing[*]}" "sudo apt-get install --no-install-recommends ${missing[*]}" install_packages "${missing[@]}"
+status=$?
 
 has "$cache/swarm-slurm" || provide Slurm testnet/clusters/slurm/unpack.sh unpack_slurm
 
@@ -104,4 +106,4 @@ has "$cache/swarm-seaweedfs/bin/weed" || { has weed && has rclone; } ||
 has "$HOME/.cache/swarm-kubernetes/bin/kubelet" ||
   from_conda_forge Kubernetes "$HOME/.cache/swarm-kubernetes" kubernetes-{server,node,client,helm} etcd
 has "$cache/swarm-ollama/bin/ollama" || from_conda_forge Ollama "$cache/swarm-ollama" 'ollama=*=cpu*'
-exit 0
+exit $status
