@@ -91,6 +91,7 @@ async function expectPeftText(t: ExecutionContext, architecture: string, options
       SWARM_NUM_NODES: String(nodes),
       SWARM_SPLIT_LAYERS: stages,
       HOME: mkdtempSync(join(dir, 'home-')),
+      TMPDIR: dir,
       HF_HUB_OFFLINE: '1'
     }
     const engine = execa(python.executable, args, {

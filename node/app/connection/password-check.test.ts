@@ -12,7 +12,7 @@ const hasStamps = createSettledCheck(Infinity)(tmpdir(), statSync(tmpdir()))
 const check = hasStamps ? test : test.skip
 
 check(
-  `a later command reads only changed files, also if size and mtime are as before${hasStamps ? '' : ' (needs a local Linux file system)'}`,
+  `a later command reads only changed files, also if size and mtime are as before${hasStamps ? '' : ' [needs a local Linux file system]'}`,
   async (t) => {
     const home = mkdtempSync(join(tmpdir(), 'swarm-passwords-'))
     t.teardown(() => rmSync(home, { recursive: true }))

@@ -21,7 +21,7 @@ import { directSource } from './direct-source.ts'
 import { etagOf } from './object-source.ts'
 
 const withRclone = RCLONE_MISSING === undefined ? test : test.skip
-const needs = RCLONE_MISSING === undefined ? '' : ` (needs ${RCLONE_MISSING})`
+const needs = RCLONE_MISSING === undefined ? '' : ` [needs ${RCLONE_MISSING}]`
 
 function contentWith(noiseBytes: number): { plain: Buffer; packed: Buffer } {
   const plain = Buffer.concat([randomBytes(noiseBytes), Buffer.alloc(noiseBytes, '1,2\n')])

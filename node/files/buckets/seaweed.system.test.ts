@@ -9,7 +9,7 @@ import { KEYS, type Seaweed, SEAWEED_MISSING, startSeaweed } from './_seaweed.ts
 import { Buckets } from './buckets.ts'
 
 const it = SEAWEED_MISSING === undefined ? test.serial : test.serial.skip
-const needs = SEAWEED_MISSING === undefined ? '' : ` (needs ${SEAWEED_MISSING})`
+const needs = SEAWEED_MISSING === undefined ? '' : ` [needs ${SEAWEED_MISSING}]`
 const NAMES = ['a b+c', '100%25', 'ü日本', "q?x=1&y#<z>'(*)", 'sub/deep', '.hidden']
 let starting: Promise<Seaweed> | undefined
 test.after.always(async () => await (await starting)?.stop())

@@ -8,9 +8,10 @@ import { NEEDS, test as it } from '../../local/_stage.ts'
 import { runExample } from '../runner/run.ts'
 import { example, MODEL } from './example.ts'
 
-const withModel = NEEDS.includes(':') || (await hubUnavailableReason(MODEL)) !== '' ? test.skip : it
+const noHub = NEEDS.includes(':') ? '' : await hubUnavailableReason(MODEL)
+const withModel = NEEDS.includes(':') || noHub !== '' ? test.skip : it
 
-withModel(`${NEEDS} [needs ${MODEL}] a split engine answers with an adapter from a split training`, async (t) => {
+withModel(`${NEEDS}${noHub} a split engine answers with an adapter from a split training`, async (t) => {
   t.timeout(1_800_000)
   const dir = mkdtempSync(join(tmpdir(), 'swarm-large-model-'))
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))

@@ -67,7 +67,7 @@ async function vllmNeeds(): Promise<string> {
   if (HAS_GPU) return ''
   if (!(await isOnOffer('torchvision', '0.28.0+cpu')))
     return 'needs a GPU, or an index with the CPU build of torchvision'
-  return (await hubUnavailableReason(MODEL)) === '' ? '' : `needs the model ${MODEL}`
+  return (await hubUnavailableReason(MODEL)) === '' ? '' : `needs ${MODEL} from huggingface.co`
 }
 
 const VLLM_NEEDS = await vllmNeeds()

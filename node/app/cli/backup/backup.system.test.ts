@@ -26,7 +26,7 @@ test.serial('a script backs a node up, restores it and confirms it', async (t) =
 
 const withMounts = spawnSync('unshare', ['--mount', 'true']).status === 0 ? test.serial : test.serial.skip
 
-withMounts('a full disk is reported and left empty (needs root)', async (t) => {
+withMounts('a full disk is reported and left empty [needs root]', async (t) => {
   const { dir, dataDir, env } = makePlace(t)
   loadOrCreateIdentity(join(dataDir, 'identity.key'))
   writeFileSync(join(dataDir, 'large.bin'), randomBytes(3_000_000))

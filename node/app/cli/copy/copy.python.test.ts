@@ -38,7 +38,10 @@ async function setUp(t: ExecutionContext) {
   const here = join(dir, 'here')
   await Promise.all([mkdir(job), mkdir(here)])
   const run = (...argv: string[]) => {
-    const shell = spawn('python3', ['-I', '-S', program('shell')], { cwd: job, env: { ...process.env, PLACE: job } })
+    const shell = spawn('python3', ['-I', '-S', program('shell')], {
+      cwd: job,
+      env: { ...process.env, PLACE: job, TMPDIR: dir }
+    })
     // A program that ends before it has read all has its last words read all the same, as over the stream of a node.
     shell.stdin.on('error', () => {})
     const writable = new Writable({

@@ -29,7 +29,7 @@ async function setUp(t: ExecutionContext) {
   writeFileSync(join(programs, 'python'), PYTHON)
   chmodSync(join(programs, 'python'), 0o755)
   node.onAttach = (socket) => {
-    const env = { ...process.env, PATH: `${programs}:${process.env['PATH']}` }
+    const env = { ...process.env, PATH: `${programs}:${process.env['PATH']}`, TMPDIR: place.dir }
     const shell = spawn(INTERPRETER, ['-I', '-S', `${PROGRAMS}shell.py`], { cwd: sandbox, env })
     t.teardown(() => shell.kill('SIGKILL'))
     shell.stdin.on('error', () => {})

@@ -19,7 +19,7 @@ const git = execa({ cwd: INSTALLED_IN, reject: false, buffer: false })
 const noHistory = (await git`git cat-file -e ${RELEASE_0_3}`).failed ? `the commit ${RELEASE_0_3}` : undefined
 const missing = SEAWEED_MISSING ?? noHistory ?? (await unavailableReason())
 const it = missing ? test.serial.skip : test.serial
-const NEEDS = missing ? ` (needs ${missing})` : ''
+const NEEDS = missing ? ` [needs ${missing}]` : ''
 
 const LOOPBACK = {
   SWARM_PROFILE: 'testnet',

@@ -43,7 +43,7 @@ async function startNode(t: ExecutionContext, settings: NodeJS.ProcessEnv) {
   return { ...place, env, run }
 }
 
-it(`jobs, maps, pipelines and services read buckets, and jobs write them${missing ? ` (needs ${missing})` : ''}`, async (t) => {
+it(`jobs, maps, pipelines and services read buckets, and jobs write them${missing ? ` [needs ${missing}]` : ''}`, async (t) => {
   t.timeout(1_200_000)
   const { login, rclone, stop } = await startSeaweed()
   t.teardown(stop)

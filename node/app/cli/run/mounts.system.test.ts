@@ -13,7 +13,7 @@ import { makePlace, swarm } from '../_harness.ts'
 
 const missing = existsSync('/usr/bin/rsync') ? await unavailableReason() : 'rsync: scripts/setup/test-programs.sh'
 const it = missing ? test.serial.skip : test.serial
-const NEEDS = missing ? ` (needs ${missing})` : ''
+const NEEDS = missing ? ` [needs ${missing}]` : ''
 const SMALL = ['-y', '--cpus', '1', '--memory', '300MB']
 const SETTINGS = {
   SWARM_PROFILE: 'testnet',

@@ -32,10 +32,13 @@ const { problem } = await runUv(['--version'], { cwd: root, env })
 const it = problem === undefined ? test : test.skip
 const NEEDS = '[needs uv]'
 
-test.after.always(async () => {
+async function cleanUp(): Promise<void> {
   await index.close()
   rmSync(root, { recursive: true, force: true })
-})
+}
+// AVA runs no hook if all tests are skipped.
+if (problem === undefined) test.after.always(cleanUp)
+else await cleanUp()
 
 function project(t: ExecutionContext, rest: string): string {
   const head = '[project]\nname = "p"\nversion = "1"\nrequires-python = ">=3.11"\n'
