@@ -2,6 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { statSync } from 'node:fs'
 import ava, { type ExecutionContext } from 'ava'
+import { refreshCliBundle } from '../../node/app/cli/own-copy.ts'
 import type { NodeStatus } from '../../node/jobs/node.ts'
 import { relayFile } from '../../node/network/login-relay/file.ts'
 import type { TestMachine } from '../rootless/machine.ts'
@@ -36,6 +37,7 @@ let student: TestMachine
 ava.before(async (t) => {
   if (slurmMissing().length > 0) return
   t.timeout(600_000)
+  await refreshCliBundle()
   cluster = cleanup.adopt(await SlurmCluster.start(), (made) => made.close())
   internet = cleanup.adopt(new Internet(cluster), (made) => made.close())
   await internet.start()

@@ -128,9 +128,7 @@ export class SlurmCluster {
 
   /** A machine outside of the cluster, which only submits jobs. */
   laptop(env: Variables = {}, name = 'laptop'): Promise<TestMachine> {
-    // Skip bundling for a node that runs no jobs, where it costs more time than it saves.
-    const code: Variables = 'SWARM_SANDBOX' in env ? {} : { [GIVEN_COPY]: join(this.site.folder, 'code') }
-    return this.#machine(name, this.outside, STUDENT_UID + 1, { ...code, ...env })
+    return this.#machine(name, this.outside, STUDENT_UID + 1, env)
   }
 
   async #machine(name: string, host: Host, uid: number, extraEnv: Variables): Promise<TestMachine> {
@@ -142,7 +140,14 @@ export class SlurmCluster {
     await output(['chown', '-hR', `${uid}:${uid}`, home, project])
     const settings = this.site.settings(name)
     const SWARM_LISTEN = String(settings['SWARM_LISTEN']).replace('127.0.0.1', '0.0.0.0')
-    const env = { HOME: home, PATH: `${folder}/code/scripts:/usr/bin:/bin`, ...settings, SWARM_LISTEN, ...extraEnv }
+    const env = {
+      HOME: home,
+      PATH: `${folder}/code/scripts:/usr/bin:/bin`,
+      [GIVEN_COPY]: host.copy,
+      ...settings,
+      SWARM_LISTEN,
+      ...extraEnv
+    }
     const enter = () => [...host.enter(), 'setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups']
     return new TestMachine({ name, uid, home, project, env, enter })
   }
@@ -154,7 +159,7 @@ export class SlurmCluster {
   async vacate(): Promise<void> {
     await this.#stopHosts()
     const caches = ['student', 'laptop'].flatMap((name) => CACHES.map((path) => join(name, 'home', path)))
-    const preservedPaths = ['code', ...caches].map((path) => join(this.site.folder, path))
+    const preservedPaths = ['code', 'copy', ...caches].map((path) => join(this.site.folder, path))
     await removeExcept(this.site.folder, preservedPaths)
   }
 
@@ -185,7 +190,7 @@ async function writeConfiguration(site: string): Promise<void> {
     'slurm/slurm.conf': SLURM_CONF,
     'slurm/gres.conf': 'Name=gpu File=/run/nvidia[0-3]\n'
   }
-  for (const path of ['code', 'etc/slurm']) await mkdir(join(site, path), { recursive: true })
+  for (const path of ['code', 'copy', 'etc/slurm']) await mkdir(join(site, path), { recursive: true })
   for (const [path, text] of Object.entries(files)) await writeFile(join(site, 'etc', path), text)
   await writeFile(join(site, 'etc/slurm/munge.key'), randomBytes(64), { mode: 0o600 })
 }

@@ -3,18 +3,20 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { cacheFolder } from '../../../node/core/disk/user-folders.ts'
 import { output } from '../../rootless/command.ts'
 import { CLONE } from '../../rootless/site.ts'
+import { bundledCopy } from '../code.ts'
 
 /** Where `unpack.sh` puts Slurm. */
 export const SLURM_PACKAGES_DIR = join(cacheFolder(), 'swarm-slurm')
 
-const BOOT_SCRIPT = `name=$1 site=$2 clone=$3 packages=$4 disk=$2/disks/$1
+const BOOT_SCRIPT = `name=$1 site=$2 clone=$3 packages=$4 copy=$5 disk=$2/disks/$1
 hostname "$name"
 ip link set lo up
 mount --bind "$clone" "$site/code"
+mount --bind -o ro "$copy" "$site/copy"
 mount -t tmpfs -o mode=755 run /run
 mount -t tmpfs shm /dev/shm
 mkdir /run/etc /run/work /run/munge
@@ -32,22 +34,28 @@ exec sleep infinity`
 export class Host {
   /** The directory in which the test can see the host's `tmp` and `var/tmp`. */
   readonly disk: string
+  /** The path of `bundledCopy` on this host, where every user can read it. */
+  readonly copy: string
   readonly #process: ChildProcess
 
-  private constructor(disk: string, child: ChildProcess) {
+  private constructor(disk: string, copy: string, child: ChildProcess) {
     this.disk = disk
+    this.copy = copy
     this.#process = child
   }
 
   /** @param site a directory in /var/tmp that all hosts share. Its `etc` is copied over each host's /etc. */
   static async start(name: string, site: string): Promise<Host> {
+    const copy = await bundledCopy()
+    // Swarm's own files are nested in the copy of its dependencies.
+    const copyRoot = join(copy, '../..')
     // Because of the PID namespace, all of the host's processes die with this process.
     const isolationArgs = ['--pdeathsig', 'KILL', 'unshare', '-mnupf', '--mount-proc', '--kill-child', 'tini', '--']
-    const argv = [...isolationArgs, 'sh', '-ec', BOOT_SCRIPT, 'sh', name, site, CLONE, SLURM_PACKAGES_DIR]
+    const argv = [...isolationArgs, 'sh', '-ec', BOOT_SCRIPT, 'sh', name, site, CLONE, SLURM_PACKAGES_DIR, copyRoot]
     const child = spawn('setpriv', argv, { stdio: ['ignore', 'pipe', 'inherit'] })
     await once(child.stdout, 'readable', { signal: AbortSignal.timeout(60_000) })
     if (child.stdout.read() === null) throw new Error(`the host ${name} did not start`)
-    return new Host(join(site, 'disks', name), child)
+    return new Host(join(site, 'disks', name), join(site, 'copy', relative(copyRoot, copy)), child)
   }
 
   /** Identifies the host's network namespace, as in `ip link set DEVICE netns PID`. */
