@@ -4,13 +4,13 @@
  */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
 import type { Endpoint, PathHints } from '../../../protocol/messages/messages.ts'
 import type { CandidateKind, PairView } from '../../network/paths/view.ts'
 import { Member, ownerName, tempFolder } from '../../machine/privileged/_lab.ts'
 import { run, runUnchecked } from '../../machine/privileged/host/command.ts'
 import { NETNS_FOLDER } from '../../machine/privileged/names.ts'
+import { bundleFixture } from './_bundle.ts'
 import type { MemberOptions } from './_home-member.ts'
 
 /**
@@ -19,24 +19,29 @@ import type { MemberOptions } from './_home-member.ts'
  */
 export type Router = 'easy' | 'hard' | 'blocked' | 'none'
 
+let memberScript: Promise<string> | undefined
+
 /** A network of homes and one public host, which is a STUN server. Hosts without a router have IPv6, too. */
 export class Homes {
   readonly #mark = `swt-${process.pid}-${randomBytes(2).toString('hex')}`
   readonly #namespaces: string[] = []
   readonly #routers: Router[]
   readonly #t: ExecutionContext
+  readonly #script: string
   stunServer: Endpoint = { address: '', port: 0 }
   /** A port for each of two members at a relay. */
   relay: Endpoint[] = []
 
-  private constructor(t: ExecutionContext, routers: Router[]) {
+  private constructor(t: ExecutionContext, routers: Router[], script: string) {
     this.#t = t
     this.#routers = routers
+    this.#script = script
   }
 
   /** Makes the network, and removes it after the test. */
   static async create(t: ExecutionContext, routers: Router[]): Promise<Homes> {
-    const homes = new Homes(t, routers)
+    memberScript ??= bundleFixture(join(import.meta.dirname, '_home-member.ts'))
+    const homes = new Homes(t, routers, await memberScript)
     t.teardown(async () => {
       for (const name of homes.#namespaces.reverse()) await runUnchecked(['ip', 'netns', 'del', name])
     })
@@ -60,13 +65,13 @@ export class Homes {
   }
 
   /** Starts a process on a home's host. */
-  process(home: number, script = '_home-member.ts'): Member {
+  process(home: number): Member {
     const folder = tempFolder()
     const member = new Member({
       owner: ownerName(String.fromCharCode(97 + home)),
       stateDir: folder.path,
       namespacePath: join(NETNS_FOLDER, `${this.#mark}-h${home}`),
-      script: fileURLToPath(new URL(script, import.meta.url))
+      script: this.#script
     })
     this.#t.teardown(async () => {
       await member.call('end').catch(() => {})
