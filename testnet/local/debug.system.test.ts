@@ -1,21 +1,11 @@
 /** Breakpoints in jobs on real nodes, with the CLI in a terminal or behind a pipe. */
 import { spawn } from 'node:child_process'
-import test, { type ExecutionContext } from 'ava'
+import type { ExecutionContext } from 'ava'
 import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { Running } from './_running.ts'
-import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, PATIENT_FLAGS, test as it } from './_stage.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
-
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 47 })
-})
-test.afterEach.always(async () => {
-  await (stage as Stage | undefined)?.cleanUp()
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 function start(t: ExecutionContext, args: string[], within: string[] = []): Running {
   const { namespace, env } = stage.requester

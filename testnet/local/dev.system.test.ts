@@ -2,17 +2,11 @@
 import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test from 'ava'
 import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { Running, TIMEOUT_MS } from './_running.ts'
-import { NEEDS, PATIENT_FLAGS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, PATIENT_FLAGS, test as it } from './_stage.ts'
 import { cliMain, inNamespace, testnetEnvironment } from './process.ts'
-
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 85 })
-})
-test.after.always(async () => await (stage as Stage | undefined)?.down())
 
 function project() {
   const dir = stage.folder('print("first")')
@@ -56,7 +50,11 @@ it(`${NEEDS} a session follows edits, and outlives a restart of the node and the
   await testnet.start(requester)
   t.is((await shell.ended).code, 42, shell.stdout)
 
-  await stage.event(requester, ({ event, files }) => event === 'storage:copied' && Number(files) > 2, 'a backup')
+  await stage.event(
+    requester,
+    (each) => each.job === job && each.event === 'storage:copied' && Number(each['files']) > 2,
+    'a backup'
+  )
   await testnet.kill(stage.byPeer((await stage.view(requester, job)).members[0]?.peer))
   save('main.py', 'print("elsewhere")')
   const resumed = await dev('--', 'sh', '-c', 'python main.py; cat remote')

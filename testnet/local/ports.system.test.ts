@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test from 'ava'
 import { type CommandResult, Running, withTimeout } from './_running.ts'
-import { NEEDS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, test as it } from './_stage.ts'
 import { inNamespace } from './process.ts'
 
 /** Answers with the length of an upload and who runs it, and echoes the text of WebSockets. Listens a second late. */
@@ -51,14 +51,6 @@ const echo = await new Promise((resolve, reject) => {
 console.log(await upload.text(), (await download.arrayBuffer()).byteLength, echo)
 process.exit(0)
 `
-
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 43 })
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 async function browse(port: string): Promise<CommandResult> {
   const node = [process.execPath, '--input-type=module', '-e', BROWSER, port]

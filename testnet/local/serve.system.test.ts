@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import test from 'ava'
 import type { ServiceView } from '../../node/workloads/serving/setup.ts'
 import { TIMEOUT_MS } from './_running.ts'
-import { NEEDS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, test as it } from './_stage.ts'
 import { inNamespace, until } from './process.ts'
 
 /** Answers as an engine does, in a stream of words, the last of which is the job that answered. */
@@ -44,18 +44,12 @@ replicas: 2
 /** How long a slow model takes to its first word: longer than to kill its provider. */
 const SLOW_S = 3
 
-let stage: Stage
-test.before(async () => {
-  if (!NEEDS.includes(':')) stage = await Stage.up({ providers: 2, requesters: 1, seed: 21 })
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
-
 it(`${NEEDS} a service answers at one address, goes on without a lost provider and after its node was killed, and leaves nothing`, async (t) => {
   const { requester, testnet } = stage
   const file = join(stage.folder(ENGINE), 'service.yaml')
   writeFileSync(file, SERVICE)
+  // After a failure, the service would keep replacing its replicas on the shared stage.
+  t.teardown(async () => t.passed || (await stage.swarm(requester, 'serve', 'stop', 'chat')))
   const served = await stage.swarm(requester, 'serve', file, '--json')
   t.is(served.code, 0, served.stderr)
   const { address, key, ...view } = JSON.parse(served.stdout) as ServiceView & { address: string; key: string }

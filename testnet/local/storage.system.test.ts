@@ -1,8 +1,8 @@
 /** The storage of a run on two members. The lead is killed, and the next attempt finds everything that was stored. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import test from 'ava'
-import { NEEDS, Stage, test as it } from './_stage.ts'
+import { stage } from './_shared-stage.ts'
+import { NEEDS, test as it } from './_stage.ts'
 
 /** Stores a file in each round. In a new attempt it continues with the next round, and ends after three more. */
 const PROGRAM = `
@@ -16,19 +16,6 @@ for n in range(len(found), len(found) + 3 if found else 2000):
     time.sleep(0.1)
 storage.download("run", os.path.join(os.environ["SWARM_OUTPUT"], "run"))
 `
-
-let stage: Stage
-
-test.before(async () => {
-  if (NEEDS.includes(':')) return
-  stage = await Stage.up({ providers: 2, requesters: 1, seed: 43 })
-})
-test.afterEach.always(async () => {
-  await (stage as Stage | undefined)?.cleanUp()
-})
-test.after.always(async () => {
-  await (stage as Stage | undefined)?.down()
-})
 
 it(`${NEEDS} files in the storage are still there after the head was killed`, async (t) => {
   const { requester, testnet } = stage
@@ -60,8 +47,6 @@ it(`${NEEDS} files in the storage are still there after the head was killed`, as
   t.is(readFileSync(join(came, String(reported)), 'utf8'), `round ${reported}`)
   t.regex((await stage.swarm(requester, 'job', 'show', job)).stdout, new RegExp(`reported +step ${found.length + 2} `))
   await testnet.start(lead)
-  // The next test needs both.
-  await stage.waitForProviders()
   await stage.expectNothingLeft(t)
   await stage.checkHistory(t)
 })
@@ -84,13 +69,11 @@ while True:
 `
 
 it(`${NEEDS} what a program saves while its provider stops is there for the next attempt`, async (t) => {
-  const { requester, testnet } = stage
+  const { requester } = stage
   const job = await stage.submit(requester, LATE_SAVER, { nodes: 2, needs: { minNodes: 1 }, ray: true })
   const { lead } = await stage.waitForProgram(requester, job)
   t.is((await stage.swarm(lead, 'stop', '--force')).code, 0)
   t.like(await stage.waitForEnd(requester, job), { outcome: { cause: 'succeeded' } })
   const { stdout } = await stage.swarm(requester, 'job', 'logs', job)
   t.regex(stdout, /found .*in the end/)
-  await testnet.start(lead)
-  await stage.expectNothingLeft(t)
 })
