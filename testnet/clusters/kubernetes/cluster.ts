@@ -16,6 +16,7 @@ import { until } from '../../local/process.ts'
 import { assignments, output, type Variables } from '../../rootless/command.ts'
 import { TestMachine } from '../../rootless/machine.ts'
 import { CLONE, missingSitePrerequisites } from '../../rootless/site.ts'
+import { bundledCopy } from '../code.ts'
 import { API_IP, CNI_PLUGINS, NODE_IP, writeConfig } from './config.ts'
 import { buildImages, IMAGE } from './images.ts'
 
@@ -153,7 +154,7 @@ export class Kubernetes {
     const env = {
       ...NO_DISCOVERY,
       HOME: home,
-      [GIVEN_COPY]: CLONE,
+      [GIVEN_COPY]: await bundledCopy(),
       PATH: `${CLONE}/scripts:${PATH}`,
       XDG_DATA_HOME: join(defaultDataDir(), '..'),
       SWARM_DATA_DIR: join(home, 'node'),
