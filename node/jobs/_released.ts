@@ -18,7 +18,8 @@ const START_AT = {
   '0.3.0': Date.UTC(2026, 11, 26, 9, 5, 58),
   '0.4.0': Date.UTC(2026, 11, 29, 2, 12, 44),
   '0.5.0': Date.UTC(2026, 11, 31, 4, 38, 41),
-  '0.6.0': Date.UTC(2027, 0, 1, 9, 55, 9)
+  '0.6.0': Date.UTC(2027, 0, 1, 9, 55, 9),
+  '0.7.0': Date.UTC(2027, 0, 3, 12, 35, 36)
 }
 export type Release = keyof typeof START_AT
 
@@ -27,7 +28,8 @@ const NETWORKS: Partial<Record<Release, string>> = {
   '0.1.0': 'testnet-ae9e62',
   '0.2.0': 'testnet-ae9e62',
   '0.5.0': 'lab',
-  '0.6.0': 'lab'
+  '0.6.0': 'lab',
+  '0.7.0': 'lab'
 }
 
 /** The project of the user who had these nodes. */
@@ -52,7 +54,9 @@ const WITH_PROJECT_PATH: Record<Release, string[]> = {
     'printed/ann-studies-rates.json'
   ],
   '0.5.0': [],
-  '0.6.0': ['ann/jobs/j-57867e753c6f3f42/deferred/submission.json', 'printed/ann-jobs.json']
+  '0.6.0': ['ann/jobs/j-57867e753c6f3f42/deferred/submission.json', 'printed/ann-jobs.json'],
+  // Its workloads have checksums, so they keep the old place.
+  '0.7.0': ['printed/ann-jobs.json']
 }
 
 /** Changes the project's folder in a store's JSON records, so that unfinished jobs write their results there. */
@@ -75,7 +79,7 @@ export async function unpackOld(t: ExecutionContext, release: Release): Promise<
   }
   for (const file of WITH_PROJECT_PATH[release].map((name) => join(dir, name)))
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll(PROJECT, project))
-  if (release === '0.6.0') await moveProject(join(dir, 'ann', 'store'), project)
+  if (release >= '0.6.0') await moveProject(join(dir, 'ann', 'store'), project)
   return dir
 }
 
