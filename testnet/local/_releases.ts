@@ -1,10 +1,13 @@
-/** The code of earlier releases, from the repository's history. */
-import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+/** The code of earlier releases, from the repository's history. It uses the packages of this version. */
+import { spawnSync } from 'node:child_process'
+import { chmod, cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { ExecutionContext } from 'ava'
+import { build, type Plugin } from 'esbuild'
+import { execa } from 'execa'
+import { cached } from '../../node/lease/environment/_downloads.ts'
 
 const RELEASES = {
   '0.1.0': 'cff2485',
@@ -12,7 +15,8 @@ const RELEASES = {
   '0.3.0': 'ce02738c',
   '0.4.0': '79889712',
   '0.5.0': 'ecfb8f60',
-  '0.6.0': '894a05f0f'
+  '0.6.0': '894a05f0f',
+  '0.7.0': 'd23ff9646'
 }
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
@@ -20,24 +24,80 @@ export const missingCommits = Object.values(RELEASES).filter(
   (commit) => spawnSync('git', ['-C', REPOSITORY, 'cat-file', '-e', `${commit}^{commit}`]).status !== 0
 )
 
-/** Unpacks a release, and returns its entry point. It uses the packages of this version. */
-export function unpackRelease(t: ExecutionContext, release: Release): string {
-  const dir = mkdtempSync(join(tmpdir(), 'swarm-release-'))
-  t.teardown(() => rmSync(dir, { recursive: true }))
-  chmodSync(dir, 0o755)
-  const parts = ['node', 'protocol', 'proto', 'scripts', 'package.json']
-  const input = execFileSync('git', ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts], { maxBuffer: 2 ** 28 })
-  execFileSync('tar', ['-x', '-C', dir], { input })
-  symlinkSync(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
-  if (release < '0.3.0') addTableStub(dir)
-  return join(dir, release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
+/** These packages load native addons from their own folders, or have named exports that esbuild does not see. */
+const UNBUNDLED_PACKAGES = ['classic-level', 'udx-native', 'pino']
+/** Begins each chunk. It defines `require` for CommonJS packages, and `__meta` for `preserveImportMeta`. */
+const BANNER = `
+import __module from 'node:module'; import __path from 'node:path'; import __url from 'node:url'
+const require = __module.createRequire(import.meta.url)
+function __meta(source) {
+  const filename = __path.join(import.meta.dirname, source)
+  return { filename, dirname: __path.dirname(filename), url: __url.pathToFileURL(filename).href }
+}`
+/** Replaces `own-copy.ts`. These files never change, so a node need not copy and bundle them before it starts. */
+const RUN_IN_PLACE = `
+export const importFromCopy = () => import('./entry.ts')
+export async function refreshCliBundle() {}
+`
+
+const mainOf = (release: Release): string => (release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
+
+/** Installs a release for one test, and returns its entry point. Each release is bundled only once for each user. */
+export async function unpackRelease(t: ExecutionContext, release: Release): Promise<string> {
+  // A bundle also depends on the installed packages, and on this file.
+  const inputs = [join(REPOSITORY, 'package-lock.json'), import.meta.filename]
+  const key = [RELEASES[release], ...(await Promise.all(inputs.map(async (file) => await readFile(file, 'utf8'))))]
+  // esbuild names files by their real paths.
+  const fill = async (folder: string) => await bundleRelease(release, await realpath(folder))
+  const bundled = await cached(`swarm-${release}`, key, fill)
+  // The cache serves several clones, and the users that run jobs may be unable to read it.
+  const dir = await mkdtemp(join(tmpdir(), 'swarm-release-'))
+  t.teardown(async () => await rm(dir, { recursive: true }))
+  await cp(bundled, dir, { recursive: true })
+  await chmod(dir, 0o755)
+  await symlink(join(REPOSITORY, 'node_modules'), join(dir, 'node_modules'))
+  return join(dir, mainOf(release))
 }
 
-/** The first releases import cli-table3, which this version does not install. No test reads their tables. */
-function addTableStub(dir: string): void {
-  // Below `node/`, so that a node of 0.2.0 also has it in its copy of the code.
-  const folder = join(dir, 'node', 'node_modules', 'cli-table3')
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module', exports: './index.js' }))
-  writeFileSync(join(folder, 'index.js'), 'export default Array\n')
+/** Unpacks a release, and makes its entry point load a bundle. The first releases have no bundler of their own. */
+async function bundleRelease(release: Release, folder: string): Promise<void> {
+  const parts = ['node', 'protocol', 'proto', 'scripts', 'package.json', ':!*.test.ts']
+  const archive = ['-C', REPOSITORY, 'archive', RELEASES[release], ...parts]
+  await execa('git', archive, { buffer: { stdout: false } }).pipe('tar', ['-x', '-C', folder])
+  const main = join(folder, mainOf(release))
+  const outdir = join(folder, 'bundle')
+  await writeFile(join(dirname(main), 'own-copy.ts'), RUN_IN_PLACE)
+  await build({
+    entryPoints: [main],
+    outdir,
+    nodePaths: [join(REPOSITORY, 'node_modules')],
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node24',
+    minifyWhitespace: true,
+    logLevel: 'error',
+    banner: { js: BANNER },
+    // This version installs neither listr2 nor cli-table3. No test runs an old `swarm doctor`, or reads the tables.
+    external: [...UNBUNDLED_PACKAGES, 'listr2'],
+    alias: { 'cli-table3': 'data:text/javascript,export default Array' },
+    plugins: [preserveImportMeta(folder, outdir)]
+  })
+  await writeFile(main, `import '${relative(dirname(main), join(outdir, 'main.js'))}'\n`)
+}
+
+/** Modules find the programs beside them through `import.meta`, which would otherwise point to the bundle. */
+function preserveImportMeta(folder: string, outdir: string): Plugin {
+  return {
+    name: 'import.meta',
+    setup({ onLoad }) {
+      onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+        if (!path.startsWith(folder)) return undefined
+        const meta = `__meta(${JSON.stringify(relative(outdir, path))})`
+        const source = await readFile(path, 'utf8')
+        return { contents: source.replaceAll(/\bimport\.meta(?=\.(?:url|filename|dirname)\b)/g, meta), loader: 'ts' }
+      })
+    }
+  }
 }

@@ -1,5 +1,4 @@
 /** A provider whose NVML fails in a lease of one of its two GPUs. Only the driver is a stand-in. */
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import ava from 'ava'
 import type { LogEvent } from '../../node/core/events/events.ts'
@@ -15,16 +14,14 @@ it(`${NEEDS} [needs gcc, git history] GPUs are leased only together, also to a r
   const gpu = await startTwoGpus()
   t.teardown(() => gpu.stop())
   gpu.plan('counts-all 1 nvmlInit_v2 hang')
-  const released = unpackRelease(t, '0.4.0')
+  const released = await unpackRelease(t, '0.4.0')
   const env = { GPU_MACHINE: String(gpu.host.pid), SWARM_CPU_UNIT_CORES: '0', SWARM_PACKAGE_INDEXES: ',' }
-  // These files never change, so the node need not copy them before it starts.
-  const inPlace = { COPY_OF_SWARM: join(released, '../../../..') }
   const stage = await Stage.up({
     providers: 1,
     requesters: 1,
     cpus: 2,
     memoryMib: 3000,
-    env: (_, role): Record<string, string> => (role === 'provider' ? env : inPlace),
+    env: (_, role): Record<string, string> => (role === 'provider' ? env : {}),
     main: (_, role) => (role === 'provider' ? fileURLToPath(new URL('_gpu-main.ts', import.meta.url)) : released)
   })
   t.teardown(() => stage.down())

@@ -53,7 +53,7 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
   const admin = await startNode(t, 'admin', { file: offlineMachines() })
   const [bootstrap = ''] = (JSON.parse((await admin('status', '--json')).stdout) as { addrs: string[] }).addrs
   await startNode(t, 'laptop', { bootstrap })
-  await startNode(t, 'old', { bootstrap, clone: resolve(unpackRelease(t, '0.5.0'), '../../../..') })
+  await startNode(t, 'old', { bootstrap, clone: resolve(await unpackRelease(t, '0.5.0'), '../../../..') })
 
   const browser = await chromium.launch(LAUNCH)
   t.teardown(async () => await browser.close())

@@ -117,7 +117,7 @@ it(`${NEEDS} a release that the index lacks gives the provider's Ray, and a repo
 const withReleases = missingCommits.length === 0 ? it : test.serial.skip
 
 withReleases(`${NEEDS} [needs the history] a provider of 0.5.0 runs the job with its own Ray`, async (t) => {
-  const release = unpackRelease(t, '0.5.0')
+  const release = await unpackRelease(t, '0.5.0')
   const env = () => ({ ...indexOf(wheels), SWARM_ENVIRONMENTS_DIR: join(folder, 'released') })
   const main = (_: number, role: string) => (role === 'provider' ? release : undefined)
   const mixed = await Stage.up({ providers: 1, requesters: 1, seed: 48, env, main })

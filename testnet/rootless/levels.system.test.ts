@@ -62,7 +62,7 @@ withHistory(
     const site = siteOf(t)
     const lab = await site.user('lab')
     const old = await site.root('old')
-    const main = unpackRelease(t, '0.3.0')
+    const main = await unpackRelease(t, '0.3.0')
     const released = (...args: string[]): string[] => old.command([process.execPath, main, ...args])
     await Promise.all([lab.start('--sandbox', 'process'), output(released('start', '--detach', '--no-offer'))])
     await lab.invite(old)
