@@ -7,6 +7,7 @@ import { globSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { isNodeFileName } from '../../../core/state/node-files.ts'
+import type { InPlaceSet } from '../../../files/data/in-place.ts'
 import { clockOf, unpackOld } from '../../../jobs/_released.ts'
 import { TestNetwork } from '../../../jobs/running/_network.ts'
 import { partsOf } from '../../../jobs/running/deletion/_markers.ts'
@@ -74,7 +75,7 @@ test('a job that 0.7.0 queued has its copy of a dataset and its restrictions, an
   t.like(ann.job(job), { restrictedBy })
 
   const { files, ownSets } = partsOf(ann)
-  const set = (await ownSets.holding(job, files.get(job)!.data![0]!.manifest.sha256))!
+  const set = (await ownSets.holding(job, files.get(job)!.data![0]!.manifest.sha256)) as InPlaceSet
   const chunks = await Promise.all(set.sealed.chunks.map(async ({ index }) => (await set.read(index))!))
   t.deepEqual(
     set.sealed.files.map(({ path }) => path),
