@@ -25,7 +25,8 @@ sys.path.append(os.path.dirname(os.path.dirname(sys.argv[1])))
 spec = importlib.util.spec_from_file_location("dashboard", sys.argv[1])
 module = importlib.util.module_from_spec(spec)
 spec.loader.exec_module(module)
-module.WANTED_FILE = os.path.join(tempfile.mkdtemp(), "wanted")
+folder = tempfile.TemporaryDirectory()
+module.WANTED_FILE = os.path.join(folder.name, "wanted")
 with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as two:
     own, port = one.getsockname()[1], two.getsockname()[1]
 command = [sys.executable, "-c", sys.argv[2], "--host=127.0.0.1", "--port=1", "--disable-frontend", "--cluster=c"]
