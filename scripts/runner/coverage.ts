@@ -12,11 +12,12 @@ const cli = (...names: string[]): string[] => systemFiles('node/app/cli', ...nam
 const differential = (name: string): string => `testnet/differential/${name}.system.test.ts`
 
 const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
+const RELEASE_TESTS = local('released', 'released-older')
 const PROVIDER_LOSS_TESTS = local('faults', 'elastic', 'leaving', 'churn')
 const NAT_TESTS = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PYTHON_PACKAGE_TESTS = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
-  ...['packages', 'installers', 'added', 'setup-script', 'local-environment'].map(differential)
+  ...['packages', 'installers', 'added', 'setup-script', 'local-environment', 'torch-build'].map(differential)
 ]
 const ENGINE_TESTS = [
   ...local('model-kinds', 'spread-model', 'spread-model-split', 'vllm'),
@@ -40,10 +41,10 @@ const RAY_TESTS = [
 export const COVERAGE: Readonly<Record<string, string[]>> = {
   Dockerfile: rootless('image'),
   charts: ['testnet/clusters/kubernetes'],
-  'package-lock.json': [...NPM_PACKAGE_TESTS, ...local('released')],
+  'package-lock.json': [...NPM_PACKAGE_TESTS, ...RELEASE_TESTS],
   'package.json': NPM_PACKAGE_TESTS,
-  proto: [...local('released'), INTEROP_TEST],
-  protocol: [...local('job', 'released'), 'testnet/virtual', 'testnet/sim'],
+  proto: [...RELEASE_TESTS, INTEROP_TEST],
+  protocol: [...local('job'), ...RELEASE_TESTS, 'testnet/virtual', 'testnet/sim'],
   'protocol/map': [...local('map'), differential('map')],
   'protocol/market': local('split-placement'),
   'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
@@ -145,7 +146,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/people': cli('strangers'),
   'node/jobs/pool': ['testnet/clusters'],
   'node/jobs/projects': ['testnet/examples/ci'],
-  'node/jobs/running': [...PROVIDER_LOSS_TESTS, ...local('forget', 'released'), ...rootless('levels')],
+  'node/jobs/running': [...PROVIDER_LOSS_TESTS, ...local('forget'), ...RELEASE_TESTS, ...rootless('levels')],
   'node/jobs/tokens': rootless('tokens', 'image'),
   'node/jobs/volumes': local('volumes'),
   'node/jobs/wallet': local('payment'),
@@ -172,7 +173,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],
   'node/machine/privileged/monitor': [...CONFINED_TESTS, 'scripts/docs/pages/providers.system.test.ts'],
 
-  'node/network': [...NAT_TESTS, ...local('released'), UNRESPONSIVE_PEER_TEST, OUTAGE_TEST],
+  'node/network': [...NAT_TESTS, ...RELEASE_TESTS, UNRESPONSIVE_PEER_TEST, OUTAGE_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
   'node/network/p2p': [
@@ -209,7 +210,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
-  'node/workloads': [...local('released'), GUARANTEE_TESTS],
+  'node/workloads': [...RELEASE_TESTS, GUARANTEE_TESTS],
   'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],
   'node/workloads/maps': [...local('map'), differential('map')],
   'node/workloads/maps/inputs': CONFINED_TESTS,

@@ -41,6 +41,7 @@ const GATE: readonly string[] = [
   'node/machine/privileged/monitor',
   'node/machine/privileged/sandbox',
   // Stable interfaces.
+  ...systemFiles('testnet/local', 'released'),
   ...systemFiles('node/app/cli', 'commands', 'usage'),
   ...systemFiles('node/app', 'client/parity', 'mcp/mcp'),
   // Others that take seconds.
@@ -90,7 +91,7 @@ export const PARTS = {
   clusters: [
     'testnet/clusters',
     ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
-    ...systemFiles('testnet/local', 'released')
+    ...systemFiles('testnet/local', 'released-older')
   ],
   /** Fine-tuning, serving, `--sync` and GPUs. */
   models: [
