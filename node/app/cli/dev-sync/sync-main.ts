@@ -3,6 +3,7 @@
  * because a session can have several terminals, or none. A request is a flush, whose `isUse` field says whether it
  * counts as user activity, or a pull.
  */
+import { rmSync } from 'node:fs'
 import '../../../core/no-inspector.ts'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -33,4 +34,5 @@ const server = createServer((request, response) => {
 await listenOn(server, syncSocket(nodePaths, job))
 await syncer.ended
 syncer.close()
+rmSync(syncSocket(nodePaths, job), { force: true })
 server.close()

@@ -1,4 +1,5 @@
 /** Connects this terminal to a `swarm dev` session. */
+import { rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -103,6 +104,10 @@ async function claimShell(folder: string, existing: readonly number[]): Promise<
     if (await isAlive(path)) continue
     const server = createServer()
     await listenOn(server, path)
-    return { number, [Symbol.dispose]: () => void server.close() }
+    const release = (): void => {
+      rmSync(path, { force: true })
+      server.close()
+    }
+    return { number, [Symbol.dispose]: release }
   }
 }
