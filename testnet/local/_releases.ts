@@ -35,8 +35,8 @@ function __meta(source) {
   return { filename, dirname: __path.dirname(filename), url: __url.pathToFileURL(filename).href }
 }`
 /** Replaces `own-copy.ts`. These files never change, so a node need not copy and bundle them before it starts. */
-const RUN_IN_PLACE = `
-export const importFromCopy = () => import('./entry.ts')
+const runInPlace = (entry: string): string => `
+export const importFromCopy = () => import(${JSON.stringify(entry)})
 export async function refreshCliBundle() {}
 `
 
@@ -66,7 +66,7 @@ async function bundleRelease(release: Release, folder: string): Promise<void> {
   await execa('git', archive, { buffer: { stdout: false } }).pipe('tar', ['-x', '-C', folder])
   const main = join(folder, mainOf(release))
   const outdir = join(folder, 'bundle')
-  await writeFile(join(dirname(main), 'own-copy.ts'), RUN_IN_PLACE)
+  await writeFile(join(dirname(main), 'own-copy.ts'), runInPlace('./entry.ts'))
   await build({
     entryPoints: [main],
     outdir,

@@ -160,7 +160,8 @@ test('a failure also rejects the lock, and its cause says whether another provid
       find: async () => {
         throw new LayerError(LayerErrorCode.missing, 'line 2')
       }
-    }
+    },
+    withIndexName: (error: unknown) => error
   } as unknown as Layers
   const { environment } = await testEnvironment(t, { layers })
   const error = await t.throwsAsync(environment.begin(), { message: 'line 2' })
