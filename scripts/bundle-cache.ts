@@ -80,7 +80,9 @@ function restore(clone: string, key: string, bundle: string): boolean {
   } catch {
     return false
   }
-  for (const [path, content] of files) {
+  // The entry comes last, since it marks a bundle as complete.
+  const isEntry = ([path]: [string, Buffer]): number => Number(path === 'entry.js')
+  for (const [path, content] of files.toSorted((a, b) => isEntry(a) - isEntry(b))) {
     fs.mkdirSync(dirname(join(bundle, path)), { recursive: true })
     fs.writeFileSync(join(bundle, path), content)
   }
