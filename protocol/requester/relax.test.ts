@@ -245,8 +245,13 @@ test("a job keeps the user's torch if that is not the obstacle", (t) => {
   const missing = new Script().offered(['p1'], withOwnTorch()).grant('p1').lease('p1')
   missing.receive('p1', leaseEnd(missing, 'p1', { cause: EndCause.environmentFailed, detail: 'no numpy' }))
   const small = search(new Script().offered([], withOwnTorch()), { p1: refusal(RefusalCode.gpuMemory) }, 60)
-  const busy = search(new Script().offered([], withOwnTorch()), { p1: TOO_NEW, p2: BUSY }, 60)
-  for (const script of [missing, small, busy]) t.like(script.job(), { state: 'ended', concessions: undefined })
+  const buildsNone = refusal(RefusalCode.environment, {
+    field: 'requirements',
+    asked: 'an environment',
+    have: 'builds none'
+  })
+  const plain = search(new Script().offered([], withOwnTorch()), { p1: buildsNone }, 60)
+  for (const script of [missing, small, plain]) t.like(script.job(), { state: 'ended', concessions: undefined })
 })
 
 test("a job waits for a busy provider that fits the user's torch, even while that restarts", (t) => {
@@ -260,6 +265,18 @@ test('a provider that has never answered delays the fallback by minutes, not for
   const script = new Script().offered([], withOwnTorch(3_600_000))
   t.is(search(script, { p1: TOO_NEW, p2: undefined }, 100).job().concessions, undefined)
   t.deepEqual(search(script, { p1: TOO_NEW, p2: undefined }, 200).job().concessions, { pypiTorch: true })
+})
+
+test("a job that cannot wait for a busy provider takes PyPI's torch instead of failing", (t) => {
+  const script = search(new Script().offered([], withOwnTorch()), { p1: TOO_NEW, p2: BUSY }, 600)
+  t.deepEqual(script.job().concessions, { pypiTorch: true })
+})
+
+test("a GPU below the user's own minimum does not end the wait for a silent provider", (t) => {
+  const spec = withOwnTorch(3_600_000)
+  const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, minCompute: '8.0' }
+  const script = new Script().offered([], { ...spec, otherwise: [], needs: { ...spec.needs, gpus } })
+  t.is(search(script, { p1: TOO_NEW, p2: undefined }, 300).job().concessions, undefined)
 })
 
 test('a job tries an older driver before it drops optional packages', (t) => {

@@ -44,7 +44,7 @@ export function relax(transition: Transition, id: JobId, why: string, funnel?: J
 
 /**
  * Switches to the first alternative that removes a reason for which providers did not take the job. Call it only if
- * none of them is merely busy.
+ * the job cannot wait for one that is merely busy.
  * @returns whether it switched, in which case the caller starts another attempt
  */
 export function takeAlternative(transition: Transition, id: JobId, why: string, funnel?: Job['funnel']): boolean {
@@ -71,7 +71,7 @@ function mayHelp(job: Job, { concessions, choices: [next] }: Alternative, funnel
   const acceptsOlderDrivers = !meetsMinVersion(next.needs.gpus?.minDriver, job.spec.needs.gpus?.minDriver)
   return (
     wasRefused(RefusalCode.gpuCompute) ||
-    wasRefused(RefusalCode.environment) ||
+    (wasRefused(RefusalCode.environment) && funnel?.mismatches?.[RefusalCode.environment]?.field !== 'requirements') ||
     (wasRefused(RefusalCode.driver) && acceptsOlderDrivers) ||
     failedInstallation(job) !== undefined
   )

@@ -8,6 +8,7 @@ import { scratch } from '../../files/data/_sets.ts'
 import type { JobSubmission } from '../../jobs/job.ts'
 import { alternativesOf, demandsOf, packCandidates } from '../../jobs/running/requester/demands.ts'
 import { knownModel } from './_models.ts'
+import { ENGINE_SCRIPTS_DIR } from './engine.ts'
 import { VLLM } from './vllm.ts'
 
 async function demandsFor(
@@ -71,12 +72,20 @@ test("only a user's own vLLM may fall back to an older driver, if its requiremen
   t.deepEqual((await demandsFor(t)).alternatives, [])
   const own = async (requirementsText: string) =>
     await demandsFor(t, {}, {}, { requirements: '/own.txt', requirementsText })
-  for (const text of ['vllm==0.35.0\ntorch==2.14.0', 'vllm==0.35.0', 'vllm>=0.30', 'vllm']) {
+  for (const text of ['vllm==0.35.0\ntorch==2.14.0', 'vllm==0.35.0', 'vllm>=0.30', 'vllm', 'trl[peft,vllm]']) {
     const { needs, alternatives } = await own(text)
     t.is(needs.gpus?.ptx?.driver, '595', text)
     // Without `minCuda`, a provider with 0.7.0 applies the rule by itself.
     t.like(alternatives[0]?.choices[0].needs.gpus, { ptx: undefined, minCuda: '0' }, text)
   }
+  // A lock, or the local environment, replaces the engine's file but not its directory.
+  const locked = {
+    requirements: undefined,
+    requirementsText: undefined,
+    source: { dir: ENGINE_SCRIPTS_DIR },
+    packages: { text: 'vllm==0.35.0' }
+  }
+  t.is((await demandsFor(t, {}, {}, locked)).alternatives.length, 1)
   for (const text of ['vllm==0.34.0', 'vllm<0.35', 'vllm\ntorch==2.9.0', 'torch==2.14.0']) {
     const { needs, alternatives } = await own(text)
     t.deepEqual([needs.gpus?.ptx, alternatives], [undefined, []], text)

@@ -124,7 +124,10 @@ function expectsProvider(transition: Transition, job: Job, bids: ReceivedBid[]):
   const fitting = new Set([...(job.fitting ?? []), ...bids.map(({ peer }) => peer)])
   if ([...fitting].filter((peer) => !isRuledOut(job, peer)).length >= fewestNodes(job)) return true
   if (hasBidAboveCeiling(transition, job) || hasChainOutage(transition, job)) return true
-  return silentPeers(transition, job).length > 0 && transition.at.wallMs - queuedAt(job) < ALTERNATIVE_AFTER_MS
+  if (silentPeers(transition, job).length === 0) return false
+  // With the user's own minimum, a refused GPU is no evidence against the packages.
+  const hasOwnMinimum = !['', '0'].includes(job.spec.needs.gpus?.minCompute ?? '')
+  return hasOwnMinimum || transition.at.wallMs - queuedAt(job) < ALTERNATIVE_AFTER_MS
 }
 
 function hasBidAboveCeiling(transition: Transition, job: Job): boolean {

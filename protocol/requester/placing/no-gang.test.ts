@@ -54,6 +54,11 @@ const CASES: Array<[title: string, facts: Partial<SearchFacts>, first: NoGangSte
     { ...FALLBACKS, ...BUSY, hasOpenFallback: true },
     'relaxWhileClosed'
   ],
+  [
+    'a job that cannot wait for a busy provider takes an alternative',
+    { busy: 1, mayTakeAlternative: true },
+    'takeAlternative'
+  ],
   ['there is no queue without a busy provider', { bids: 1, mayWait: true }, 'retryOrEnd']
 ]
 

@@ -41,7 +41,7 @@ const POLICY = {
     search.attempt === 1 && search.silent > 0 && search.bids + search.silent >= search.fewestNodes,
   relax: (search) => search.busy === 0 && search.mayRelax,
   split: (search) => search.busy === 0 && search.maySplit,
-  takeAlternative: (search) => search.busy === 0 && search.mayTakeAlternative,
+  takeAlternative: (search) => (search.busy === 0 || !search.mayWait) && search.mayTakeAlternative,
   retryOrEnd: () => true
 } satisfies Record<string, (facts: SearchFacts) => boolean>
 

@@ -237,7 +237,8 @@ const ENGINE_DIR = /\/cli\/serve\/engine(\/|$)/
 
 /** Swarm's engine uses the kernels that need the newer driver. A user's own vLLM can choose others. */
 function usesSwarmEngine(submission: JobSubmission): boolean {
-  return ENGINE_DIR.test(submission.requirements ?? localDirOf(submission))
+  const { requirements, packages } = submission
+  return ENGINE_DIR.test(requirements ?? (packages?.text ? '' : localDirOf(submission)))
 }
 
 /** What the job tries if no provider can take it with any of `demandsOf`. */

@@ -108,9 +108,14 @@ export function mayHavePtx(
   return (
     (need === undefined || isAtLeast(need.cuda, '13')) &&
     preferred === PTX_VLLM_VERSION &&
-    lines.some(({ isConstraint }) => isConstraint !== true) &&
+    requirements.some(asksForVllm) &&
     lines.every(({ text, version }) => ['', PTX_VLLM_VERSION].includes(version) && !rulesOut(text, PTX_VLLM_VERSION))
   )
+}
+
+/** Whether the line names vLLM itself, or an extra of that name, as in `trl[vllm]`. */
+function asksForVllm({ name, text, isConstraint }: Requirement): boolean {
+  return isConstraint !== true && (name === 'vllm' || /^[\w.-]+\s*\[[^\]]*\bvllm\b/i.test(text))
 }
 
 /** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
