@@ -79,7 +79,7 @@ test('the cache is ignored where more users can write than in the code', async (
   t.is(await start(), 2)
 })
 
-asRoot("another user's entry is ignored, unless that user owns the clone", async (t) => {
+asRoot("[needs root] another user's entry is ignored, unless that user owns the clone", async (t) => {
   const { root, start, entries } = makeClone(t)
   await start()
   fs.chownSync(entries()[0] ?? '', OTHER_USER, OTHER_USER)
@@ -88,7 +88,7 @@ asRoot("another user's entry is ignored, unless that user owns the clone", async
   t.is(await start(), 2)
 })
 
-asRoot("root leaves no folder in a user's clone that the user cannot empty", async (t) => {
+asRoot("[needs root] root leaves no folder in a user's clone that the user cannot empty", async (t) => {
   const { root, cache, start } = makeClone(t)
   fs.chownSync(join(root, 'node_modules'), OTHER_USER, OTHER_USER)
   t.deepEqual([await start(), await start()], [1, 1])
