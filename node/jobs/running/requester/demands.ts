@@ -228,7 +228,8 @@ function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
   return mustInstallRay(demands.needs) ? [installingRay] : [installingRay, demands]
 }
 
-function ptxOf({ needs, env }: JobSubmission): GpuRequest['ptx'] {
+function ptxOf({ needs, env }: JobSubmission, packed: PackedRequirements | undefined): GpuRequest['ptx'] {
+  if (packed?.mayHavePtx !== true) return undefined
   return needs.gpus && ptxFor(needs.gpus, env['MODEL_QUANTIZATION'])
 }
 
@@ -245,7 +246,7 @@ function usesSwarmEngine(submission: JobSubmission): boolean {
 export function alternativesOf(submission: JobSubmission, parts: PackedParts, self: PeerId): Alternative[] {
   const { needs } = submission
   const withOlderDriver = (concessions: Concessions, candidates: PackedParts['candidates']): Alternative[] => {
-    const ptx = candidates[0].packed?.mayHavePtx === true ? ptxOf(submission) : undefined
+    const ptx = ptxOf(submission, candidates[0].packed)
     if (ptx === undefined || needs.gpus === undefined || usesSwarmEngine(submission)) return []
     // Any `minCuda` waives the rule for PTX, also at providers with 0.7.0, which derive it from the lock.
     const waived = { ...submission, needs: { ...needs, gpus: { ...needs.gpus, minCuda: '0' } } }
@@ -296,7 +297,7 @@ export function demandsOf(
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
     const baseNeeds = commonNeeds(requirements?.sha256 ?? '')
-    const ptx = packed?.mayHavePtx === true ? ptxOf(submission) : undefined
+    const ptx = ptxOf(submission, packed)
     const cudaGpus = needs.gpus && withCuda(needs.gpus, cuda)
     const gpus = cudaGpus && ptx ? { ...cudaGpus, ptx } : cudaGpus
     return {
