@@ -47,6 +47,13 @@ export function namesTorchBuild(detail: string): boolean {
   return /\btorch(vision|audio)?(==| )[\d.]+\+cu\d/.test(detail)
 }
 
+/** Whether a provider's driver cannot compile the kernels in a job's lock. 0.7.0 reports that as `environment`. */
+export function lacksPtxDriver({ reasonCode, detail }: Reason): boolean {
+  return (
+    reasonCode === ReasonCode.ptxDriver || /needs driver \d+ to compile its kernels; this provider has/.test(detail)
+  )
+}
+
 /** How a strict job differs from its project. Empty for any other outcome. */
 export function differencesIn(detail: string): string[] {
   return STRICT.test(detail) ? detail.replace(STRICT, '').split('; ') : []

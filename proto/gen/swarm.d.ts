@@ -243,6 +243,9 @@ export namespace swarm {
         /** GpuRequest ptx. */
         ptx?: (swarm.PtxNeed.$Properties|null);
 
+        /** GpuRequest ptxFromLock. */
+        ptxFromLock?: (boolean|null);
+
         /**
          * Encodes the specified GpuRequest message. Does not implicitly {@link swarm.GpuRequest.verify|verify} messages.
          * @param message GpuRequest message or plain object to encode
@@ -316,6 +319,9 @@ export namespace swarm {
 
             /** GpuRequest ptx */
             ptx?: (swarm.PtxNeed.$Properties|null);
+
+            /** GpuRequest ptxFromLock */
+            ptxFromLock?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

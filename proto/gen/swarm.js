@@ -377,12 +377,19 @@ GpuRequest.prototype.codeFrom = "";
 GpuRequest.prototype.codeBelow = "";
 GpuRequest.prototype.compatDrivers = "";
 GpuRequest.prototype.ptx = null;
+GpuRequest.prototype.ptxFromLock = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(GpuRequest.prototype, "_ptx", {
 get: $util.oneOfGetter($oneOfFields = ["ptx"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(GpuRequest.prototype, "_ptxFromLock", {
+get: $util.oneOfGetter($oneOfFields = ["ptxFromLock"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -418,6 +425,8 @@ if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compa
 writer.uint32(90).string(message.compatDrivers);
 if (message.ptx != null && $Object.hasOwnProperty.call(message, "ptx"))
 $root.swarm.PtxNeed.encode(message.ptx, writer.uint32(98).fork(), _depth + 1).ldelim();
+if (message.ptxFromLock != null && $Object.hasOwnProperty.call(message, "ptxFromLock"))
+writer.uint32(104).bool(message.ptxFromLock);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -556,6 +565,13 @@ message.ptx = $root.swarm.PtxNeed.decode(reader, reader.size(), $undefined, _dep
 message._ptx = "ptx";
 continue;
 }
+case 13: {
+if (wireType !== 0)
+break;
+message.ptxFromLock = reader.bool();
+message._ptxFromLock = "ptxFromLock";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -622,6 +638,8 @@ if (message.compatDrivers != null && $Object.hasOwnProperty.call(message, "compa
 object.compatDrivers = message.compatDrivers;
 if (message.ptx != null && $Object.hasOwnProperty.call(message, "ptx"))
 object.ptx = $root.swarm.PtxNeed.toObject(message.ptx, options, _depth + 1);
+if (message.ptxFromLock != null && $Object.hasOwnProperty.call(message, "ptxFromLock"))
+object.ptxFromLock = message.ptxFromLock;
 return object;
 };
 

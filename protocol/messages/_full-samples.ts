@@ -28,7 +28,9 @@ function fullVersions(versions: Versions): Versions {
 function fullNeeds(needs: Requirements): Requirements {
   return {
     ...needs,
-    ...(needs.gpus && { gpus: { ...needs.gpus, compatDrivers: '535,570', ptx: { compute: '10.0', driver: '595' } } }),
+    ...(needs.gpus && {
+      gpus: { ...needs.gpus, compatDrivers: '535,570', ptx: { compute: '10.0', driver: '595' }, ptxFromLock: true }
+    }),
     forget: true,
     relayCommit: true,
     features: ['volumes'],

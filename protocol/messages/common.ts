@@ -77,6 +77,8 @@ export interface GpuRequest {
    * Older providers ignore it, so the requester also checks adverts and bids.
    */
   ptx?: { compute: string; driver: string }
+  /** Asks the provider to derive `ptx` from the lock, since the requester does not know all of the job's packages. */
+  ptxFromLock?: boolean
 }
 
 /** A GPU or CPU that can be leased, as adverts and bids describe it. */

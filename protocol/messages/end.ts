@@ -39,6 +39,7 @@ export const ReasonCode = {
   mount: 'mount',
   strict: 'strict',
   environment: 'environment',
+  ptxDriver: 'ptx-driver',
   setupScript: 'setup-script',
   logLimit: 'log-limit',
   noTunnel: 'no-tunnel',

@@ -74,7 +74,7 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
 
 test('an offer carries the PTX requirement unless that would cost it an address', (t) => {
   const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 }
-  const withPtx = { ...gpus, ptx: { compute: '10.0', driver: '595' } }
+  const withPtx = { ...gpus, ptx: { compute: '10.0', driver: '595' }, ptxFromLock: true }
   t.deepEqual(trimOffer(offerWith({ gpus: withPtx })).needs.gpus, withPtx)
   const full = { index: text(MAX_INDEX_CHARS), features: Object.values(Feature) }
   t.deepEqual(trimOffer(offerWith({ gpus: withPtx, ...full })), trimOffer(offerWith({ gpus, ...full })))

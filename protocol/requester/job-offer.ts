@@ -52,9 +52,9 @@ export function trimOffer(offer: JobOffer): JobOffer {
     const { [field]: sketch, ...needs } = offer.needs
     if (sketch !== undefined) return trimOffer({ ...offer, needs })
   }
-  // The requester checks bids against `ptx` anyway.
-  if (offer.needs.gpus?.ptx !== undefined) {
-    const { ptx: _, ...gpus } = offer.needs.gpus
+  // The requester checks bids against `ptx` anyway, and the Award has both fields.
+  if (offer.needs.gpus?.ptx !== undefined || offer.needs.gpus?.ptxFromLock !== undefined) {
+    const { ptx: _, ptxFromLock: _fromLock, ...gpus } = offer.needs.gpus
     return trimOffer({ ...offer, needs: { ...offer.needs, gpus } })
   }
   if (introduceAt.length > 1) return trimOffer({ ...offer, introduceAt: introduceAt.slice(0, -1) })

@@ -387,7 +387,7 @@ export function applyAlternative(job: Job, attempt: number, index: number): Job 
     relaxed: attempt,
     concessions: alternative.concessions,
     failures: 0,
-    ...(keepsPackages(job, next) ? {} : { excluded: {} })
+    excluded: {}
   }
 }
 

@@ -279,9 +279,45 @@ test("a GPU below the user's own minimum does not end the wait for a silent prov
   t.is(search(script, { p1: TOO_NEW, p2: undefined }, 300).job().concessions, undefined)
 })
 
+const withOlderDriver = (spec: JobSpec): JobSpec => ({
+  ...spec,
+  alternatives: [{ concessions: { driverBelow: '595' }, choices: [preferringPython()] }]
+})
+
 test('a job tries an older driver before it drops optional packages', (t) => {
-  const choices: [JobSpec] = [preferringPython()]
-  const spec = { ...optional(), driverReason: 'vllm', alternatives: [{ concessions: { driverBelow: '595' }, choices }] }
+  const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1, ptx: { compute: '10.0', driver: '595' } }
+  const { needs, otherwise = [], ...rest } = optional()
+  const spec = withOlderDriver({
+    ...rest,
+    needs: { ...needs, gpus },
+    otherwise: otherwise.slice(-1),
+    driverReason: 'vllm'
+  })
   const script = search(new Script().offered([], spec), { p1: refusal(RefusalCode.driver) }, 60)
   t.like(script.job(), { concessions: { driverBelow: '595' }, lostPackages: undefined, spec: { requirements } })
+})
+
+test('a job whose lock needs a newer driver moves on, and returns to the older one only if it finds no other', (t) => {
+  const textOf070 =
+    'from compute capability 10.0, vllm 0.35.0 needs driver 595 to compile its kernels; this provider has 580.1'
+  for (const reason of [
+    { reasonCode: ReasonCode.ptxDriver, detail: 'too old' },
+    { reasonCode: ReasonCode.environment, detail: textOf070 }
+  ]) {
+    const failed = (): Script => {
+      const script = new Script().offered(['p1'], withOlderDriver(preferringPython())).grant('p1').lease('p1')
+      return script.receive('p1', leaseEnd(script, 'p1', { cause: EndCause.preparing, ...reason }))
+    }
+    const moved = failed()
+    runAgain(moved, ['p2'])
+    t.like(moved.job(), { state: 'running', concessions: undefined })
+    const returned = search(failed(), {}, 60)
+    runAgain(returned, ['p1'])
+    t.like(returned.job(), { state: 'running', concessions: { driverBelow: '595' } })
+  }
+})
+
+test('a driver that is too old for torch itself is no reason to try older ones', (t) => {
+  const script = new Script().offered([], withOlderDriver(preferringPython()))
+  t.like(search(script, { p1: refusal(RefusalCode.driver) }, 60).job(), { state: 'ended', concessions: undefined })
 })

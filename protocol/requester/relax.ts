@@ -6,13 +6,13 @@
 import { needsConda, needsOtherRay } from '../fit/features.ts'
 import { meetsMinVersion } from '../fit/nvidia.ts'
 import type { Alternative, Demands } from '../job-spec.ts'
-import { EndCause, type JobId, type Outcome, RefusalCode, ReasonCode } from '../messages/messages.ts'
+import { EndCause, type JobId, type Outcome, type Reason, RefusalCode, ReasonCode } from '../messages/messages.ts'
 import { type Job, keepsPackages } from './job.ts'
 import { lastStarted } from './losses.ts'
 import { hasOptionalPackages } from './outcome.ts'
 import type { Transition } from './transition.ts'
 import { asUnsplit } from './split.ts'
-import { reasonCodeOf } from '../older-texts.ts'
+import { lacksPtxDriver, reasonCodeOf } from '../older-texts.ts'
 
 /**
  * Switches to the next fallback, if there is one and the job has never started.
@@ -57,7 +57,7 @@ export function takeAlternative(transition: Transition, id: JobId, why: string, 
   const losesTorch = pypiTorch !== job.concessions?.pypiTorch
   transition.record({ type: 'requester/relaxed', job: id, attempt: job.attempt, alternative: index })
   transition.emit(job, 'job:relaxed', {
-    why: (losesTorch ? failedInstallation(job)?.detail : undefined) ?? why,
+    why: (losesTorch ? failedInstallation(job) : failuresOf(job).findLast(lacksPtxDriver))?.detail ?? why,
     packages: true,
     ...(losesTorch ? { pypiTorch } : { driverBelow })
   })
@@ -67,7 +67,10 @@ export function takeAlternative(transition: Transition, id: JobId, why: string, 
 function mayHelp(job: Job, { concessions, choices: [next] }: Alternative, funnel: Job['funnel'] | undefined): boolean {
   const wasRefused = (code: RefusalCode): boolean =>
     funnel?.refused[code] !== undefined || funnel?.unfit.some((each) => each.code === code) === true
-  if (concessions.pypiTorch === job.concessions?.pypiTorch) return wasRefused(RefusalCode.driver)
+  if (concessions.pypiTorch === job.concessions?.pypiTorch)
+    return (
+      (job.spec.needs.gpus?.ptx !== undefined && wasRefused(RefusalCode.driver)) || failuresOf(job).some(lacksPtxDriver)
+    )
   const acceptsOlderDrivers = !meetsMinVersion(next.needs.gpus?.minDriver, job.spec.needs.gpus?.minDriver)
   return (
     wasRefused(RefusalCode.gpuCompute) ||
@@ -77,15 +80,18 @@ function mayHelp(job: Job, { concessions, choices: [next] }: Alternative, funnel
   )
 }
 
+function failuresOf({ ends, lastFailure }: Job): Array<Reason & { cause: EndCause }> {
+  return [...(lastFailure === undefined ? [] : [lastFailure]), ...Object.values(ends).map(({ end }) => end)]
+}
+
 /** The latest failure that may come from the packages. Providers before 0.7.0 give no reason code. */
-function failedInstallation({ ends, lastFailure }: Job): Pick<Outcome, 'detail'> | undefined {
-  return [...(lastFailure === undefined ? [] : [lastFailure]), ...Object.values(ends).map(({ end }) => end)].findLast(
-    (end) => {
-      const code = reasonCodeOf(end)
-      if (code !== undefined) return code === ReasonCode.environment || code === ReasonCode.packages
-      return end.cause === EndCause.preparing || end.cause === EndCause.environmentFailed
-    }
-  )
+function failedInstallation(job: Job): Reason | undefined {
+  return failuresOf(job).findLast((end) => {
+    if (lacksPtxDriver(end)) return false
+    const code = reasonCodeOf(end)
+    if (code !== undefined) return code === ReasonCode.environment || code === ReasonCode.packages
+    return end.cause === EndCause.preparing || end.cause === EndCause.environmentFailed
+  })
 }
 
 /** Skips to the job's fallback with wheels if its conda environment cannot be solved. */

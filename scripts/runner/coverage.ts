@@ -16,7 +16,7 @@ const RELEASE_TESTS = local('released', 'released-older')
 const PROVIDER_LOSS_TESTS = local('faults', 'elastic', 'leaving', 'churn')
 const NAT_TESTS = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PYTHON_PACKAGE_TESTS = [
-  ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds'),
+  ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds', 'vllm-driver'),
   ...['packages', 'installers', 'added', 'setup-script', 'local-environment', 'torch-build'].map(differential)
 ]
 const ENGINE_TESTS = [

@@ -100,7 +100,15 @@ export const PARTS = {
     'testnet/sync',
     'testnet/tuning',
     ...systemFiles('testnet/local', 'finetune', 'gpu', 'gpu-together', 'model-kinds', 'split-placement'),
-    ...systemFiles('testnet/local', 'split-weights', 'spread-model', 'spread-model-split', 'sync', 'vllm')
+    ...systemFiles(
+      'testnet/local',
+      'split-weights',
+      'spread-model',
+      'spread-model-split',
+      'sync',
+      'vllm',
+      'vllm-driver'
+    )
   ],
   /** Users' programs: the examples, comparisons with local runs, Ray and Python environments. */
   programs: [

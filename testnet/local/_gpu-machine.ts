@@ -20,7 +20,7 @@ export interface GpuState {
  * Answers field by field, like NVIDIA's. Its loops look more often than they are asked to, so that tests wait less. In a
  * sandbox it lists the GPUs that can be seen there.
  */
-const NVIDIA_SMI = `#!/bin/sh
+const nvidiaSmi = (compute: string): string => `#!/bin/sh
 query() {
   utilisation=0 memory=1
   [ ! -e /usr/local/nvidia/lib64/state ] || . /usr/local/nvidia/lib64/state
@@ -38,7 +38,7 @@ query() {
       temperature.gpu) value=61 ;;
       power.draw) value=312.50 ;;
       power.limit) value=450.00 ;;
-      compute_cap) value=8.9 ;;
+      compute_cap) value=${compute} ;;
       pstate) value=P0 ;;
       *) value="[N/A]" ;;
     esac
@@ -64,7 +64,6 @@ esac
 `
 
 const FILES = {
-  'local/bin/nvidia-smi': NVIDIA_SMI,
   'driver/nvidia/gpus/0000:17:00.0/information': '',
   'driver/nvidia/gpus/0000:65:00.0/information': `GPU UUID: \t ${UUID}\nDevice Minor: \t 1\n`,
   // A pipe stands for the kernel's log.
@@ -81,8 +80,9 @@ export class GpuMachine {
     this.#gpu = gpu
   }
 
-  static async start(): Promise<GpuMachine> {
-    return new GpuMachine(await FakeGpu.start(FILES))
+  /** @param compute the compute capability that the GPU reports */
+  static async start(compute = '8.9'): Promise<GpuMachine> {
+    return new GpuMachine(await FakeGpu.start({ ...FILES, 'local/bin/nvidia-smi': nvidiaSmi(compute) }))
   }
 
   /** The entry point of the command `swarm` for a node on this machine. */

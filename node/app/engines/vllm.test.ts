@@ -68,15 +68,17 @@ test('a provider with mixed GPUs is still asked, and a refusal names vLLM', asyn
   t.regex(driverReason, /from compute capability 10.0, vllm \S+ needs driver 595/)
 })
 
-test("only a user's own vLLM may fall back to an older driver, if its requirements allow the version with PTX", async (t) => {
+test("only a user's own vLLM may fall back to an older driver, and only a pin excludes bids", async (t) => {
   t.deepEqual((await demandsFor(t)).alternatives, [])
   const own = async (requirementsText: string) =>
     await demandsFor(t, {}, {}, { requirements: '/own.txt', requirementsText })
-  for (const text of ['vllm==0.35.0\ntorch==2.14.0', 'vllm==0.35.0', 'vllm>=0.30', 'vllm', 'trl[peft,vllm]']) {
+  const pinned = 'vllm==0.35.0\ntorch==2.14.0'
+  for (const text of [pinned, 'vllm==0.35.0', 'vllm', 'trl[peft,vllm]', 'openrlhf']) {
     const { needs, alternatives } = await own(text)
-    t.is(needs.gpus?.ptx?.driver, '595', text)
+    t.is(needs.gpus?.ptx?.driver, text === pinned ? '595' : undefined, text)
+    t.true(needs.gpus?.ptxFromLock, text)
     // Without `minCuda`, a provider with 0.7.0 applies the rule by itself.
-    t.like(alternatives[0]?.choices[0].needs.gpus, { ptx: undefined, minCuda: '0' }, text)
+    t.like(alternatives[0]?.choices[0].needs.gpus, { ptx: undefined, ptxFromLock: undefined, minCuda: '0' }, text)
   }
   // A lock, or the local environment, replaces the engine's file but not its directory.
   const locked = {
@@ -86,8 +88,6 @@ test("only a user's own vLLM may fall back to an older driver, if its requiremen
     packages: { text: 'vllm==0.35.0' }
   }
   t.is((await demandsFor(t, {}, {}, locked)).alternatives.length, 1)
-  for (const text of ['vllm==0.34.0', 'vllm<0.35', 'vllm\ntorch==2.9.0', 'torch==2.14.0']) {
-    const { needs, alternatives } = await own(text)
-    t.deepEqual([needs.gpus?.ptx, alternatives], [undefined, []], text)
-  }
+  const { needs, alternatives } = await own('vllm\ntorch==2.9.0')
+  t.deepEqual([needs.gpus?.ptxFromLock, alternatives], [undefined, []], 'CUDA 12 has no such rule')
 })

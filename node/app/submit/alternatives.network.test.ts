@@ -45,7 +45,7 @@ test.serial("PyPI's build of torch replaces the user's only if no provider can t
 
 test.serial("a user's own vLLM takes an older driver only if no provider has the newer one", async (t) => {
   const { addProvider, run } = await open(t)
-  const job = { requirementsText: 'vllm==0.35.0\n' }
+  const job = { requirementsText: 'vllm==0.35.0\ntorch==2.14.0\n' }
   await addProvider('older', '10.0', '580.1')
   t.deepEqual(await run(job), ['succeeded', 'older', ['driver 580.1 instead of 595, which some kernels of vLLM need']])
   await addProvider('newer', '10.0', '595.1')

@@ -340,9 +340,9 @@ export function packageLines(project: FoundProject): string[] {
 /** The message for a job that continues with relaxed requirements, because its project's could not be met. */
 export function relaxedText({ why, packages, conda, pypiTorch, driverBelow }: Record<string, unknown>): string {
   if (pypiTorch === true)
-    return `no provider can take your build of torch, so PyPI's is tried (--strict prevents that): ${plain(String(why))}`
+    return `no available provider can take your build of torch, so PyPI's is tried (--strict prevents that): ${plain(String(why))}`
   if (typeof driverBelow === 'string')
-    return `no provider with driver ${driverBelow} fits, so older drivers are tried, on which vLLM may fail: ${plain(String(why))}`
+    return `no provider with driver ${driverBelow} is available, so older drivers are tried, on which vLLM may fail: ${plain(String(why))}`
   if (conda === false)
     return `the job uses wheels instead of conda-forge, without the environment's own Python, programs and variables: ${plain(String(why))}`
   return packages === true

@@ -11,7 +11,6 @@ import { NO_RAY, satisfiesMinor } from '../../../../protocol/fit/versions.ts'
 import {
   type Blob,
   type Digest,
-  type GpuRequest,
   type PeerId,
   PLAIN_PROGRAM,
   type Requirements
@@ -22,8 +21,8 @@ import {
   type CudaNeed,
   cudaNeed,
   cudaReason,
-  mayHavePtx,
-  ptxFor,
+  mayNeedPtx,
+  VLLM_PTX,
   withCuda
 } from '../../../lease/environment/packages/cuda.ts'
 import { wantsOtherRay, withRayVersion } from '../../../lease/environment/packages/ray/declared-ray.ts'
@@ -59,8 +58,6 @@ interface PackedRequirements {
   indexes: IndexNeeds
   /** The CUDA requirements that the packages imply. */
   cuda: CudaNeed | undefined
-  /** Whether its vLLM may need a newer driver on some GPUs. */
-  mayHavePtx: boolean
   /** The Ray version that the file pins, or ''. */
   ray: string
   /** Whether the job needs a Ray version that providers must install first. */
@@ -140,7 +137,7 @@ async function packRequirements(
 ): Promise<PackedRequirements | undefined> {
   const { text, indexes } = takeIndexes(rawText)
   const requirements = parseRequirements(text)
-  const { ray, supplied, preferred, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
+  const { ray, supplied, needsBuilds = false } = optionalRequirementsIn(text) ?? {}
   const hasOtherRay = wantsOtherRay(text, rayFlag)
   const hasLines = requirements.some(({ isConstraint }) => isConstraint !== true)
   // The job's Ray version is recorded only in comment lines, so a file without requirement lines may still be needed.
@@ -154,17 +151,7 @@ async function packRequirements(
     return createHmac('sha256', secret).update(hashInput).digest('base64url')
   })
   const sketch = packageSketch(hashes)
-  return {
-    file,
-    blob,
-    indexes,
-    cuda,
-    mayHavePtx: mayHavePtx(requirements, cuda, preferred?.['vllm']),
-    ray: pinnedRay(requirements),
-    hasOtherRay,
-    needsBuilds,
-    sketch
-  }
+  return { file, blob, indexes, cuda, ray: pinnedRay(requirements), hasOtherRay, needsBuilds, sketch }
 }
 
 /** A job's packed files and pinned inputs. */
@@ -228,11 +215,6 @@ function withOtherRay(demands: Demands): [Demands, ...Demands[]] {
   return mustInstallRay(demands.needs) ? [installingRay] : [installingRay, demands]
 }
 
-function ptxOf({ needs, env }: JobSubmission, packed: PackedRequirements | undefined): GpuRequest['ptx'] {
-  if (packed?.mayHavePtx !== true) return undefined
-  return needs.gpus && ptxFor(needs.gpus, env['MODEL_QUANTIZATION'])
-}
-
 /** The directory of Swarm's engines. Stored services name it, so it does not move. */
 const ENGINE_DIR = /\/cli\/serve\/engine(\/|$)/
 
@@ -246,12 +228,13 @@ function usesSwarmEngine(submission: JobSubmission): boolean {
 export function alternativesOf(submission: JobSubmission, parts: PackedParts, self: PeerId): Alternative[] {
   const { needs } = submission
   const withOlderDriver = (concessions: Concessions, candidates: PackedParts['candidates']): Alternative[] => {
-    const ptx = ptxOf(submission, candidates[0].packed)
-    if (ptx === undefined || needs.gpus === undefined || usesSwarmEngine(submission)) return []
+    const [{ packed }] = candidates
+    if (packed === undefined || needs.gpus === undefined) return []
+    if (!mayNeedPtx(needs.gpus, packed.cuda) || usesSwarmEngine(submission)) return []
     // Any `minCuda` waives the rule for PTX, also at providers with 0.7.0, which derive it from the lock.
     const waived = { ...submission, needs: { ...needs, gpus: { ...needs.gpus, minCuda: '0' } } }
     const choices = demandsOf(waived, { ...parts, candidates }, self)
-    return [{ concessions: { ...concessions, driverBelow: ptx.driver }, choices }]
+    return [{ concessions: { ...concessions, driverBelow: VLLM_PTX.driver }, choices }]
   }
   const withOwnTorch = withOlderDriver({}, parts.candidates)
   const { pypiCandidates: candidates } = parts
@@ -297,15 +280,14 @@ export function demandsOf(
   const demands = ({ packed, python }: Candidate): Demands => {
     const { blob: requirements, cuda, indexes, ray = '' } = packed ?? {}
     const baseNeeds = commonNeeds(requirements?.sha256 ?? '')
-    const ptx = ptxOf(submission, packed)
-    const cudaGpus = needs.gpus && withCuda(needs.gpus, cuda)
-    const gpus = cudaGpus && ptx ? { ...cudaGpus, ptx } : cudaGpus
+    const gpus = needs.gpus && withCuda(needs.gpus, cuda, submission.env?.['MODEL_QUANTIZATION'])
+    const ptxFromLock = packed !== undefined && needs.gpus !== undefined && mayNeedPtx(needs.gpus, cuda)
     return {
       needs: {
         ...baseNeeds,
         ...(packed?.needsBuilds ? { features: [...(baseNeeds.features ?? []), Feature.sourceBuilds] } : {}),
         ray: needs.ray || ray,
-        gpus,
+        gpus: gpus && ptxFromLock ? { ...gpus, ptxFromLock } : gpus,
         requirements: requirements?.sha256 ?? '',
         ...indexes,
         ...omitUndefined({ python, packageSketch: packed?.sketch, image: packages && packagesNeed(packages) })

@@ -128,7 +128,11 @@ test('a provider refuses a lock whose PTX its driver cannot compile only if the 
     )
   const ptx = { compute: '10.0', driver: '595' }
   t.throws(() => check('12.0', { ptx }), { message: /needs driver 595.*has 580.1/ })
-  t.is(check('8.9', { ptx }), undefined)
+  t.like(
+    t.throws(() => check('12.0', { ptxFromLock: true })),
+    { reasonCode: 'ptx-driver', isFinal: false }
+  )
+  t.is(check('8.9', { ptx, ptxFromLock: true }), undefined)
   t.regex(check('12.0', { minDriver: '580', driverIfKnown: true }) ?? '', /needs driver 595.*has 580.1/)
   t.is(check('12.0', { minDriver: '580' }), undefined)
 })

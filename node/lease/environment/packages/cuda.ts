@@ -3,10 +3,9 @@
  * requires. Nothing is inferred from a package whose version is not pinned.
  */
 import { hasKernelsFor, isAtLeast, isVersion, loadsPtx, meetsMinVersion } from '../../../../protocol/fit/nvidia.ts'
-import type { GpuRequest } from '../../../../protocol/messages/messages.ts'
+import { type GpuRequest, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import type { Requirement } from './requirements.ts'
-import { rulesOut } from './version-ranges.ts'
 
 /** The CUDA requirements that a file implies. */
 export interface CudaNeed {
@@ -27,8 +26,7 @@ export interface CudaNeed {
  * This vLLM is built with CUDA 13.2. It has FlashAttention for Blackwell only as PTX, and likewise Marlin, which loads
  * AWQ and GPTQ weights, from Hopper on. Minor version compatibility does not cover PTX.
  */
-const PTX_VLLM_VERSION = '0.35.0'
-const VLLM_PTX = { by: `vllm ${PTX_VLLM_VERSION}`, driver: '595', compute: '10.0', marlinCompute: '9.0' }
+export const VLLM_PTX = { by: 'vllm 0.35.0', driver: '595', compute: '10.0', marlinCompute: '9.0' }
 
 /**
  * The minimum driver for each major CUDA version, from NVIDIA's minor version compatibility table: a program built for
@@ -94,30 +92,6 @@ export function cudaNeed(
   return hasPtx && need !== undefined && isAtLeast(need.cuda, '13') ? { ...need, ptx: VLLM_PTX } : need
 }
 
-/**
- * Whether the requirements may resolve to the vLLM that has PTX, even if they pin neither it nor torch.
- * @param preferred the version that the resolver prefers, if any
- */
-export function mayHavePtx(
-  requirements: readonly Requirement[],
-  need: CudaNeed | undefined,
-  preferred = PTX_VLLM_VERSION
-): boolean {
-  if (need?.ptx !== undefined) return true
-  const lines = requirements.filter(({ name }) => name === 'vllm')
-  return (
-    (need === undefined || isAtLeast(need.cuda, '13')) &&
-    preferred === PTX_VLLM_VERSION &&
-    requirements.some(asksForVllm) &&
-    lines.every(({ text, version }) => ['', PTX_VLLM_VERSION].includes(version) && !rulesOut(text, PTX_VLLM_VERSION))
-  )
-}
-
-/** Whether the line names vLLM itself, or an extra of that name, as in `trl[vllm]`. */
-function asksForVllm({ name, text, isConstraint }: Requirement): boolean {
-  return isConstraint !== true && (name === 'vllm' || /^[\w.-]+\s*\[[^\]]*\bvllm\b/i.test(text))
-}
-
 /** The CUDA version that a package is built for, or '' if its name and version do not reveal it. */
 function cudaOf({ name, version, text = '' }: CudaPackage, indexCuda: string | undefined): string {
   const [, localVersion] = version.split('+')
@@ -167,8 +141,14 @@ export function checkGpus(
   const hasRuntime = packages.some(({ name }) => /^(nvidia-cuda-runtime|cuda-toolkit)/.test(name))
   const need = cudaNeed(packages, hasRuntime ? undefined : '')
   if (need === undefined || gpus === undefined) return undefined
-  const fail = (unmetRequest: Partial<GpuRequest>, actual: string): never => {
-    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, unmetRequest)}; this provider has ${actual}`)
+  const fail = (
+    unmetRequest: Partial<GpuRequest>,
+    actual: string,
+    reasonCode: ReasonCode = ReasonCode.environment
+  ): never => {
+    throw new LayerError(LayerErrorCode.failed, `${cudaReason(need, unmetRequest)}; this provider has ${actual}`, {
+      reasonCode
+    })
   }
   if (gpus.minDriver !== '0' && driver !== '' && !meetsMinVersion(driver, need.driver))
     fail({ driverIfKnown: true }, driver)
@@ -177,9 +157,9 @@ export function checkGpus(
   if (gpus.minCompute !== '0' && unsupported !== undefined) fail(kernels, unsupported)
   const isDriverExplicit = Boolean(gpus.minDriver) && gpus.driverIfKnown !== true
   if (ptx === undefined || isDriverExplicit || gpus.minCuda) return undefined
-  if (!compute.every((each) => loadsPtx(gpus, each, driver)))
-    fail({ driverIfKnown: true, ptx: gpus.ptx ?? ptx }, driver)
   if (compute.every((each) => loadsPtx(need, each, driver))) return undefined
+  if (gpus.ptxFromLock === true || gpus.ptx !== undefined)
+    fail({ driverIfKnown: true, ptx }, driver, ReasonCode.ptxDriver)
   return `${ptx.by} needs driver ${ptx.driver} for some kernels on this GPU, and this provider has ${driver}; --min-driver ${ptx.driver} excludes it`
 }
 
@@ -204,24 +184,22 @@ export function cudaReason({ by, cuda, driver, ptx }: CudaNeed, request: Partial
  * Adds the driver and compute capability that the packages need to a job's GPU request. A driver version set by the
  * user takes precedence, and 0 means any. A compute capability of 0 also means any. Providers that do not report these
  * values still receive the offer.
+ * @param quantization the served model's quantization method, if any
  */
-export function withCuda(gpus: GpuRequest, need: CudaNeed | undefined): GpuRequest {
+export function withCuda(gpus: GpuRequest, need: CudaNeed | undefined, quantization = ''): GpuRequest {
   if (need === undefined) return gpus
-  const { driver, codeFrom, codeBelow } = need
+  const { driver, codeFrom, codeBelow, ptx } = need
   const added: Partial<GpuRequest> = {
     ...(gpus.minDriver === undefined ? { minDriver: driver, driverIfKnown: true } : {}),
     ...(gpus.minCompute === '0' || codeFrom === undefined ? {} : { codeFrom }),
     ...(gpus.minCompute === '0' || codeBelow === undefined ? {} : { codeBelow })
   }
+  if (ptx !== undefined && gpus.minDriver === undefined && gpus.minCuda === undefined)
+    added.ptx = { driver: ptx.driver, compute: /awq|gptq/i.test(quantization) ? ptx.marlinCompute : ptx.compute }
   return Object.keys(added).length === 0 ? gpus : { ...gpus, ...added }
 }
 
-/**
- * The driver that vLLM needs on the newest GPUs. Undefined if the user has set a driver or a CUDA version.
- * @param quantization the served model's quantization method, if any
- */
-export function ptxFor({ minDriver, minCuda }: GpuRequest, quantization = ''): GpuRequest['ptx'] {
-  if (minDriver !== undefined || minCuda !== undefined) return undefined
-  const { driver, compute, marlinCompute } = VLLM_PTX
-  return { driver, compute: /awq|gptq/i.test(quantization) ? marlinCompute : compute }
+/** Whether the job leaves the driver to its packages, and these may turn out to include the vLLM that has PTX. */
+export function mayNeedPtx({ minDriver, minCuda }: GpuRequest, need: CudaNeed | undefined): boolean {
+  return minDriver === undefined && minCuda === undefined && (need === undefined || isAtLeast(need.cuda, '13'))
 }
