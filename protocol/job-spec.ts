@@ -43,9 +43,8 @@ export interface JobSpec {
   /** Whether a straggler may be replaced by another provider. @default false */
   replaceSlow?: boolean
   /**
-   * Whether the job keeps waiting for unresponsive providers instead of ending, because nothing would replace it
-   * (README, section 9). False for restartable jobs, trials, replicas and dev sessions. Absent in jobs of older
-   * versions.
+   * Whether the job is worth running while its providers cannot reach the requester (README, section 9). False for
+   * replicas and dev sessions. Absent in jobs of older versions.
    */
   outlastsSilence?: boolean
   /**

@@ -187,6 +187,7 @@ export const JobSchema = z.object({
     .optional()
     .describe('set while the sandbox of a failed program is kept for debugging'),
   unreachableSinceAt: Count.optional().describe("set while the job's lead is silent: when it was last heard"),
+  mayRestart: z.literal(true).optional().describe('set with `unreachableSinceAt` if another provider may take over'),
   waiting: WaitingSchema.optional().describe('set while the job waits for busy providers or for pools'),
   unpayable: z
     .string()

@@ -20,8 +20,7 @@ export function takesAdvance({ payment, versions }: Pick<Bid, 'payment' | 'versi
  * offline (`orphanMs`), or the provider's cap.
  */
 export function advanceAbsenceMs(terms: AbsenceTerms, minNodes: number, policy: Bid['absence']): number {
-  // A restartable job never sets `unattended` (keep running while the requester is offline), but its advance covers
-  // that time too, so treat it as unattended.
+  // Up to 0.7.0, a restartable job never sets `unattended`, but its advance covers the requester's absence too.
   const isRestartableWithDefaultTimeout = minNodes > 0 && terms.orphanMs === DEFAULT_TERMS.orphanMs
   return survivesAbsenceMs(isRestartableWithDefaultTimeout ? UNATTENDED_TERMS : terms, policy)
 }

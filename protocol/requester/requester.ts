@@ -37,7 +37,8 @@ import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
-import { awaitStart, noteSlowLead, onHeard, onLeadOverdue, watchMembers, probeTargets } from './running/silence.ts'
+import { awaitStart, noteAbsence, noteSlowLead, onHeard, onLeadOverdue, watchMembers } from './running/silence.ts'
+import { onStandbyCandidates, probeTargets } from './running/probes.ts'
 import { noteIfBack } from './running/unreachable.ts'
 import { initialRequester, type RequesterState } from './state.ts'
 import { replaceMember } from './running/replace.ts'
@@ -100,7 +101,8 @@ function handle(transition: Transition, input: Input): void {
     case 'report':
       return routeReport(transition, input.report)
     case 'restarted':
-      return restartJobs(transition)
+      restartJobs(transition)
+      return noteAbsence(transition)
     case 'peerDown':
       return undefined
   }
@@ -213,6 +215,7 @@ function routeReport(transition: Transition, report: Report): void {
     return renewOverdue(transition)
   }
   if (report.type === 'channelRead' || report.type === 'channelFailed') return onChannel(transition, report)
+  if (report.type === 'woke') noteAbsence(transition)
   onReport(transition, report)
 }
 
@@ -220,6 +223,7 @@ function onReport(transition: Transition, report: Report): void {
   if (report.type === 'candidates') {
     onRecruitCandidates(transition, report)
     onFasterCandidates(transition, report)
+    onStandbyCandidates(transition, report)
     return onCandidates(transition, report)
   }
   if (report.type === 'resultFetched') return finishing.onResultFetched(transition, report)

@@ -123,6 +123,10 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   maxMembers?: number | undefined
   /** Whether the user has been told that a provider could not stay long enough to be added. */
   hasPassedOver?: true
+  /** The providers that could take over from a silent lead, and when they were last looked for. */
+  standbys?: { peers: PeerId[]; soughtMonoMs: number }
+  /** Set from a sleep or restart of this peer until the lead is heard again. */
+  hasBeenAway?: true | undefined
   /** When an unreachable lead last became reachable again. */
   leadBackMonoMs?: number
   /** Since when other members have been reachable without hearing the lead. */

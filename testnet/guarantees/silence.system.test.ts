@@ -1,5 +1,5 @@
 /**
- * Silence alone does not end a job that cannot restart, whichever side loses its link. All rows share one outage.
+ * Silence alone does not end a job, whichever side loses its link. All rows share one outage.
  * `TEST_ROWS='cancel|two providers'` runs only the rows whose titles match.
  */
 import { createHash } from 'node:crypto'
@@ -55,6 +55,7 @@ interface Row {
   /** Each program takes one step when the outage begins. Default: 2. */
   steps?: number
   termMs?: number
+  minNodes?: number
   modelBytes?: number
   before?: (run: Run) => Promise<unknown>
   /** Runs at the end of the outage. */
@@ -94,6 +95,14 @@ const ROWS: Row[] = [
     on: [0],
     steps: 1,
     termMs: SHORT_TERM_MS,
+    expect: async (t, run) => await expectSuccess(t, run, 'ready\nstep 1\n')
+  },
+  {
+    title: 'a restartable job that finished meanwhile is not run again',
+    from: LAPTOP,
+    on: [1],
+    steps: 1,
+    minNodes: 1,
     expect: async (t, run) => await expectSuccess(t, run, 'ready\nstep 1\n')
   },
   {
@@ -137,13 +146,13 @@ for (const row of chosen) test(`${NEEDS} ${row.title}`, async (t) => await row.e
 test(`${NEEDS} the outage breaks no invariant`, async (t) => await stage.checkHistory(t))
 
 async function start(row: Row): Promise<void> {
-  const { from, on, steps = 2, termMs = 3_600_000, modelBytes = 100 } = row
+  const { from, on, steps = 2, termMs = 3_600_000, minNodes = 0, modelBytes = 100 } = row
   const requester = stage.testnet.node(from)
   const job = await stage.submit(requester, PROGRAM, {
     nodes: on.length,
     only: on.map((index) => stage.peerOf(stage.testnet.node(index))).join(),
     env: { STEPS: String(steps), MODEL_BYTES: String(modelBytes) },
-    needs: { termMs, cpus: 0.5, memoryMib: 500, packed: true },
+    needs: { termMs, minNodes, cpus: 0.5, memoryMib: 500, packed: true },
     waitMs: TIMEOUT_MS
   })
   const { lead, program } = await stage.waitForProgram(requester, job)

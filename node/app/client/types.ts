@@ -923,6 +923,8 @@ export interface JobState {
     | undefined
   /** set while the job's lead is silent: when it was last heard */
   unreachableSinceAt?: number | undefined
+  /** set with `unreachableSinceAt` if another provider may take over */
+  mayRestart?: true | undefined
   /** set while the job waits for busy providers or for pools */
   waiting?:
     | {

@@ -89,7 +89,7 @@ test('a plan says where saved files are copied to, and which providers save none
     ...row(name, 0),
     versions: { ...row(name, 0).versions, dataFiles: 'waits' }
   }))
-  t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine .* up to 50 GiB/)
+  t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine .* up to 50 GiB.*; backups pause while/)
   t.regex(savedLine([a!, b!]), /copied to a second provider/)
   t.regex(savedLine([a!, row('old', 0)]), /older version of Swarm runs on old: .* swarm\.storage/)
 })

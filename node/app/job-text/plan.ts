@@ -51,7 +51,8 @@ export function savedLine(rows: readonly PlanRow[]): string {
   if (outdated.length > 0)
     return `an older version of Swarm runs on ${listed(outdated.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
-  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower`
+  const pause = chosen.length === 1 ? '; backups pause while this machine is offline' : ''
+  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower${pause}`
 }
 
 /**

@@ -205,9 +205,13 @@ const STATES_AWAITING_LEAD: readonly JobState[] = [
   JobState.fetching
 ]
 
-function unreachableView({ state }: Job, { unreachableSinceAt }: JobLive): Pick<JobView, 'unreachableSinceAt'> {
+function unreachableView(
+  { state, spec }: Job,
+  { unreachableSinceAt }: JobLive
+): Pick<JobView, 'unreachableSinceAt' | 'mayRestart'> {
   const isAwaited = STATES_AWAITING_LEAD.includes(state)
-  return isAwaited ? omitUndefined({ unreachableSinceAt }) : {}
+  if (!isAwaited || unreachableSinceAt === undefined) return {}
+  return { unreachableSinceAt, ...(spec.needs.minNodes > 0 && { mayRestart: true }) }
 }
 
 function waitingView({ state }: Job, { waits }: JobLive): Pick<JobView, 'waiting'> {

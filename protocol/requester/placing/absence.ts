@@ -10,8 +10,8 @@ import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import { OUTAGE_MS, ridesOutOutages } from '../../fit/outage.ts'
 
-/** Whether the job keeps waiting for a silent provider. Giving up gains nothing for a job that cannot restart. */
-function outlastsSilence({ spec }: Job): boolean {
+/** Whether the job waits for any silent provider. Giving up gains nothing for a job that cannot restart. */
+function alwaysWaits({ spec }: Job): boolean {
   return spec.outlastsSilence === true && spec.needs.minNodes === 0
 }
 
@@ -24,21 +24,21 @@ export function absenceTerms(transition: Transition, job: Job, members: PeerId[]
   const orphanMs = jobOrphanMs ?? transition.context.terms.orphanMs ?? DEFAULT_TERMS.orphanMs
   const isDefault = jobOrphanMs === undefined && orphanMs === DEFAULT_TERMS.orphanMs
   const isUnattended =
-    isDefault && outlastsSilence(job) && members.every((peer) => isKnownProvider(transition, job, peer))
+    isDefault && job.spec.outlastsSilence === true && members.every((peer) => isKnownProvider(transition, job, peer))
   return isUnattended ? UNATTENDED_TERMS : { orphanMs }
 }
 
 /** Lets the members wait for each other, if the job cannot restart and all of them support that. */
 export function outageTerms(job: Job, members: ReadonlyArray<{ versions: Versions }>): Pick<Terms, 'outageMs'> {
   const hasLinks = (job.spec.needs.maxNodes ?? members.length) > 1
-  const applies = hasLinks && outlastsSilence(job) && members.every(({ versions }) => ridesOutOutages(versions))
+  const applies = hasLinks && alwaysWaits(job) && members.every(({ versions }) => ridesOutOutages(versions))
   return applies ? { outageMs: OUTAGE_MS } : {}
 }
 
 /** How long to wait for a silent lead. For an unattended job, that is as long as its result could still arrive. */
 export function maxSilenceField(job: Job, terms: Terms): Pick<Gang, 'maxSilenceMs'> {
-  if (!outlastsSilence(job)) return {}
-  return { maxSilenceMs: terms.unattended === true ? terms.termMs + terms.retentionMs : terms.orphanMs }
+  if (terms.unattended === true) return { maxSilenceMs: terms.termMs + terms.retentionMs }
+  return alwaysWaits(job) ? { maxSilenceMs: terms.orphanMs } : {}
 }
 
 /**

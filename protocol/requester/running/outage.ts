@@ -12,20 +12,25 @@ import { needsRenewals } from './unreachable.ts'
 /** How long to wait for a lead that the other members miss too, or 0 if the usual timeouts apply. */
 export function leadOutageMs(transition: Transition, job: Job, gang: Gang): number {
   if (gang.terms.outageMs === undefined) return 0
-  const { heard, givenUpMonoMs = -Infinity } = transition.live(job.job)
   const hasMemberLeft = gang.members.some(
     (member) =>
       hasJoined(member) && gang.lost?.[member.peer] === undefined && endKey(gang.attempt, member.peer) in job.ends
   )
-  const isHopeless = givenUpMonoMs >= (heard[gang.driver] ?? 0) || (hasMemberLeft && !hasSeenEnd(job, gang))
+  const isHopeless = isLeadGone(transition, job, gang) || (hasMemberLeft && !hasSeenEnd(job, gang))
   return isHopeless ? 0 : toleratedOutageMs(gang.terms, needsRenewals(gang))
+}
+
+/** Whether there is evidence, newer than the lead's last message, that waiting for it is useless. */
+export function isLeadGone(transition: Transition, job: Job, gang: Gang): boolean {
+  const { heard, givenUpMonoMs = -Infinity } = transition.live(job.job)
+  return givenUpMonoMs >= (heard[gang.driver] ?? 0)
 }
 
 /** Records that this peer's node has died, in the jobs that it leads. */
 export function noteGoneLead(transition: Transition, peer: PeerId): void {
   for (const id of Object.keys(transition.state.live)) {
     const gang = gangOf(transition.state.jobs[id])
-    if (gang?.driver === peer && gang.terms.outageMs !== undefined)
+    if (gang?.driver === peer && gang.maxSilenceMs !== undefined)
       transition.updateLive(id, { givenUpMonoMs: transition.at.monoMs })
   }
 }

@@ -10,7 +10,8 @@ import { JobState } from '../job-states.ts'
 import type { Transition } from '../transition.ts'
 import { failOver } from './amendment.ts'
 import { awaitsLead, toleratedSilenceMs, noteIfUnreachable } from './unreachable.ts'
-import { leadOutageMs, watchLinks } from './outage.ts'
+import { isLeadGone, leadOutageMs, watchLinks } from './outage.ts'
+import { isRestartableAndUnattended, MAX_LATE_PROBES, MAX_PROBES, probePeers, probeTargets } from './probes.ts'
 
 /**
  * The lead is declared lost after 10 s of silence if reachable members do not hear from it either, and otherwise after
@@ -27,7 +28,8 @@ export function watchMembers(transition: Transition, job: Job): void {
     transition.markHeard(job.job, peers)
   }
   const mayBeOffline = hasOtherBidders(transition, job, gang) || hasJustWoken(transition, job)
-  const isCutOff = seemsCutOff(transition, job, gang, mayBeOffline)
+  const awaitsStandby = isRestartableAndUnattended(job) && toleratedSilenceMs(job, gang) > 0
+  const isCutOff = seemsCutOff(transition, job, gang, mayBeOffline || awaitsStandby)
   transition.updateLive(job.job, { watchedMonoMs: monoMs, ...(isCutOff ? { cutOffMonoMs: monoMs } : {}) })
   const { heard, cutOffMonoMs, leadSeenMonoMs } = transition.live(job.job)
   const isRecent = (moment = 0): boolean => monoMs - moment <= HEARD_MS
@@ -47,6 +49,7 @@ export function watchMembers(transition: Transition, job: Job): void {
   watchLinks(transition, job, gang)
   const isLost = isLeadLost(transition, job, gang, {
     silentMs,
+    countedMs,
     missingMs: Math.min(countedMs, monoMs - leadSeenMonoMs),
     isOverdue,
     isMissed: hearsOtherPeers && !isLeadSeen
@@ -55,9 +58,10 @@ export function watchMembers(transition: Transition, job: Job): void {
   if (!failOver(transition, job, silence) && silence !== undefined)
     return loseLead(transition, job.job, EndCause.driverLost, silence, true)
   // Poll the lead: if it has come back online without the job, it sends nothing unless it is asked.
-  if (gang.maxSilenceMs !== undefined && silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS)
-    askStatus(transition, job)
-  if (!isOverdue && !isRecent(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], isRecent))
+  const isPollDue = silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS
+  if (gang.maxSilenceMs !== undefined && isPollDue) askStatus(transition, job)
+  const mayProbe = !isOverdue || (awaitsStandby && (isPollDue || !isCutOff))
+  if (mayProbe && !isRecent(heard[driver]) && !hearsOthers(transition, [driver, transition.context.self], isRecent))
     probePeers(transition, job, silentMs > LOST_ALL_MS / 2 ? MAX_LATE_PROBES : MAX_PROBES)
   transition.timer(WATCH_EVERY_MS, job.job, 'watch')
 }
@@ -70,6 +74,8 @@ const RETRY_AFTER_MS = 300_000
 
 interface Silence {
   silentMs: number
+  /** The part of it since this peer was last cut off. */
+  countedMs: number
   /** How long nobody has heard from the lead while this peer was online. */
   missingMs: number
   /** The usual timeouts have passed. */
@@ -83,6 +89,7 @@ function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silen
   const { silentMs, missingMs, isOverdue, isMissed } = silence
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
+  if (job.spec.needs.minNodes > 0) return isOverdue && shouldRestart(transition, job, gang, silence)
   if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = transition.at
   const live = transition.live(job.job)
@@ -94,6 +101,27 @@ function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silen
   // alive.
   const isMissing = isMissed && monoMs - leadMissedMonoMs > HEARD_MS && missingMs >= outageMs
   return isOverdue && (isMissing || silentMs > Math.max(toleratedSilenceMs(job, gang), outageMs))
+}
+
+/**
+ * Whether a restartable job gives up its overdue lead. Not while this peer is cut off: the program may be running or
+ * done. Afterwards, the lead gets as long to reconnect as this peer was away, since a restart loses that much work.
+ */
+function shouldRestart(transition: Transition, job: Job, gang: Gang, { silentMs, countedMs }: Silence): boolean {
+  if (isLeadGone(transition, job, gang) || silentMs > toleratedSilenceMs(job, gang)) return true
+  const { self } = transition.context
+  const canRestartHere = job.plan.some(({ peer }) => peer === self) || job.fitting?.includes(self) === true
+  const onlineMs = canRestartHere ? silentMs : countedMs
+  const runMs = transition.at.wallMs - (gang.startedAt ?? transition.at.wallMs)
+  const unseenMs = transition.live(job.job).hasBeenAway === true ? Math.max(runMs, silentMs) : silentMs
+  return onlineMs > Math.min(unseenMs - onlineMs, RETRY_AFTER_MS)
+}
+
+/** Called after a sleep or a restart of this peer, which both reset the time at which each lead was last heard. */
+export function noteAbsence(transition: Transition): void {
+  for (const job of Object.values(transition.state.jobs))
+    if (job.state === JobState.running && isRestartableAndUnattended(job))
+      transition.updateLive(job.job, { hasBeenAway: true })
 }
 
 /**
@@ -140,6 +168,7 @@ export function onLeadOverdue(transition: Transition, job: Job, cause: EndCause,
 export function awaitStart(transition: Transition, job: Job): boolean {
   const gang = gangOf(job)
   if (gang?.terms.unattended !== true) return false
+  if (isRestartableAndUnattended(job) && isLeadGone(transition, job, gang)) return false
   if (!awaitsLead(transition, job) && !hasJustWoken(transition, job)) return false
   const { monoMs } = transition.at
   if (seemsCutOff(transition, job, gang, true)) transition.updateLive(job.job, { cutOffMonoMs: monoMs })
@@ -190,31 +219,6 @@ function hearsOthers(transition: Transition, except: PeerId[], isRecent: (moment
   )
 }
 
-/** How many peers are probed at a time. */
-const MAX_PROBES = 3
-
-/** How many are probed after a long silence, since the first few may have gone offline since they bid. */
-const MAX_LATE_PROBES = 10
-
-/**
- * Peers to probe for connectivity: non-members that were asked for the job or bid on it. The content of their answers
- * is ignored.
- */
-export function probeTargets(transition: Transition, job: Job): PeerId[] {
-  const gang = gangOf(job)
-  const peers = new Set([...job.plan.map(({ peer }) => peer), ...transition.live(job.job).asked])
-  return [...peers].filter(
-    (peer) => gang !== undefined && memberOf(gang, peer) === undefined && peer !== transition.context.self
-  )
-}
-
 export function onHeard(transition: Transition, job: Job, peer: PeerId): void {
   transition.markHeard(job.job, [peer])
-}
-
-/** Probes other peers with a StatusAsk. Any answer proves that this peer is not cut off. */
-function probePeers(transition: Transition, job: Job, limit: number): void {
-  const { job: id, attempt } = job
-  for (const peer of probeTargets(transition, job).slice(0, limit))
-    transition.send(peer, { type: 'statusAsk', job: id, attempt })
 }

@@ -46,8 +46,11 @@ export function noteIfBack(transition: Transition, { from, body }: Signed<Messag
   const gang = gangOf(job)
   // There are no regular heartbeats before the start or after the end.
   const isQuiet = job.state === JobState.forming || job.state === JobState.fetching
-  if (isQuiet && gang?.terms.unattended === true && job.plan.some(({ peer }) => peer === from))
-    transition.markHeard(job.job, [from])
+  const { standbys, hasBeenAway } = transition.live(job.job)
+  const isCandidate = (): boolean =>
+    job.plan.some(({ peer }) => peer === from) || standbys?.peers.includes(from) === true
+  if (isQuiet && gang?.terms.unattended === true && isCandidate()) transition.markHeard(job.job, [from])
+  if (gang?.driver === from && hasBeenAway === true) transition.updateLive(job.job, { hasBeenAway: undefined })
   if (gang?.driver !== from || transition.live(job.job).unreachableSinceAt === undefined) return
   // Downloads that failed in this outage must not use up the tries for the next one.
   transition.markHeard(job.job, [from], {

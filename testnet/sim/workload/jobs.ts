@@ -149,7 +149,7 @@ export function currentSpecOf(plan: JobPlan, family = '', usesRay = true): JobSp
       ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
       : { termMs: Math.min(MAX_TERM_MS, plan.limitMs), durationMs: 0 }
   const ray = usesRay ? '' : NO_RAY
-  return { ...spec, needs: { ...needs, ...times, ray }, outlastsSilence: plan.minNodes === 0, prices: [] }
+  return { ...spec, needs: { ...needs, ...times, ray }, outlastsSilence: true, prices: [] }
 }
 
 /** Derives the job id and trace id from the requester and the job's number. */

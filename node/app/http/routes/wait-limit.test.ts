@@ -55,3 +55,12 @@ test.serial('each outage counts from zero, and a job that is back has no limit',
   wait(60)
   t.is(errors.length, 0)
 })
+
+test.serial('a restartable job gets half an hour more to find another provider', (t) => {
+  const { node, errors, wait } = outage(t)
+  node.change({ mayRestart: true })
+  wait(39.5)
+  t.is(errors.length, 0)
+  wait(1)
+  t.not(errors.length, 0)
+})

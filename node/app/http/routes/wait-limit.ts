@@ -2,6 +2,7 @@
  * Keeps scripts from hanging: requests that wait for a job fail once it has been unreachable for ten minutes while this
  * machine was awake. The node enforces this, so that it also applies to old clients. The job itself is never stopped.
  */
+import { RESTART_SEARCH_MS } from '../../../../protocol/limits.ts'
 import { MINUTE_MS, SECOND_MS } from '../../../core/text/duration.ts'
 import { unreachableText } from '../../../core/text/unreachable.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
@@ -44,6 +45,8 @@ export class WaitLimit {
   errorOf(job: string): ApiError | undefined {
     const { sinceAt, awakeMs = 0 } = this.#watches.get(job) ?? {}
     if (sinceAt === undefined || awakeMs < LIMIT_MS || sinceAt !== this.#unreachableSinceAt(job)) return undefined
+    // A restartable job also gets the time in which another provider may turn up.
+    if (this.#node.job(job).mayRestart === true && awakeMs < LIMIT_MS + RESTART_SEARCH_MS) return undefined
     return new ApiError(
       409,
       JOB_UNREACHABLE,

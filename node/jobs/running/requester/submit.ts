@@ -364,12 +364,11 @@ function specOf(submission: JobSubmission, packed: PackedParts, self: PeerId): J
 }
 
 /**
- * Whether the job keeps running when its providers lose contact with the requester, because nothing would replace it.
- * Restartable jobs, replicas and trials move to another provider instead, and a dev session is useless without its
- * user.
+ * Whether the job keeps running when its providers lose contact with the requester. Replicas get their work from the
+ * requester, and a dev session is useless without its user.
  */
-function outlastsSilence({ needs, origin, command }: JobSubmission): boolean {
-  return !needs.minNodes && !isTrialOrReplica({ origin }) && !isDevSession(command)
+function outlastsSilence({ origin, command }: JobSubmission): boolean {
+  return origin?.isReplica !== true && !isDevSession(command)
 }
 
 function isTrialOrReplica({ origin }: { origin?: JobSubmission['origin'] }): boolean {
