@@ -1,4 +1,5 @@
 /** What a state machine reacts to: messages, timers, commands, and reports about its effects. */
+import type { Observed } from './messages/end.ts'
 import type { Price } from './fit/price.ts'
 import type { Contacts } from './contacts.ts'
 import type { LeaseKey } from './effects.ts'
@@ -194,6 +195,7 @@ export type Report =
       output: Blob | undefined
       log: Blob | undefined
       outOfMemory?: string
+      observed?: Observed
       lost?: string
     }
   /** The outputs of all members are on this disk. Reported at the lead and at the backup result holder. */

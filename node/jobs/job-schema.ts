@@ -25,6 +25,17 @@ const CachedModelsField = z
   .optional()
   .describe("models that came from a provider's cache, because its hub was unreachable")
 
+const HazardsField = z
+  .array(
+    z.object({
+      code: z.string().describe('`never-connected` or `shared-sqlite`; newer versions may add codes'),
+      path: z.string().optional(),
+      warning: z.string()
+    })
+  )
+  .optional()
+  .describe('what the program did that can make its result wrong, even with exit code 0')
+
 const LossSchema = z.object({ at: Count, cause: EndCauseSchema, detail: z.string(), reasonCode: z.string().optional() })
 
 /**
@@ -147,6 +158,7 @@ export const JobSchema = z.object({
     .describe("how its environment differs from the project's, such as `python 3.11 instead of 3.12`"),
   unshared: UnsharedField,
   cachedModels: CachedModelsField,
+  hazards: HazardsField,
   restrictedBy: z.array(z.string()).optional().describe('the rules that restrict its providers, such as `--only mine`'),
   othersWaiting: Count.optional().describe('how many jobs of other users wait for its GPUs'),
   noLongerAllowed: z
@@ -300,6 +312,7 @@ export const ResultSchema = z.object({
   packageChanges: z.array(z.string()).optional().describe("how the installed packages differ from the project's"),
   unshared: UnsharedField,
   cachedModels: CachedModelsField,
+  hazards: HazardsField,
   providers: z.array(ProviderResultSchema),
   dropped: z
     .array(ProviderResultSchema)

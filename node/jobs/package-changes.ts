@@ -54,7 +54,12 @@ export async function packageWarnings(node: JobLogReader, jobs: Iterable<JobId>)
 /** The warnings about how one job differed from a local run. Never rejects. */
 export async function jobWarnings(node: JobLogReader, job: JobId): Promise<string[]> {
   const view = await node.findJob(job).catch(() => undefined)
-  return (await packageWarnings(node, [job])).concat(view?.unshared?.warning ?? [], await modelWarnings(node, [job]))
+  const hazards = view?.hazards?.map(({ warning }) => warning) ?? []
+  return (await packageWarnings(node, [job])).concat(
+    hazards,
+    view?.unshared?.warning ?? [],
+    await modelWarnings(node, [job])
+  )
 }
 
 /** The warnings about models that came from a cache. Never rejects. */

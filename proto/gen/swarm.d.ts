@@ -7184,6 +7184,83 @@ export namespace swarm {
     }
 
     /**
+     * Properties of an Observed.
+     * @deprecated Use swarm.Observed.$Properties instead.
+     */
+    interface IObserved extends swarm.Observed.$Properties {
+    }
+
+    /** Represents an Observed. */
+    class Observed {
+
+        /**
+         * Constructs a new Observed.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Observed.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Observed launchedAlone. */
+        launchedAlone: boolean;
+
+        /** Observed databases. */
+        databases: string[];
+
+        /**
+         * Encodes the specified Observed message. Does not implicitly {@link swarm.Observed.verify|verify} messages.
+         * @param message Observed message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Observed.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an Observed message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Observed & swarm.Observed.$Shape} Observed
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Observed & swarm.Observed.$Shape;
+
+        /**
+         * Creates a plain object from an Observed message. Also converts values to other types if specified.
+         * @param message Observed
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Observed, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Observed to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Observed {
+
+        /** Properties of an Observed. */
+        interface $Properties {
+
+            /** Observed launchedAlone */
+            launchedAlone?: (boolean|null);
+
+            /** Observed databases */
+            databases?: (string[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an Observed. */
+        type $Shape = swarm.Observed.$Properties;
+    }
+
+    /**
      * Properties of a LeaseEnd.
      * @deprecated Use swarm.LeaseEnd.$Properties instead.
      */
@@ -7231,6 +7308,9 @@ export namespace swarm {
 
         /** LeaseEnd reasonCode. */
         reasonCode?: (string|null);
+
+        /** LeaseEnd observed. */
+        observed?: (swarm.Observed.$Properties|null);
 
         /**
          * Encodes the specified LeaseEnd message. Does not implicitly {@link swarm.LeaseEnd.verify|verify} messages.
@@ -7299,6 +7379,9 @@ export namespace swarm {
 
             /** LeaseEnd reasonCode */
             reasonCode?: (string|null);
+
+            /** LeaseEnd observed */
+            observed?: (swarm.Observed.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -14264,6 +14264,127 @@ return BrokenPromise.toObject(this, $protobuf.util.toJSONOptions);
 return BrokenPromise;
 })();
 
+swarm.Observed = (function() {
+
+const Observed = function (properties) {
+this.databases = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Observed.prototype.launchedAlone = false;
+Observed.prototype.databases = $util.emptyArray;
+
+Observed.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.launchedAlone != null && $Object.hasOwnProperty.call(message, "launchedAlone") && message.launchedAlone !== false)
+writer.uint32(8).bool(message.launchedAlone);
+if (message.databases != null && message.databases.length)
+for (let i = 0; i < message.databases.length; ++i)
+writer.uint32(18).string(message.databases[i]);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Observed.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Observed();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.launchedAlone = value;
+else
+delete message.launchedAlone;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if (!(message.databases && message.databases.length))
+message.databases = [];
+message.databases.push(reader.stringVerify());
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Observed.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.databases = [];
+if (options.defaults)
+object.launchedAlone = false;
+if (message.launchedAlone != null && $Object.hasOwnProperty.call(message, "launchedAlone"))
+object.launchedAlone = message.launchedAlone;
+if (message.databases && message.databases.length) {
+object.databases = $Array(message.databases.length);
+for (let j = 0; j < message.databases.length; ++j)
+object.databases[j] = message.databases[j];
+}
+return object;
+};
+
+Observed.prototype.toJSON = function() {
+return Observed.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Observed;
+})();
+
 swarm.LeaseEnd = (function() {
 
 const LeaseEnd = function (properties) {
@@ -14283,12 +14404,19 @@ LeaseEnd.prototype.receipt = $util.newBuffer([]);
 LeaseEnd.prototype.apart = "";
 LeaseEnd.prototype.lost = "";
 LeaseEnd.prototype.reasonCode = null;
+LeaseEnd.prototype.observed = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(LeaseEnd.prototype, "_reasonCode", {
 get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseEnd.prototype, "_observed", {
+get: $util.oneOfGetter($oneOfFields = ["observed"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -14319,6 +14447,8 @@ if (message.lost != null && $Object.hasOwnProperty.call(message, "lost") && mess
 writer.uint32(74).string(message.lost);
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 writer.uint32(82).string(message.reasonCode);
+if (message.observed != null && $Object.hasOwnProperty.call(message, "observed"))
+$root.swarm.Observed.encode(message.observed, writer.uint32(90).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -14437,6 +14567,13 @@ message.reasonCode = reader.stringVerify();
 message._reasonCode = "reasonCode";
 continue;
 }
+case 11: {
+if (wireType !== 2)
+break;
+message.observed = $root.swarm.Observed.decode(reader, reader.size(), $undefined, _depth + 1, message.observed);
+message._observed = "observed";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -14508,6 +14645,8 @@ if (message.lost != null && $Object.hasOwnProperty.call(message, "lost"))
 object.lost = message.lost;
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 object.reasonCode = message.reasonCode;
+if (message.observed != null && $Object.hasOwnProperty.call(message, "observed"))
+object.observed = $root.swarm.Observed.toObject(message.observed, options, _depth + 1);
 return object;
 };
 

@@ -134,7 +134,7 @@ function full(body: Message): Message {
     case 'finish':
       return { ...body, outcome: { ...body.outcome, reasonCode: 'setup-script' } }
     case 'leaseEnd':
-      return { ...body, reasonCode: 'of-newer-version' }
+      return { ...body, reasonCode: 'of-newer-version', observed: { launchedAlone: true, databases: ['out/a.db'] } }
     case 'release':
       return { ...body, lostEpoch: 7 }
     case 'members':

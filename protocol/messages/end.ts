@@ -149,7 +149,20 @@ export interface LeaseEnd extends LeaseRef, Reason {
   apart?: PeerId
   /** Why the program's output is missing: the disk was too full even for a placeholder note. */
   lost?: string
+  observed?: Observed
 }
+
+/** What a member saw the program do that can make its result wrong. It only causes warnings. */
+export interface Observed {
+  /** A launcher such as torchrun ran here, and the program had no connection to another member. */
+  launchedAlone: boolean
+  /** The SQLite files in this member's shared directories that several members wrote. */
+  databases: string[]
+}
+
+/** These keep a LeaseEnd within its size limit. */
+export const MAX_DATABASES = 4
+export const MAX_DATABASE_CHARS = 200
 
 /** The requester's countersignature on a receipt. It is a separate message, so that its envelope serves as proof. */
 export interface ReceiptSignature {

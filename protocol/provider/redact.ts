@@ -83,6 +83,9 @@ function redactRow({ exited: _exited, ...row }: LeaseRow): LeaseRow {
   if (row.commit) erased.commit = redactCommit(row.commit)
   if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }
   if (row.ending) erased.ending = { ...row.ending, detail: '' }
-  if (row.end) erased.end = { ...row.end, detail: '', ...(row.end.lost ? { lost: 'deleted' } : {}) }
+  if (row.end) {
+    const { observed: _observed, ...end } = row.end
+    erased.end = { ...end, detail: '', ...(end.lost ? { lost: 'deleted' } : {}) }
+  }
   return erased
 }

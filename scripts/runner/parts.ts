@@ -77,7 +77,17 @@ export const PARTS = {
     'testnet/guarantees',
     'testnet/soak',
     ...systemFiles('testnet/local', 'closed-network', 'direct', 'down', 'elastic', 'faults', 'homes', 'homes-jobs'),
-    ...systemFiles('testnet/local', 'homes-lab', 'mdns', 'payment', 'phone-call', 'proxy', 'shared', 'streams'),
+    ...systemFiles(
+      'testnet/local',
+      'hazards',
+      'homes-lab',
+      'mdns',
+      'payment',
+      'phone-call',
+      'proxy',
+      'shared',
+      'streams'
+    ),
     ...systemFiles('testnet/local', 'testnet', 'watchdog', 'weather')
   ],
   /** Sandboxes with and without root, images and leases. */

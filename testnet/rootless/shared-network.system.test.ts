@@ -1,5 +1,6 @@
 /** Real nodes of two users on one machine, whose jobs have no network namespace. */
 import { makeWheels } from '../../node/lease/environment/_index.ts'
+import { RANKS } from '../local/_sharing.ts'
 import { NEEDS, siteOf, test } from './_test.ts'
 
 const PROGRAM = `
@@ -40,4 +41,18 @@ test(`a local wheel is installed on members whose paths differ ${NEEDS}`, async 
   await first.write({ 'main.py': 'from importlib.metadata import version\nprint("has", version("tiny"))' })
   const flags = ['--nodes', '2', '--per-node', '--ray', 'none', '--with', './tiny-1.7-py3-none-any.whl']
   t.is((await first.ok('run', '-y', ...flags, '--', 'python', 'main.py')).match(/has 1\.7/g)?.length, 2)
+})
+
+test(`the summary warns only if launchers never connect over streams ${NEEDS}`, async (t) => {
+  const site = siteOf(t)
+  const first = await site.user('first', { env: { SWARM_SANDBOX: 'process' } })
+  const second = await site.user('second', { env: { SWARM_SANDBOX: 'process' } })
+  await Promise.all([first.start(), second.start()])
+  await second.invite(first)
+  const run = async (torchrun: string): Promise<string> => {
+    await first.write({ torchrun })
+    return await first.ok('run', '-y', '--json', '--nodes', '2', '--per-node', '--', 'python', 'torchrun')
+  }
+  t.regex(await run('pass'), /never-connected/)
+  t.notRegex(await run(RANKS), /never-connected/)
 })

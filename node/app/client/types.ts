@@ -704,6 +704,15 @@ export interface JobState {
         warning: string
       }>
     | undefined
+  /** what the program did that can make its result wrong, even with exit code 0 */
+  hazards?:
+    | Array<{
+        /** `never-connected` or `shared-sqlite`; newer versions may add codes */
+        code: string
+        path?: string | undefined
+        warning: string
+      }>
+    | undefined
   /** the rules that restrict its providers, such as `--only mine` */
   restrictedBy?: Array<string> | undefined
   /** how many jobs of other users wait for its GPUs */
@@ -3900,6 +3909,15 @@ export interface Operations {
         | Array<{
             repository: string
             commit: string
+            warning: string
+          }>
+        | undefined
+      /** what the program did that can make its result wrong, even with exit code 0 */
+      hazards?:
+        | Array<{
+            /** `never-connected` or `shared-sqlite`; newer versions may add codes */
+            code: string
+            path?: string | undefined
             warning: string
           }>
         | undefined

@@ -58,8 +58,12 @@ export function resultNotices(job: string, result: JobResult | undefined): strin
   ]
 }
 
-export function runWarnings(job: Pick<JobView, 'unshared' | 'cachedModels'> | undefined): string[] {
-  return [...cachedModelWarnings(job), ...unsharedWarnings(job)]
+export function runWarnings(job: Pick<JobView, 'unshared' | 'cachedModels' | 'hazards'> | undefined): string[] {
+  return [...cachedModelWarnings(job), ...unsharedWarnings(job), ...hazardWarnings(job)]
+}
+
+export function hazardWarnings(job: Pick<JobView, 'hazards'> | undefined): string[] {
+  return job?.hazards?.map(({ warning }) => plain(warning)) ?? []
 }
 
 export function cachedModelWarnings(job: Pick<JobView, 'cachedModels'> | undefined): string[] {

@@ -25,6 +25,7 @@ import { busyText } from '../../core/text/waiting-for-busy.ts'
 import type { JobFunnel, JobPhase, JobView } from '../job.ts'
 import type { LeaseView } from '../node.ts'
 import type { JobRecord, LogPart } from '../../files/transfer/job-files.ts'
+import { hazardsOf } from '../hazards.ts'
 import { syncView } from './sync-view.ts'
 import { tokenRate } from '../../../protocol/market/token-rate.ts'
 import { asUnsplit } from '../../../protocol/requester/split.ts'
@@ -74,6 +75,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       leftOut: record?.leftOut,
       cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),
       unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
+      hazards: hazardsOf(job),
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       commit: record?.commit,
       typedCommand: record?.recipe?.typedCommand,

@@ -5,6 +5,7 @@
 import { createHmac } from 'node:crypto'
 import { posix } from 'node:path'
 import { Feature } from '../../../protocol/fit/features.ts'
+import { MAX_DATABASE_CHARS, MAX_DATABASES } from '../../../protocol/messages/end.ts'
 import { EndCause, type PeerId, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { unlessAborted } from '../../core/shared-work.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
@@ -16,10 +17,11 @@ import type { JobName } from '../../machine/privileged/names.ts'
 import type { Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { RUNTIME_PYTHON, SandboxPaths } from '../sandbox/spec.ts'
 
-const PORT = 20083
+export const SHARED_PORT = 20083
 /** A mount also breaks when the lead is lost or stops. The protocol gets this long to name that as the cause. */
 const LEAD_FIRST_MS = 15_000
 const LEAD_MISSES = 3
+const CHECK_TIMEOUT_MS = 1000
 const KILL_TIMEOUT_MS = 5000
 const MAX_LINE_CHARS = 8192
 
@@ -41,9 +43,12 @@ export interface LeaseSharedOptions {
 }
 
 export class LeaseShared {
+  /** At the lead, the SQLite files that several members wrote. Complete after `close`. */
+  readonly databases = new Set<string>()
   readonly #options: LeaseSharedOptions
   readonly #connected = Promise.withResolvers<void>()
   readonly #ready = Promise.withResolvers<void>()
+  readonly #checked = Promise.withResolvers<void>()
   readonly #failed = new AbortController()
   #role: 'server' | 'client' | undefined
   #helper: SandboxProcess | undefined
@@ -110,6 +115,10 @@ export class LeaseShared {
   /** From now on, no other member changes the lead's files, and each access to a mount fails at once. */
   async close(): Promise<void> {
     if (this.#helper === undefined) return
+    if (this.isServer) {
+      this.#helper.stdin.write('\n')
+      await settleWithin(CHECK_TIMEOUT_MS, Promise.race([this.#checked.promise, this.#helper.exited]))
+    }
     this.#helper.kill('SIGKILL')
     await settleWithin(KILL_TIMEOUT_MS, this.#helper.exited)
   }
@@ -147,7 +156,7 @@ export class LeaseShared {
       base,
       dirs,
       address: this.#leadAddress,
-      port: PORT,
+      port: SHARED_PORT,
       secret: createHmac('sha256', jobApi.headers['authorization'] ?? '')
         .update('swarm/shared/v1')
         .digest('hex'),
@@ -170,6 +179,9 @@ export class LeaseShared {
     const text = typeof detail === 'string' ? detail : ''
     if (event === 'connected') this.#connected.resolve()
     if (event === 'ready') this.#ready.resolve()
+    if (event === 'checked') this.#checked.resolve()
+    if (event === 'database' && this.databases.size < MAX_DATABASES)
+      this.databases.add(text.slice(0, MAX_DATABASE_CHARS).toWellFormed())
     if (event === 'broken') this.#fail(text)
     if (event === 'disconnected') this.#fail('the connection to the lead ended', LEAD_FIRST_MS)
     if (event === 'refused') this.#fail(text, 0, EndCause.environmentFailed)

@@ -21,6 +21,7 @@ import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
+import { type JobActivity, readActivity } from './host/activity.ts'
 import { type JobUsage, readTraffic } from './usage.ts'
 import type { HostShell } from './network/host-shell.ts'
 import type { NetShell } from './network/net-shell.ts'
@@ -326,6 +327,11 @@ export class Job {
   usage(): JobUsage {
     const traffic = this.names.namespacePath !== HOST_NETWORK && this.#sandbox && readTraffic(this.#sandbox.init.pid)
     return { ...this.#host.cgroups.usage(this.names.cgroup), ...traffic }
+  }
+
+  async activity(): Promise<JobActivity> {
+    const networkPid = this.names.namespacePath === HOST_NETWORK ? undefined : this.#sandbox?.init.pid
+    return await readActivity(this.#host.cgroups.pids(this.names.cgroup), networkPid)
   }
 
   /** Kills the sandbox, closes all sockets inside, and stops this node's processes in the namespace. */

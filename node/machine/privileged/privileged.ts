@@ -126,6 +126,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     oomKills: async (name) => jobs.cgroups.oomKills(jobs.get(name).names.cgroup),
     guardMemory: (name, reservation) => memoryGuard.watch(name, jobs.get(name).names.cgroup, reservation),
     usage: async (name) => jobs.get(name).usage(),
+    activity: async (name) => await jobs.get(name).activity(),
     diskUsageMib: async (name) => await jobs.get(name).diskUsageMib(),
 
     async destroy(name) {

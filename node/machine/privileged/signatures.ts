@@ -142,6 +142,7 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
     is.object<Spec.MemoryReservation>({ reservedMib: amount, unitMib: amount, onEvicted: is.callback() })
   ],
   usage: [name],
+  activity: [name],
   diskUsageMib: [name],
   destroy: [name],
   sweep: [is.list(name)]

@@ -14,6 +14,7 @@ import type { Server, Socket } from 'node:net'
 import type { HostNames } from './hosts.ts'
 import type { Isolation, LevelName } from './isolation.ts'
 import type { JobName } from './names.ts'
+import type { JobActivity } from './host/activity.ts'
 import type { JobUsage } from './usage.ts'
 
 /** What this host can do. */
@@ -371,6 +372,8 @@ export interface Privileged {
 
   /** The job's CPU time and memory usage. */
   usage(name: JobName): Promise<JobUsage>
+  /** The job's commands and TCP sockets at this moment. */
+  activity(name: JobName): Promise<JobActivity>
 
   /**
    * MiB that the job's own folders (`/ray`) take on the host's disk. Deleted files that are still open do not count.

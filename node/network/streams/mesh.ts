@@ -45,6 +45,8 @@ interface Pair extends Pick<PairView, 'peer' | 'state' | 'why'> {
 }
 
 export class StreamMesh {
+  /** The ports of other members that this one has dialed. */
+  readonly dialedPorts = new Set<number>()
   readonly #options: StreamMeshOptions
   readonly #pairs = new Map<PeerId, Pair>()
   /** The member at each routed address. */
@@ -204,6 +206,7 @@ export class StreamMesh {
     // A provider that joins again has a new address.
     if (link === undefined || (address !== ipv4 && address !== HEAD_ADDRESS))
       throw new StreamError(`no member has the address ${address}`)
+    this.dialedPorts.add(port)
     return await link.open(address === HEAD_ADDRESS ? Target.head : Target.member, port)
   }
 

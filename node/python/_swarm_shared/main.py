@@ -1,6 +1,7 @@
 """Serves or mounts a job's shared directories, as the job's user, until it is killed.
 
-Its input is one line of JSON, see `Settings`. Each line of its output is an event for `node/lease/shared/shared.ts`.
+Its input is one line of JSON, see `Settings`, and an empty line before it is killed. Each line of its output
+is an event for `node/lease/shared/shared.ts`.
 """
 
 from __future__ import annotations

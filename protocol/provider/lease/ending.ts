@@ -145,8 +145,12 @@ export function onStopped(transition: Transition, row: LeaseRow, report: Report 
   const receipt =
     ending.usage &&
     transition.signed(receiptOf(transition, row, cause, withAdvancedGrace(transition, row, ending.usage)))
-  const { output } = report
-  const optionalFields = { ...(ending.apart && { apart: ending.apart }), ...(report.lost && { lost: report.lost }) }
+  const { output, observed } = report
+  const optionalFields = {
+    ...(ending.apart && { apart: ending.apart }),
+    ...(report.lost && { lost: report.lost }),
+    ...(observed && { observed })
+  }
   const end: LeaseEnd = { type: 'leaseEnd', job, attempt, epoch, cause, ...why, output, receipt, ...optionalFields }
   const recordFields = {
     lease,

@@ -81,6 +81,11 @@ function JobHeader({ view }: { view: JobView }): JSX.Element {
         </p>
         <CostLine of={view} />
         {view.unshared !== undefined && <p class="notice warn">{view.unshared.warning}</p>}
+        {view.hazards?.map(({ warning }) => (
+          <p key={warning} class="notice warn">
+            {warning}
+          </p>
+        ))}
       </div>
       <div class="actions">
         {phase === 'running' && view.command.includes('swarm._notebook') && (

@@ -3,6 +3,7 @@
  * other member. Together the members form the job's mesh. A connection is a WireGuard tunnel, or libp2p streams as a
  * fallback. The Commit is the requester's signed message that lists the members.
  */
+import { BlockList } from 'node:net'
 import type { Effect } from '../../../../protocol/effects.ts'
 import {
   type Endpoint,
@@ -160,6 +161,24 @@ export class LeaseNetwork {
   peerAt(address: string): PeerId | undefined {
     if (address === HEAD_ADDRESS) return this.#joinEffect?.head
     return this.members.find((member) => member.address === address)?.peer
+  }
+
+  /** The mesh addresses that may be another member's. */
+  otherAddresses(): BlockList {
+    const { self, job } = this.#options
+    const others = new BlockList()
+    others.addAddress(HEAD_ADDRESS)
+    for (const { peer, index } of this.#joinEffect?.members.filter((each) => each.peer !== self) ?? []) {
+      const { ipv4, ipv6 } = memberAddresses(job, peer, index)
+      others.addAddress(ipv4)
+      others.addAddress(ipv6, 'ipv6')
+    }
+    return others
+  }
+
+  /** The ports of other members that were dialed over streams. */
+  get streamPorts(): Iterable<number> {
+    return this.#streams?.dialedPorts ?? []
   }
 
   /** How this member reaches the others. */

@@ -96,6 +96,7 @@ def of_packages(result: Mapping[str, Any]) -> Iterator[str]:
 
 def of_run(view: Mapping[str, Any]) -> Iterator[str]:
     yield from (model["warning"] for model in view.get("cachedModels", ()))
+    yield from (hazard["warning"] for hazard in view.get("hazards", ()))
     if "unshared" in view:
         yield "".join(filter(str.isprintable, view["unshared"]["warning"]))
 

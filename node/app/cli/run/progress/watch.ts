@@ -31,6 +31,7 @@ import {
   printMissingOutputs,
   resultLocationText,
   cachedModelWarnings,
+  hazardWarnings,
   unsharedSummary
 } from '../../../job-text/summary.ts'
 import { exampleCounts, printExampleCounts } from '../../../job-text/example-counts.ts'
@@ -195,7 +196,8 @@ async function printEnd(options: WatchOptions, endedView: JobView, wasCanceledAs
   await printJobFailure(client, err, view, options.needs)
   printMissingOutputs(err, missing)
   printLeftBehind(err, result)
-  for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view)]) warn(err, warning)
+  for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view), ...hazardWarnings(view)])
+    warn(err, warning)
   err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletion))
   await printExampleCounts(err, options.stderr ?? err, examples)
   printUnfinished(err, job, unfinished)

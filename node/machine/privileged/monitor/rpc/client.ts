@@ -19,7 +19,7 @@ const DATA_ONLY_VERBS = [
   ...(['capabilities', 'keepReady', 'createNetwork', 'assignAddresses', 'nameHosts'] as const),
   ...(['setPeers', 'peerStats', 'openPaths', 'switchPath', 'setMtu', 'relay', 'relayedBytes', 'closeRelay'] as const),
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
-  ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'diskUsageMib'] as const),
+  ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'activity', 'diskUsageMib'] as const),
   ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const),
   ...(['attachShared', 'raiseReadahead'] as const)
 ]

@@ -1,0 +1,23 @@
+/** Warnings about what the members saw a program do, which can make its result wrong although it exits with 0. */
+import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/messages/end.ts'
+import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
+import type { JobView } from './job.ts'
+
+export function hazardsOf(job: Job): JobView['hazards'] {
+  // Earlier attempts count, since a restart restores their files.
+  const paths = new Set(Object.values(job.ends).flatMap(({ end }) => end.observed?.databases ?? []))
+  const hazards: JobView['hazards'] = [...paths].slice(0, MAX_DATABASES).map((reported) => {
+    // Providers choose the names.
+    const path = reported.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
+    const warning = `several providers wrote to the SQLite file ${path}, so it may have lost rows: locks do not cross providers. Give each its own file`
+    return { code: 'shared-sqlite', path, warning }
+  })
+  const ends = gangOf(job)?.members.map(({ peer }) => job.ends[endKey(job.attempt, peer)]?.end) ?? []
+  // A program that failed or was stopped may not have come so far.
+  const hasSucceeded = job.outcome?.cause === EndCause.succeeded
+  if (hasSucceeded && ends.length > 1 && ends.every((end) => end?.observed?.launchedAlone)) {
+    const warning = `the ${ends.length} providers never connected to each other, so each launcher ran alone. Remove single-node settings such as --standalone, and keep PYTHONPATH. If this is intended, pass --env WORLD_SIZE=1`
+    hazards.push({ code: 'never-connected', warning })
+  }
+  return hazards.length === 0 ? undefined : hazards
+}
