@@ -3,15 +3,24 @@ import { EndCause, MAX_DATABASE_CHARS, MAX_DATABASES } from '../../protocol/mess
 import { endKey, gangOf, type Job } from '../../protocol/requester/job.ts'
 import type { JobView } from './job.ts'
 
-export function hazardsOf(job: Job): JobView['hazards'] {
+/** Providers choose the names. */
+const printable = (path: string): string => path.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
+
+/** @param appendedTo see `JobRecord` */
+export function hazardsOf(job: Job, appendedTo: readonly string[] = []): JobView['hazards'] {
   // Earlier attempts count, since a restart restores their files.
   const paths = new Set(Object.values(job.ends).flatMap(({ end }) => end.observed?.databases ?? []))
   const hazards: JobView['hazards'] = [...paths].slice(0, MAX_DATABASES).map((reported) => {
-    // Providers choose the names.
-    const path = reported.slice(0, MAX_DATABASE_CHARS).replaceAll(/\p{C}/gu, '?')
+    const path = printable(reported)
     const warning = `several providers wrote to the SQLite file ${path}, so it may have lost rows: locks do not cross providers. Give each its own file`
     return { code: 'shared-sqlite', path, warning }
   })
+  for (const path of appendedTo.map(printable)) {
+    const warning = path.endsWith('/')
+      ? `rows may repeat in ${path}, where Ray Data has appended to the files of an earlier attempt. Pass mode="overwrite" to its write call`
+      : `rows may repeat in ${path}: several providers appended to their copies of it after a restart. Give each its own file`
+    hazards.push({ code: 'repeated-rows', path, warning })
+  }
   const ends = gangOf(job)?.members.map(({ peer }) => job.ends[endKey(job.attempt, peer)]?.end) ?? []
   // A program that failed or was stopped may not have come so far.
   const hasSucceeded = job.outcome?.cause === EndCause.succeeded

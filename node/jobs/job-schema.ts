@@ -28,7 +28,7 @@ const CachedModelsField = z
 const HazardsField = z
   .array(
     z.object({
-      code: z.string().describe('`never-connected` or `shared-sqlite`; newer versions may add codes'),
+      code: z.string().describe('`never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes'),
       path: z.string().optional(),
       warning: z.string()
     })
@@ -317,7 +317,7 @@ export const ResultSchema = z.object({
   dropped: z
     .array(ProviderResultSchema)
     .optional()
-    .describe('providers that a successful job continued without; any files that were written there are lost')
+    .describe('providers that the job continued or restarted without, and what has become of their files')
 })
 
 export const ForecastSchema = z.object({

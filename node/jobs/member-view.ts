@@ -71,7 +71,7 @@ export function gangMembers(job: Job, gang: Gang, live: JobLive): JobMember[] {
 }
 
 /** A worker may have joined and left while this node was offline. Then only the cause of its loss shows that. */
-function mayHaveWorked(member: GangMember, loss: FormerStay['loss'] | undefined): boolean {
+export function mayHaveWorked(member: GangMember, loss: FormerStay['loss'] | undefined): boolean {
   return hasJoined(member) || (loss !== undefined && loss.cause !== EndCause.notStarted)
 }
 

@@ -4,10 +4,14 @@ import { join } from 'node:path'
 import test from 'ava'
 import { execa } from 'execa'
 
-const SEND = `import json
+const SEND = `import json, os
+from unittest.mock import Mock
+from _swarm_saving.member import Member
 from _swarm_saving.uploads import Uploads
 from _swarm_slurm import sync
-print(json.dumps([Uploads(1, 0, True, 1).put("latest", (0, 0, 0, 0)), sync.stamp("latest")]))`
+uploads = Uploads(Member(1, 0, True, 1, 0))
+uploads.put("latest", Mock(marks={"latest": Mock(mtime_ns=0)}, links={"latest": os.readlink("latest")}), None, "")
+print(json.dumps([uploads.entries["latest"], sync.stamp("latest")]))`
 
 const RECEIVE = `import json, os
 from _swarm_saving.restore import restore

@@ -19,6 +19,8 @@ export const Feature = {
   elasticRay: 'elastic-ray',
   /** Datasets are placed in the working directory. */
   include: 'incl',
+  /** No job needs it. The members of a restartable job save their files at one moment if all list it. */
+  jointBackups: 'joint',
   /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
   leadFiles: 'lead-files',
   mpi: 'mpi',

@@ -113,6 +113,8 @@ export interface JobFields {
   hold?: string | undefined
   /** with --min-nodes: fail after this many consecutive restarts without progress (default: 10) */
   restarts?: number | undefined
+  /** with --min-nodes: count the result as complete even if files were lost with a provider */
+  acceptLoss?: boolean | undefined
   /** with --min-nodes: automatically replace a provider that slows down the others (a straggler) */
   replaceSlow?: boolean | undefined
   /** how long providers keep a result that has not been downloaded (default: 7d) */
@@ -166,6 +168,7 @@ export interface ReplicaJob
     | 'wait'
     | 'hold'
     | 'restarts'
+    | 'acceptLoss'
     | 'replaceSlow'
     | 'result'
     | 'output'
@@ -227,6 +230,7 @@ export interface ProgramJob {
   doneBy?: number | undefined
   family?: string | undefined
   maxRestarts?: number | undefined
+  acceptLoss?: boolean | undefined
   note?: string | undefined
   needs: JobNeeds
   command: Array<string>
@@ -707,7 +711,7 @@ export interface JobState {
   /** what the program did that can make its result wrong, even with exit code 0 */
   hazards?:
     | Array<{
-        /** `never-connected` or `shared-sqlite`; newer versions may add codes */
+        /** `never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes */
         code: string
         path?: string | undefined
         warning: string
@@ -3915,7 +3919,7 @@ export interface Operations {
       /** what the program did that can make its result wrong, even with exit code 0 */
       hazards?:
         | Array<{
-            /** `never-connected` or `shared-sqlite`; newer versions may add codes */
+            /** `never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes */
             code: string
             path?: string | undefined
             warning: string
@@ -3936,7 +3940,7 @@ export interface Operations {
         /** with an empty `folder`: where the result was last downloaded; it may have changed since */
         downloadedTo?: string | undefined
       }>
-      /** providers that a successful job continued without; any files that were written there are lost */
+      /** providers that the job continued or restarted without, and what has become of their files */
       dropped?:
         | Array<{
             peer: string

@@ -90,7 +90,8 @@ test('a plan says where saved files are copied to, and which providers save none
     versions: { ...row(name, 0).versions, dataFiles: 'waits' }
   }))
   t.regex(savedLine([a!, row('spare', 0, 'spare')]), /copied to this machine .* up to 50 GiB.*; backups pause while/)
-  t.regex(savedLine([a!, b!]), /copied to a second provider/)
+  t.regex(savedLine([a!, b!]), /copied to a second provider.*older Swarm of a and b, a restart can mix/)
+  t.notRegex(savedLine([{ ...a!, versions: { ...a!.versions, features: ['joint'] } }]), /older/)
   t.regex(savedLine([a!, row('old', 0)]), /older version of Swarm runs on old: .* swarm\.storage/)
 })
 

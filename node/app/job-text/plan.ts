@@ -18,6 +18,7 @@ import { splitLines } from '../format/split.ts'
 import type { TokenRate } from '../../../protocol/market/token-rate.ts'
 import { costLines, rangeLines } from './cost.ts'
 import { planPriceLines } from './prices.ts'
+import { Feature } from '../../../protocol/fit/features.ts'
 import { ridesOutOutages, SURVIVED_OUTAGE_MS } from '../../../protocol/fit/outage.ts'
 import { LOST_MS } from '../../../protocol/limits.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
@@ -52,7 +53,11 @@ export function savedLine(rows: readonly PlanRow[]): string {
     return `an older version of Swarm runs on ${listed(outdated.map(({ name }) => plain(name)))}: files saved there are lost if the provider is lost, unless the program uses swarm.storage`
   const where = chosen.length === 1 ? 'this machine' : 'a second provider'
   const pause = chosen.length === 1 ? '; backups pause while this machine is offline' : ''
-  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower${pause}`
+  const older = chosen.filter(({ versions }) => versions.features?.includes(Feature.jointBackups) !== true)
+  const olderNames = listed(older.map(({ name }) => plain(name)))
+  const caveat =
+    older.length === 0 ? '' : `; with the older Swarm of ${olderNames}, a restart can mix files of different moments`
+  return `saved files are copied to ${where} and restored if the job restarts: up to ${Number(CONFIG_TABLE.savedMib.default) / 1024} GiB, unless its --max-saved is lower${pause}${caveat}`
 }
 
 /**

@@ -41,6 +41,8 @@ export interface GangMember {
   address: string
   disk: StoreRegistry
   storage: LeaseStorage
+  /** The job API for its own processes. */
+  own: JobApiServer
   url: string
   events: SwarmEvent[]
   /** Resolves with the first number of changes that the member reports. */
@@ -121,6 +123,7 @@ export async function openGang(t: ExecutionContext, peers: string[], options: Ga
         address,
         disk,
         storage,
+        own,
         events,
         changes: changes.promise,
         leave,

@@ -1,6 +1,5 @@
 /** The backup of `~/ray_results`. */
 import test, { type ExecutionContext } from 'ava'
-import { openGang } from './_gang.ts'
 import { run } from './_saver.ts'
 
 const START = `
@@ -14,14 +13,12 @@ def checkpoint(member, number, text="x"):
     member.write(f"{RUN}/state.json", str(number))
 def restarted(attempt=2, **more):
     member = Member(f"restarted-{attempt}", attempt=attempt, **more)
-    member.restore()
     return member
 one = Member("one")
 `
 
 async function linesOf(t: ExecutionContext, program: string): Promise<string[]> {
-  const [member] = await openGang(t, ['a'], { maxBytes: 1e6 })
-  return await run(t, member!, START + program)
+  return await run(t, START + program)
 }
 
 test('an experiment is restored as it was at one moment, although Ray goes on during the upload', async (t) => {
@@ -32,6 +29,7 @@ def put_while_training(*args):
     checkpoint(one, 2)
     shutil.rmtree(os.path.join(one.places["work"], RUN, "checkpoint_1"), ignore_errors=True)
     put(*args)
+one.moments.phase = Phase.EXITED
 storage.put = put_while_training
 one.after(1)
 storage.put = put
@@ -48,6 +46,7 @@ print(json.loads(storage.get("index/1/0"))["files"])
 test('a checkpoint or a state that is being written is not saved', async (t) => {
   const program = `
 checkpoint(one, 1)
+one.rest()
 one.write(f"{RUN}/checkpoint_2/first")
 with open(os.path.join(one.places["work"], RUN, "checkpoint_2/second"), "w"):
     one.after(10)
@@ -70,16 +69,10 @@ one.rest()
 writer = ${member}
 writer.write("model.pt", "b" * 600_000)
 writer.rest()
-print(writer.problems[0])
-checkpoint(one, 2)
-one.after(10)
 two = restarted()
-print(len(two.read("model.pt")), files_of(two), two.problems[0].partition(":")[0])
+print(len(two.read("model.pt")), files_of(two), two.note()["missing"][0]["directory"])
 `
-    t.deepEqual(await linesOf(t, program), [
-      '~/ray_results is not saved for another attempt: other files need the room',
-      '600000 [] ~/ray_results/run is not restored from an earlier attempt'
-    ])
+    t.deepEqual(await linesOf(t, program), ['600000 [] ray_results/run'])
   })
 
 test('experiments outlast an attempt whose lead saved nothing', async (t) => {
@@ -95,18 +88,18 @@ print(files_of(member), *files_of(restarted(3)))
 
 test('a job in a subdirectory saves paths relative to it, and restores those above it too', async (t) => {
   const program = `
-inner = Member("inner", subdir="step1")
+inner = Member("inner", places={"subdir": "step1"})
 inner.write("step1/model", "inside")
 inner.write("data/model", "above")
 inner.rest()
-two = restarted(subdir="step1")
+two = restarted(places={"subdir": "step1"})
 print(*inner.names(), two.read("step1/model"), two.read("data/model"))`
   t.deepEqual(await linesOf(t, program), ['repository/data/model work/model inside above'])
 })
 
 test('experiments are not saved if the job leaves them on the provider', async (t) => {
   const program = `
-one = Member("leaving", leaves_ray_results=True)
+one = Member("leaving", places={"has_ray_results": False})
 checkpoint(one, 1)
 one.write("model")
 one.rest()

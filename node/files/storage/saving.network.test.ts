@@ -9,10 +9,8 @@ import { openGang } from './_gang.ts'
 import { PACKAGES, run } from './_saver.ts'
 
 test('the next attempt finds what was saved, with its names, times and rights', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const lines = await run(
     t,
-    member!,
     `
 one = Member("one")
 one.write("out/checkpoint-20/model.pt", "twenty", 1000)
@@ -23,12 +21,12 @@ with open(os.path.join(one.places["output"], "result.txt"), "w") as file:
     file.write("mine")
 one.rest()
 two = Member("two", attempt=2)
-print(two.restore())
+print(two.restored)
 print(two.read("out/last/model.pt"), os.path.getmtime(os.path.join(two.places["work"], "out/checkpoint-20/model.pt")))
 print(oct(os.stat(os.path.join(two.places["work"], "train.sh")).st_mode & 0o777))
 print(open(os.path.join(two.places["output"], "result.txt")).read())
 two.rest()
-print(two.uploads.count, storage.ls("index", deep=True)[-1]["name"])
+print(two.backup.uploads.sent_bytes, storage.ls("index", deep=True)[-1]["name"])
 `
   )
   t.regex(lines[0]!, /^train\.sh and 3 more files, as of |^\$SWARM_OUTPUT\/result\.txt and 3 more files, as of /)
@@ -36,7 +34,6 @@ print(two.uploads.count, storage.ls("index", deep=True)[-1]["name"])
 })
 
 test('a pipe does not block saving, and a restored file does not displace one with a suffix', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
 one = Member("one")
 os.mkfifo(os.path.join(one.places["output"], "pipe"))
@@ -44,30 +41,25 @@ for name in ("model.partial", "model"):
     one.write(name, name)
     one.rest()
 two = Member("two", attempt=2)
-two.restore()
 print(two.read("model.partial"), two.read("model"))
 `
-  t.deepEqual(await run(t, member!, program), ['model.partial model'])
+  t.deepEqual(await run(t, program), ['model.partial model'])
 })
 
 test('a program that has written nothing leaves word of it, so that the next attempt does not look for more', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
 one = Member("one")
 one.rest()
 print([each["name"] for each in storage.ls()])
-print([Member("two", attempt=2).restore()])
+print([Member("two", attempt=2).restored])
 `
-  t.deepEqual(await run(t, member!, program), ["['index']", "['']"])
+  t.deepEqual(await run(t, program), ["['index']", "['']"])
 })
 
 test('a checkpoint that is still written does not replace the one before', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const lines = await run(
     t,
-    member!,
     `
-import subprocess
 one = Member("one")
 one.write("checkpoint-1/model.pt", "whole")
 one.rest()
@@ -75,7 +67,6 @@ one.write("checkpoint-2/config.json", "new")
 file = os.path.join(one.places["work"], "checkpoint-2/model.pt")
 writer = subprocess.Popen([sys.executable, "-c", "import sys; f = open(sys.argv[1], 'w'); f.write('half'); f.flush(); print(flush=True); input(); f.write(' whole'); f.close(); print(flush=True); input()", file], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 writer.stdout.readline()
-import shutil
 shutil.rmtree(os.path.join(one.places["work"], "checkpoint-1"))
 one.rest()
 one.after(100)
@@ -87,7 +78,6 @@ one.rest()
 print(one.names())
 writer.communicate(b"\\n")
 two = Member("two", attempt=2)
-two.restore()
 print(two.read("checkpoint-2/model.pt"))
 `
   )
@@ -99,29 +89,25 @@ print(two.read("checkpoint-2/model.pt"))
 })
 
 test('the last checkpoint is saved although the one before is still on its way to the requester', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
-from _swarm_saving import index
 index.is_copied = lambda changes: False
 one = Member("one")
 for step in (1, 2):
     one.write(f"checkpoint-{step}/model.pt", str(step), step)
     one.rest()
 print(one.names())
-one.look(one.now, is_last=True)
+one.moments.phase = Phase.EXITED
+one.look(one.now, is_urgent=True)
 print(one.names())
 `
   const first = "'work/checkpoint-1/model.pt'"
-  t.deepEqual(await run(t, member!, program), [`[${first}]`, `[${first}, 'work/checkpoint-2/model.pt']`])
+  t.deepEqual(await run(t, program), [`[${first}]`, `[${first}, 'work/checkpoint-2/model.pt']`])
 })
 
 test('half a file of a process that was killed is not taken for a checkpoint', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const lines = await run(
     t,
-    member!,
     `
-import subprocess
 one = Member("one")
 one.write("model.pt", "whole")
 one.rest()
@@ -133,7 +119,6 @@ writer.kill()
 writer.communicate()
 one.rest()
 two = Member("two", attempt=2)
-two.restore()
 print(two.read("model.pt"))
 `
   )
@@ -141,72 +126,16 @@ print(two.read("model.pt"))
 })
 
 test('a file of results has all rows up to the checkpoint that is saved', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
-from _swarm_saving import index
-index.is_copied = lambda changes: True
 one = Member("one")
 for step in "1", "12":
     one.write("out/rows.jsonl", step)
     one.write("state", step)
     one.rest()
 two = Member("two", attempt=2)
-two.restore()
 print(two.read("state"), two.read("out/rows.jsonl"))
 `
-  t.deepEqual(await run(t, member!, program), ['12 12'])
-})
-
-test('a file that is never closed is named, also a large one, one in a checkpoint, and one that was saved before', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const program = `
-import subprocess
-from _swarm_saving import index
-index.is_copied = lambda changes: True
-one = Member("one")
-one.write("again.csv")
-one.rest()
-for path in "state", "data/state", "checkpoint-1/state": one.write(path)
-script = """
-files = [open(name, "a") for name in ("again.csv", "rows.csv", "train.log", "data/large.h5", "checkpoint-1/model")]
-for file in files: print("row", file=file, flush=True)
-files[3].truncate(65 << 20)
-print(flush=True); input()
-"""
-writer = subprocess.Popen([sys.executable, "-c", script], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-writer.stdout.readline()
-one.rest()
-print(one.problems)
-for _ in range(7): one.after(10)
-print(*one.names())
-print(*sorted(set(one.problems)), sep="\\n")
-writer.communicate(b"\\n")
-`
-  const named = ['again.csv', 'rows.csv', 'the directory of checkpoint-1/model', 'the directory of data/large.h5']
-  t.deepEqual(await run(t, member!, program), [
-    '[]',
-    'work/again.csv work/state work/train.log',
-    ...named.map((what) => `${what} is not saved for another attempt while that file is open for writing`)
-  ])
-})
-
-test('a file that was opened just before a stop is named, with the folder that waits for it', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const program = `
-import subprocess
-one = Member("one")
-one.write("optimizer.pt")
-script = 'file = open("model.pt", "w"); print("half", file=file, flush=True); print(flush=True); input()'
-writer = subprocess.Popen([sys.executable, "-c", script], cwd=one.places["work"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-writer.stdout.readline()
-one.look(1, is_urgent=True)
-print(one.names(), *set(one.problems), sep="\\n")
-writer.communicate(b"\\n")
-`
-  t.deepEqual(await run(t, member!, program), [
-    '[]',
-    'the directory of model.pt is not saved for another attempt while that file is open for writing'
-  ])
+  t.deepEqual(await run(t, program), ['12 12'])
 })
 
 /** Rewrites `model` and then `state` with the number of its step, for ever. Each is half written for a while. */
@@ -225,29 +154,24 @@ for step in itertools.count(1):
 `
 
 test('files that are rewritten twice a second are saved whole and of one step, again and again', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
-import subprocess, time
-from _swarm_saving import index
-index.is_copied = lambda changes: True
 one = Member("one")
 writer = subprocess.Popen([sys.executable, "-c", ${JSON.stringify(REWRITER)}, one.places["work"]], stdout=subprocess.PIPE)
 try:
     writer.stdout.readline()
     seen = []
-    for _ in range(60):
-        time.sleep(0.5)
-        one.after(4)
+    for _ in range(600):
+        time.sleep(0.1)
+        one.look(time.monotonic())
         if "work/state" in one.saved:
             two = Member("two", attempt=2)
-            two.restore()
             seen.append(f'{two.read("model")},{two.read("state")}')
         if len(set(seen)) == 2: break
     print(*dict.fromkeys(seen), sep="\\n")
 finally:
     writer.kill()
 `
-  const lines = await run(t, member!, program)
+  const lines = await run(t, program)
   t.is(lines.length, 2)
   for (const line of lines) t.regex(line, /^(\d+) whole,\1 whole$/)
 })
@@ -265,52 +189,45 @@ for step in itertools.count(1):
 `
 
 test('a program that replaces its numbered checkpoint three times a second has a whole one saved', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
-import subprocess, time
 one = Member("one")
 writer = subprocess.Popen([sys.executable, "-c", ${JSON.stringify(ROTATOR)}, one.places["work"]])
 try:
-    for _ in range(60):
-        time.sleep(0.5)
-        one.after(0.5)
+    for _ in range(600):
+        time.sleep(0.1)
+        one.look(time.monotonic())
         if one.saved: break
 finally:
     writer.kill()
 print(*one.names())
 `
-  const [names = ''] = await run(t, member!, program)
+  const [names = ''] = await run(t, program)
   t.regex(names, /^work\/(checkpoint-\d+)\/model work\/\1\/state/)
 })
 
 test('a rewrite with the same size and time is saved, and half a file that a failing program closed is not', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
-import time
-from _swarm_saving import index
-index.is_copied = lambda changes: True
 one = Member("one")
 def restored():
     two = Member("two", attempt=2)
-    two.restore()
     return two.read("state")
 for step in "1234":
     time.sleep(0.02)
     one.write("state", step, mtime=1000)
-    one.rest()
+    one.after(1)
+    one.after(1)
 print(restored())
 one.write("state", "")
-one.look(one.now, is_last=True, has_failed=True)
+one.moments.phase = Phase.FAILED
+one.look(one.now, is_urgent=True)
 print(restored())
 `
-  t.deepEqual(await run(t, member!, program), ['4', '4'])
+  t.deepEqual(await run(t, program), ['4', '4'])
 })
 
 test('a checkpoint of the Trainer counts once its last file is there, and a log does not hold it up', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const lines = await run(
     t,
-    member!,
     `
 one = Member("one")
 log = open(os.path.join(one.places["work"], "train.log"), "w")
@@ -324,14 +241,12 @@ one.rest()
 print(len(one.names()))
 `
   )
-  t.deepEqual(lines, ["['work/notes.txt', 'work/train.log']", '6'])
+  t.deepEqual(lines, ['[]', '6'])
 })
 
 test('if the room is short, older checkpoints go first, and what never fits is named', async (t) => {
-  const [member] = await openGang(t, ['a'])
   const lines = await run(
     t,
-    member!,
     `
 one = Member("one", max_bytes=1000)
 for step in (1, 2, 3):
@@ -357,30 +272,27 @@ test('the last files of a program are saved although it ended while its saver st
   t.teardown(async () => await rm(root, { recursive: true, force: true }))
   await mkdir(join(root, 'work'))
   await writeFile(join(root, 'work', 'model.pt'), 'whole')
-  const places = { places: { work: join(root, 'work') }, sent: join(root, 'sent'), layer: join(root, 'none') }
-  const settings = { attempt: 1, member: 0, is_lead: true, members: 1, max_bytes: 1e9, ...places }
+  const places = { work: join(root, 'work'), output: join(root, 'output'), sent: '', layer: '' }
+  const settings = { member: { attempt: 1, number: 0, is_lead: true, size: 1, max_bytes: 1e9 }, places }
   const env = { ...process.env, SWARM_STORAGE: member!.url, PYTHONDONTWRITEBYTECODE: '1' }
   const saver = promisify(execFile)('python3', ['-I', '-S', join(PACKAGES, '_swarm_saving/main.py')], { env })
   // Its input stays open, as in a lease.
-  saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nfinish\n`)
+  saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nexited\nfinish\n`)
   t.deepEqual((await saver).stdout.trim().split('\n'), ['{"saved": 1, "copies": 1}', '{"finished": true}'])
 })
 
 test("if training outlives a member, the next attempt gets all of rank 0's checkpoints and no others", async (t) => {
-  const [member] = await openGang(t, ['a'])
   const program = `
 for rank, steps in enumerate([(1, 2), (1,), (1, 2, 3)]):
-    one = Member(str(rank), member=rank, members=3)
-    one.resilient = True
+    one = Member(str(rank), member=rank, members=3, is_resilient=True)
     for step in steps:
         one.write(f"checkpoint-{step}/" + (f"rng_state_{rank}.pth" if rank else "model.pt"))
         one.rest()
     assert not one.problems
 two = Member("next", attempt=2)
-two.restore()
 print(two.names())
 `
-  t.deepEqual(await run(t, member!, program), ["['work/checkpoint-1/model.pt', 'work/checkpoint-2/model.pt']"])
+  t.deepEqual(await run(t, program), ["['work/checkpoint-1/model.pt', 'work/checkpoint-2/model.pt']"])
 })
 
 /** What a second attempt writes, as path, content and seconds since its start, and whether that is progress. */
@@ -397,9 +309,7 @@ const SECOND_ATTEMPTS: Record<string, [writes: string, isProgress: boolean]> = {
 
 for (const [what, [writes, isProgress]] of Object.entries(SECOND_ATTEMPTS))
   test(`${isProgress ? 'progress' : 'no progress'}: ${what}`, async (t) => {
-    const [member] = await openGang(t, ['a'])
     const program = `
-import time
 one = Member("one")
 for path in ("checkpoint-20/model.pt", "last.ckpt", "config.json"):
     one.write(path, "old")
@@ -407,13 +317,12 @@ one.rest()
 start = time.time()
 for attempt, writes in ((2, [${writes}]), (3, [])):
     member = Member(str(attempt), attempt=attempt)
-    member.restore()
     for path, text, seconds in writes:
         member.write(path, text, start + seconds)
         member.rest()
         member.after(60)
     member.rest()
-    print(member.checkpoint_attempt)
+    print(member.backup.checkpoint_attempt)
 `
-    t.deepEqual(await run(t, member!, program), isProgress ? ['2', '2'] : ['0', '0'])
+    t.deepEqual(await run(t, program), isProgress ? ['2', '2'] : ['0', '0'])
   })

@@ -171,7 +171,7 @@ export class Collector {
   }
 
   async #fetch(effect: FetchResult, signal: AbortSignal): Promise<{ missing: Output[]; isFinal: boolean }> {
-    const { files } = this.#options
+    const { files, reconciler } = this.#options
     const record = files.get(effect.job)
     if (record === undefined) return { missing: [], isFinal: true }
     // An error with the log or its folder must not prevent fetching the outputs, because their providers delete them
@@ -180,7 +180,7 @@ export class Collector {
     const fetchLog = async (): Promise<'interrupted' | 'done' | void> =>
       await this.#fetchLog(effect, signal).catch((error: unknown) => this.#reportFailure(effect, error))
     const isLogInterrupted = this.#completeLogDigests.get(job) !== log.sha256 && (await fetchLog()) === 'interrupted'
-    await this.#options.resultUploads?.tryDirect(effect, signal)
+    if (reconciler?.hasLostWorkers(job) !== true) await this.#options.resultUploads?.tryDirect(effect, signal)
     const fetched = await Promise.all(
       effect.outputs.map(async (output) => await this.#outputs.fetch(effect, output, files.get(job) ?? record, signal))
     )
@@ -191,7 +191,7 @@ export class Collector {
     const current = files.get(job) ?? record
     // A lead that is back after a crash sends a Result without its files. Its restored backup must stay.
     const backups = current.unpacked.filter(
-      ({ peer, sha256 }) => sha256 === '' && unpacked.every((row) => row.peer !== peer)
+      ({ peer, name, sha256 }) => sha256 === '' && unpacked.every((row) => row.peer !== peer || row.name !== name)
     )
     await files.save({ ...current, unpacked: [...backups, ...unpacked], unshared: unshared ?? undefined })
     const missing = effect.outputs.filter((_, index) => fetched[index]?.row.missing)
@@ -201,6 +201,7 @@ export class Collector {
     if (isFinal && isLogInterrupted && (await fetchLog()) === 'interrupted')
       await this.#markLogIncomplete(job).catch((error: unknown) => this.#reportFailure(effect, error))
     if (isFinal) this.#completeLogDigests.delete(job)
+    if (isFinal) await reconciler?.reconcile(job, this.#stopping.signal)
     // The job ends only after the upload, so a restart repeats it.
     if (isFinal) await this.#options.resultUploads?.finish(job)
     return { missing, isFinal }

@@ -148,6 +148,12 @@ export interface JobRecord {
    */
   logName?: string
   unpacked: UnpackedOutput[]
+  /** What has become of the files of lost providers. */
+  dropped?: Array<Pick<UnpackedOutput, 'peer' | 'name' | 'reason'>>
+  /** Set if lost files do not make the result incomplete. */
+  acceptsLoss?: true
+  /** Where rows of an earlier attempt may repeat: Ray Data's directories, which end in `/`, and files. */
+  appendedTo?: string[]
   /**
    * Set if several members work together, so that their results are compared. `usesOutput` is a guess whether the
    * program writes to `$SWARM_OUTPUT`.
@@ -270,6 +276,27 @@ export class JobFiles {
 
   async listing(job: JobId, output: Digest): Promise<ListedFile[]> {
     return JSON.parse(await readFile(this.#listingFile(job, output), 'utf8')) as ListedFile[]
+  }
+
+  /** Adds to the files that were removed from a download, so that later copies of its archive lack them too. */
+  async saveSurplus(job: JobId, output: UnpackedOutput, paths: readonly string[]): Promise<void> {
+    const all = new Set([...(await this.surplus(job, output)), ...paths])
+    await makeFolder(this.#file(job, LISTINGS_DIR), 0o700)
+    await replaceFile(this.#surplusFile(job, output), JSON.stringify([...all]))
+  }
+
+  async surplus(job: JobId, output: UnpackedOutput): Promise<string[]> {
+    const file = this.#surplusFile(job, output)
+    return existsSync(file) ? (JSON.parse(await readFile(file, 'utf8')) as string[]) : []
+  }
+
+  #surplusFile(job: JobId, { peer, sha256 }: UnpackedOutput): string {
+    return this.#listingFile(job, `surplus-${peer}-${sha256}`)
+  }
+
+  /** Holds objects of a lost worker's backup while they are unpacked. */
+  backupDir(job: JobId): string {
+    return this.#file(job, 'backup')
   }
 
   #listingFile(job: JobId, output: Digest): string {

@@ -18,6 +18,7 @@ import { scan } from '../data/scan.ts'
 import { pollUntilReady } from './ask.ts'
 import { attemptOwner, type BlobStore } from './blobs.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
+import { refuseRestored } from './output-folder.ts'
 import type { KeepRequest } from './wire.ts'
 
 /** How long a request is held open while the result is unpacked. Shorter than the client's idle timeout. */
@@ -84,6 +85,7 @@ export class KeptResults {
       const maxUnpackedBytes = await cache.roomToKeep(blobs.sizeOf(sha256) ?? 0)
       const limits = { maxBytes: Infinity, maxUnpackedBytes, unsafe: 'leaveOut' as const }
       await unpackArchive(blobs.path(sha256), folder, limits)
+      await refuseRestored(folder)
       // Anyone who knows the manifest's digest may fetch the files. A random salt prevents deriving the digest from
       // guessed content.
       const resultManifest = await buildManifest(await filesIn(folder), randomBytes(16).toString('hex'))

@@ -39,6 +39,8 @@ export interface OutputFetcherOptions {
   maxBytes: () => number
   /** Whether the job's program succeeded. */
   hasSucceeded?: (job: JobId) => boolean
+  /** Completes the result of a job that has restarted or lost workers. */
+  reconciler?: { hasLostWorkers(job: JobId): boolean; reconcile(job: JobId, signal: AbortSignal): Promise<void> }
   emit: EmitTo
 }
 
@@ -117,9 +119,9 @@ export class OutputFetcher {
     { keep }: JobRecord,
     signal: AbortSignal
   ): Promise<KeptResult | undefined> {
-    const { client, emit, hasSucceeded = () => true } = this.#options
+    const { client, emit, reconciler, hasSucceeded = () => true } = this.#options
     // The output of a failed program is for the user, not for later jobs.
-    if (keep === undefined || !hasSucceeded(job)) return undefined
+    if (keep === undefined || !hasSucceeded(job) || reconciler?.hasLostWorkers(job) === true) return undefined
     const request = { job, attempt, sha256: blob.sha256, keepMs: keep.ms }
     try {
       return await client.keepResult(peer, request, AbortSignal.any([signal, AbortSignal.timeout(KEEP_TIMEOUT_MS)]))

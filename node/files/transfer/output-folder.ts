@@ -28,6 +28,8 @@ const LEFT_BEHIND_NOTE = 'swarm-left-behind.txt'
 const DELETED_NOTE = 'swarm-deleted.txt'
 /** Lists the files whose local names differ from their names on the provider. */
 const RENAMED_NOTE = 'swarm-renamed.txt'
+/** Says what a restarted job has done with its restored files. The requester reads and removes it. */
+export const RESTORED_NOTE = 'swarm-restored.txt'
 
 /** The maximum ratio of unpacked size to actual data. Holes in sparse files are stored as zeros in the archive. */
 export const MAX_SPARSE_RATIO = 8
@@ -143,6 +145,11 @@ export function logNumberOf(logName = LOG_NAME): number {
 
 async function exists(path: string): Promise<boolean> {
   return (await lstat(path).catch(() => undefined)) !== undefined
+}
+
+/** A result with this note can neither stay with its provider nor go straight to a bucket. */
+export async function refuseRestored(folder: string): Promise<void> {
+  if (await exists(join(folder, RESTORED_NOTE))) throw new Error('the requester has to check its restored files')
 }
 
 /** One queue per temporary folder, since two jobs' results may have the same destination. */

@@ -376,6 +376,16 @@ export const JOB_FIELDS = {
     'with --min-nodes: fail after this many consecutive restarts without progress (default: 10)',
     { topic: 'multiNode', to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
   ),
+  acceptLoss: field(
+    booleanFlag,
+    'with --min-nodes: count the result as complete even if files were lost with a provider',
+    {
+      topic: 'multiNode',
+      to: 'job.acceptLoss',
+      not: ['service', 'notebook'],
+      page: '../guides/fault-tolerance.md#lost-files'
+    }
+  ),
   replaceSlow: field(
     booleanFlag,
     'with --min-nodes: automatically replace a provider that slows down the others (a straggler)',

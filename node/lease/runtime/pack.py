@@ -20,7 +20,8 @@ given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
 from _swarm_files import changes, image, ray_copies, ray_results, strays, volumes  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
-from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, Notes, own_name, shown  # noqa: E402
+from _swarm_files.restored import Restored  # noqa: E402
+from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, RESTORED, Notes, own_name, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
 
 ROOT, WORK = os.path.realpath(given["output"]), given["work"]
@@ -31,6 +32,7 @@ SUBDIR, ABOVE = given.get("subdir", ""), "repository"
 # Nobody misses these, so no note names them.
 UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
 notes = Notes()
+restored = Restored(os.path.dirname(given["output"]))
 # Names in the archive of the folders that were sent, by path.
 sent_folders = {ROOT: ""}
 # Links that lead out of the folder that they are in, as (path, name, target).
@@ -126,6 +128,7 @@ def pack(out, path, name, top, info=None):
         pack_folder(out, path, name, top)
     else:
         notes.leave_out(name, "neither a file, a folder nor a link")
+    restored.add(name, info)
 
 
 def pack_safely(out, path, name, top=None, target=None):
@@ -335,4 +338,5 @@ with os.fdopen(1, "wb", CHUNK) as stdout:
         pack_ray_results(archive)
     except (TooMuch, OSError) as error:
         notes.leave_out(f"~/{ray_results.NAME}", str(error))
+    notes.put(RESTORED, restored.note())
     archive.finish()

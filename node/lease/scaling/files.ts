@@ -13,7 +13,7 @@ import { packerSpec, type ResultFolders } from '../runtime/pack-output.ts'
 import { RUNTIME_PYTHON, SandboxPaths } from '../sandbox/spec.ts'
 
 /** The directory in the lead's output that has one directory for each returned worker. */
-const RETURNED_FOLDER = 'returned-providers'
+export const RETURNED_FOLDER = 'returned-providers'
 /** Follows the archive if the packer has succeeded. */
 const TRAILER = 'swarm: end of the result'
 /** The share of the lead's result limit for workers' files. The rest stays for its own. */

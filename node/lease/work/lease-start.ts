@@ -208,6 +208,7 @@ export class LeaseStart {
       parts.jobApi.mesh.add(parts.rayDemand.meshRoute)
     }
     parts.scaling.open()
+    parts.saving.open()
     await parts.jobApi.open(token, members)
     void parts.bandwidth.run()
     const others = members.filter(({ peer }) => peer !== lease.self && !lease.info()?.absent?.includes(peer))

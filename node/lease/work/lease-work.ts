@@ -136,7 +136,7 @@ export class LeaseWork {
         this.parts.jobApi.lost(effect.peer)
         this.parts.setup.lost(effect.peer)
         this.parts.scaling.lost(effect.peer)
-        this.parts.saving.setPresent(effect.peer, false)
+        this.parts.saving.barrier?.remove(effect.peer)
         this.parts.program.lost(effect.peer)
         return this.parts.reports.watch(this.parts.network.close(effect.peer), EndCause.runtimeFailed)
       case 'startWork':
@@ -154,7 +154,7 @@ export class LeaseWork {
     jobApi.moveStorage(effect.head)
     if (this.#options.info()?.addsWorkers !== true) return await program.followMembers()
     for (const member of added) jobApi.added(member)
-    for (const { peer } of added) this.parts.saving.setPresent(peer, true)
+    for (const { peer } of added) this.parts.saving.barrier?.add(peer)
     await this.#sandbox
     await ray.nameHosts()
   }

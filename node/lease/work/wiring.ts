@@ -100,14 +100,6 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     leavesRayResults: program.leavesRayResults,
     ...(program.subdir !== '' && { subdir: program.subdir })
   })
-  const saving = new LeaseSaving({
-    ...context,
-    resultFolders,
-    maxBytes: options.saved?.maxBytes ?? 0,
-    onCheckpoint: (checkpointAttempt) => reports.send({ type: 'checkpointed', checkpointAttempt }),
-    onRestored: (text) => files.notes.push(`swarm: ${text}`),
-    onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
-  })
   const image: LeaseImage = new LeaseImage({
     ...context,
     layers: images?.layers,
@@ -142,6 +134,16 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const preparation = new LeasePreparation({ ...context, program, files })
   const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
   const jobApi = new LeaseJobApi({ ...context, meter, report: (report) => reports.send(report) })
+  const saving = new LeaseSaving({
+    ...context,
+    jobApi,
+    network,
+    resultFolders,
+    maxBytes: options.saved?.maxBytes ?? 0,
+    onCheckpoint: (checkpointAttempt) => reports.send({ type: 'checkpointed', checkpointAttempt }),
+    onRestored: (text) => files.notes.push(`swarm: ${text}`),
+    onProblem: (text) => program.say(`${SAVING_NOTE}${text}`)
+  })
   const mayAttach = (): boolean => options.info()?.refusesAttach !== true
   jobApi.own.add(breakpointRoute(context.job, mayAttach, async (line) => program.log && (await program.say(line))))
   jobApi.own.add(program.watchdog.route)
@@ -224,7 +226,10 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     resultFolders,
     maxOutputBytes,
     onWanted: (nodes) => reports.send({ type: 'nodesWanted', nodes }),
-    onDrained: (peer) => reports.send({ type: 'memberDrained', peer, index: network.indexOf(peer) })
+    onDrained(peer) {
+      saving.barrier?.remove(peer, true)
+      reports.send({ type: 'memberDrained', peer, index: network.indexOf(peer) })
+    }
   })
   const parts: ConnectedParts = {
     scaling,

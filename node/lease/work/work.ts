@@ -43,7 +43,10 @@ export function createWork(options: WorkOptions): WorkRuntime {
   const stop = (effect: Extract<WorkEffect, { type: 'stopWork' }>): void => {
     const work = workByLease.get(effect.lease)
     if (work === undefined || work.epoch !== effect.epoch) return stopUnknown(options, effect)
-    if (effect.lost !== undefined) work.parts.program.lost(effect.lost)
+    if (effect.lost !== undefined) {
+      work.parts.program.lost(effect.lost)
+      work.parts.saving.barrier?.leave(effect.lost)
+    }
     if (effect.kill === true) work.skipSigterm()
     if (effect.withinMs !== undefined) work.setUnpaidDeadline(effect.withinMs)
     const { graceMs, afterLead = false, afterMember, goesOn = false } = effect

@@ -2,7 +2,7 @@
 
 swarm-lost.txt has files whose content is lost, and swarm-left-out.txt the rest, such as sockets and links to nothing. For
 the working directory there is swarm-left-behind.txt: a program may leave anything there, such as a data set that it has
-fetched. swarm-deleted.txt names the uploaded files that are gone.
+fetched. swarm-deleted.txt names the uploaded files that are gone. For swarm-restored.txt, see `restored.py`.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ import re
 from collections.abc import Iterator
 
 LEFT_OUT, LOST, LEFT_BEHIND = "swarm-left-out.txt", "swarm-lost.txt", "swarm-left-behind.txt"
-DELETED = "swarm-deleted.txt"
-_ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED)
+DELETED, RESTORED = "swarm-deleted.txt", "swarm-restored.txt"
+_ALL = (LEFT_OUT, LOST, LEFT_BEHIND, DELETED, RESTORED)
 _MAX_LINES = 1000
 _MAX_LINE_BYTES = 780
 
@@ -34,6 +34,9 @@ class Notes:
             self._unnamed[note] += 1
         else:
             self._lines[note].append(line.encode()[:_MAX_LINE_BYTES].decode("utf-8", "ignore").encode() + b"\n")
+
+    def put(self, note: str, content: bytes) -> None:
+        self._lines[note] = [content]
 
     def files(self) -> Iterator[tuple[str, bytes]]:
         """The name and content of each note that says something."""

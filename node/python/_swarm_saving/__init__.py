@@ -1,4 +1,4 @@
-"""Saves what a program writes while its job runs, so that a later attempt of the job finds it again.
+"""Backs up a job's files as they all were at one moment, and restores them in its next attempt.
 
-`main.py` runs beside the program, on every member of a job that may start again (`--min-nodes`).
+`saver.py` has the steps of a backup, and `index.py` its format. `node/lease/work/parts/saving.ts` is the node's side.
 """

@@ -5,10 +5,9 @@ from __future__ import annotations
 import re
 import time
 
-from _swarm_saving.groups import group_of, is_checkpoint, is_log
-from _swarm_saving.uploads import Entry
+from _swarm_saving.groups import group_of, is_checkpoint, is_log, may_be_checkpoint
+from _swarm_saving.index import Entry
 
-_CHECKPOINT_FILE = re.compile(r"checkpoint|ckpt|state|\.(pth?|safetensors|bin|pkl|npz|h5|keras|msgpack)$", re.IGNORECASE)
 _NUMBER = re.compile(r"[0-9]+")
 # What is written this early may be the initial weights.
 _START_NS = 30 * 10**9
@@ -25,9 +24,15 @@ class Headway:
         # The latest attempt that has saved a newer checkpoint, or 0. One that saved it while it was stopped could not report it.
         self.attempt: int = max((entry["by"][0] for entry in restored.values() if entry.get("newer")), default=0)
 
-    def mark(self, saved: dict[str, Entry]) -> None:
+    def mark(self, saved: dict[str, Entry], streams: set[str]) -> None:
         """Marks the entries of newer checkpoints, before they are listed."""
-        written = {path: entry for path, entry in saved.items() if entry is not self._before.get(path) and not is_log(path)}
+        new = {path: entry for path, entry in saved.items() if entry is not self._before.get(path)}
+        # Metrics grow in each attempt, also in one that gets no further.
+        written = {
+            path: entry
+            for path, entry in new.items()
+            if not (is_log(path) or path.endswith(".jsonl") or path in streams)
+        }
         if not written:
             return
         contents = {entry.get("crc") for entry in self._before.values()}
@@ -53,7 +58,7 @@ def _numbered(path: str) -> tuple[str, list[int]] | None:
     """The series of a checkpoint and its numbers, such as `out/checkpoint-#` and 20. None for other files."""
     is_folder = is_checkpoint(group_of(path))
     folder, _, name = path.rpartition("/")
-    if not is_folder and not _CHECKPOINT_FILE.search(name):
+    if not may_be_checkpoint(path):
         return None
     if is_folder:
         folder = group_of(path).rpartition("/")[0]

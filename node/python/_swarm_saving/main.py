@@ -1,13 +1,13 @@
 """Saves what the program of a job writes, and fetches it at the start of a later attempt.
 
-It runs beside the program as the job's user. Its input has one line with its settings, then one with `begin` when the
-program starts, one with `flush` before the program is stopped, and one with `finish` or `failed` if it has ended and there
-is time to save its last files. `members COUNT TIME_MS` reports the size of a job that adds workers.
-Each line of its output is a JSON object.
+It runs beside the program as the job's user. Its input has one line with its settings, and then one for each order:
+`begin` when the program starts, `flush` before it is stopped, `exited`, `failed` or `killed` when it has ended, and
+`finish` if there is time to save its last files. Each line of its output is a JSON object.
 """
 
 from __future__ import annotations
 
+import functools
 import io
 import json
 import os
@@ -19,87 +19,125 @@ import time
 # Python itself adds nothing of the job's to its path (`-I`).
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from _swarm_saving.saver import Saver
+from _swarm_saving.member import Member
+from _swarm_saving.moment import Phase
+from _swarm_saving.places import Places
+from _swarm_saving.saver import GONE, LATE, LOOK_EVERY_S, RETRY_S, Saver
 
-_LOOK_EVERY_S = 0.5
-# Looking for changes takes at most this part of a core, but happens at least so often.
-_MOST_LOOKING = 0.02
-_LONGEST_PAUSE_S = 15
 # If no stop follows a SIGTERM in this time, it came from the job, as from `pkill python`.
 _STOP_FOLLOWS_S = 5
+# How long a stop waits for a good moment, and for another member.
+_HURRY_S, _LATE_S = 3.5, 15
 
 
 def say(**event: object) -> None:
     print(json.dumps(event), flush=True)
 
 
-def next_line(source: io.FileIO, seconds: float, saver: Saver) -> bytes | None:
-    """The next line of the input. None if there was none in time, and b'' at its end."""
-    while select.select([source], [], [], seconds)[0]:
-        line = source.readline()
-        if not line.startswith(b"members "):
-            return line
-        count, time_ms = map(int, line.split()[1:])
-        saver.membership.counts[time_ms * 10**6] = count
-    return None
+@functools.cache
+def warn_once(problem: str) -> None:
+    say(problem=problem)
 
 
-def next_order(source: io.FileIO, seconds: float, sigterms: list[float], saver: Saver) -> bytes | None:
-    """Like `next_line`. Slurm sends SIGTERM to the program too, whose files may then be half written: only its end counts."""
-    line = next_line(source, seconds, saver)
-    while line in (None, b"flush\n") and sigterms and time.monotonic() - sigterms[-1] < _STOP_FOLLOWS_S:
-        if line is not None:
-            say(flushed=True, signaled=True)
-            return source.readline()
-        line = next_line(source, _LOOK_EVERY_S, saver)
-    return line
+class Session:
+    def __init__(self, saver: Saver) -> None:
+        self._saver, self._moments = saver, saver.moments
+        self._signaled_at = 0.0
+        self._reported_attempt = 0
+        signal.signal(signal.SIGTERM, self._on_sigterm)
 
+    def run(self, source: io.FileIO) -> None:
+        saver, moments = self._saver, self._moments
+        while True:
+            # The members meet also while they rest, since any of them may be stopped.
+            wait_s = saver.due_at - time.monotonic()
+            has_order = select.select([source], [], [], wait_s if 0 < wait_s < LOOK_EVERY_S else LOOK_EVERY_S / 2)[0]
+            order = source.readline().decode().strip() if has_order else None
+            if (
+                moments.phase == Phase.SIGNALED
+                and not saver.is_stopping
+                and time.monotonic() - self._signaled_at > _STOP_FOLLOWS_S
+            ):
+                moments.phase = Phase.RUNNING
+            if order is None:
+                self._look()
+            elif order == "flush":
+                self._flush()
+            elif order == "finish":
+                return self._finish()
+            elif order:
+                moments.phase = Phase(order)
+            else:
+                return None
 
-def tell_problems(saver: Saver, told: set[str]) -> None:
-    for problem in saver.problems:
-        if problem not in told:
-            told.add(problem)
-            say(problem=problem)
-    saver.problems.clear()
+    def _on_sigterm(self, *_: object) -> None:
+        """Slurm sends it to the program too, whose files may then be half written: only its end counts."""
+        self._signaled_at = time.monotonic()
+        if self._moments.phase == Phase.RUNNING:
+            self._moments.phase = Phase.SIGNALED
+
+    def _look(self, is_urgent: bool = False) -> None:
+        self._saver.look(time.monotonic(), is_urgent)
+        if self._saver.backup.checkpoint_attempt != self._reported_attempt:
+            self._reported_attempt = self._saver.backup.checkpoint_attempt
+            say(checkpointAttempt=self._reported_attempt)
+
+    def _hurry(self) -> None:
+        began = time.monotonic()
+        while True:
+            self._look(is_urgent=True)
+            obstacle = self._saver.obstacle
+            if obstacle in ("", GONE) or time.monotonic() - began > (_LATE_S if obstacle == LATE else _HURRY_S):
+                return
+            time.sleep(RETRY_S / 2)
+
+    def _flush(self) -> None:
+        saver = self._saver
+        saver.is_stopping = True
+        if self._moments.phase == Phase.SIGNALED:
+            return say(flushed=True, signaled=True)
+        self._hurry()
+        if saver.obstacle not in ("", GONE):
+            saver.warn_of_obstacle()
+        self._moments.phase = Phase.STOPPING
+        return say(flushed=True)
+
+    def _finish(self) -> None:
+        """The node ends this at the end of the grace period."""
+        saver = self._saver
+        if self._moments.phase == Phase.SIGNALED:
+            self._moments.phase = Phase.FAILED
+        self._look()
+        while saver.awaits_others and saver.obstacle != GONE:
+            time.sleep(RETRY_S)
+            self._look()
+        if saver.obstacle != GONE:
+            self._hurry()
+            saver.barrier.leave()
+        say(finished=True)
 
 
 def main() -> None:
-    sigterms: list[float] = []
-    signal.signal(signal.SIGTERM, lambda *_: sigterms.append(time.monotonic()))
-    os.nice(19)
+    signal.signal(signal.SIGTERM, lambda *_: None)
     # `sys.stdin` reads ahead, and `select` does not know of a line that it has read.
     source = io.FileIO(0, closefd=False)
-    saver = Saver(**json.loads(source.readline()))
-    saver.on_listed = lambda files, copies: say(saved=files, copies=copies)
-    if saver.attempt > 1:
-        say(restored=saver.restore())
-    told: set[str] = set()
-    saver.on_problems = lambda: tell_problems(saver, told)
-    if source.readline() != b"begin\n":
-        return
-    line: bytes | None = None
-    while True:
-        is_last, is_urgent = line in (b"finish\n", b"failed\n"), line == b"flush\n"
-        reported = saver.checkpoint_attempt
-        try:
-            is_all = saver.look(time.monotonic(), is_last, is_urgent, line == b"failed\n")
-            if is_urgent and not is_all:
-                # What was seen for the first time counts once it has stayed as it is.
-                time.sleep(_LOOK_EVERY_S)
-                saver.look(time.monotonic(), is_urgent=True)
-        except OSError as error:
-            saver.problems.append(f"files are not saved for another attempt: {error}")
-        tell_problems(saver, told)
-        if saver.checkpoint_attempt != reported:
-            say(checkpointAttempt=saver.checkpoint_attempt)
-        if is_last:
-            return say(finished=True)
-        if is_urgent:
-            say(flushed=True)
-        pause_s = min(max(_LOOK_EVERY_S, saver.watch.looked_s / _MOST_LOOKING), _LONGEST_PAUSE_S)
-        line = next_order(source, pause_s, sigterms, saver)
-        if line == b"":
-            return
+    settings = json.loads(source.readline())
+    member = Member(**settings["member"])
+    early: list[str] = []
+    has_begun = False
+
+    def warn(problem: str) -> None:
+        # The program has no log before it begins.
+        (warn_once if has_begun else early.append)(problem)
+
+    saver = Saver(member, Places(**settings["places"]), warn, lambda files, copies: say(saved=files, copies=copies))
+    if member.attempt > 1:
+        say(restored=saver.restored)
+    if source.readline() == b"begin\n":
+        has_begun = True
+        for problem in early:
+            warn(problem)
+        Session(saver).run(source)
 
 
 if __name__ == "__main__":

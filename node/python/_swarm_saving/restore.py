@@ -1,74 +1,86 @@
-"""Puts what earlier attempts of a job have saved back to its places."""
+"""Puts what an earlier attempt has saved back in its places."""
+
+from __future__ import annotations
 
 import contextlib
+import functools
 import os
+import shutil
 import time
+from collections.abc import Iterator
+from typing import Callable
 
-from _swarm_files import ray_results
 from _swarm_root import placed
-from _swarm_saving.groups import group_of, is_checkpoint, is_log
+from _swarm_saving.groups import group_of, is_log
+from _swarm_saving.index import Entry, parts_of
+from _swarm_saving.places import Mark, mark_of, shown
+from _swarm_saving.room import whole_of
+from _swarm_saving.snapshot import SMALL_BYTES
+from _swarm_saving.uploads import PACK
 from swarm import storage
 
 
-def restore(files, place_of):
+def restore(files: dict[str, Entry], place_of: Callable[[str], str]) -> tuple[dict[str, Mark], list[str]]:
     """Fetches the files. Returns the marks of those that are here now, and a sentence for each of the others."""
     marks, problems, broken = {}, [], set()
-    for path, entry in files.items():
-        target = place_of(path)
+    get_pack = functools.lru_cache(1)(storage.get)
+    # In this order, each pack is fetched once.
+    for path in sorted(files, key=lambda each: [key for key, _, _ in parts_of(files[each])]):
         try:
-            os.makedirs(os.path.dirname(target), exist_ok=True)
-            _place(entry, target)
-            marks[path] = mark_of(os.lstat(target))
+            _place(files[path], place_of(path), get_pack)
+            marks[path] = mark_of(os.lstat(place_of(path)))
         except OSError as error:
             problems.append(f"{shown(path)}: {error}")
-            broken.add(group_of(path))
+            broken.add(whole_of(path))
     for path in files:
         # A program would take a part of a checkpoint for its newest one.
-        if group_of(path) in broken and is_checkpoint(group_of(path)):
-            _remove(place_of(path), path in marks)
-            marks.pop(path, None)
+        if whole_of(path) in broken - {None}:
+            with contextlib.suppress(OSError):
+                if marks.pop(path, None):
+                    os.remove(place_of(path))
+                os.removedirs(os.path.dirname(place_of(path)))
     return marks, problems
 
 
-def _remove(target, is_here):
-    """Removes a file if it is here, and the folders that are empty then."""
-    with contextlib.suppress(OSError):
-        if is_here:
-            os.remove(target)
-        os.removedirs(os.path.dirname(target))
+def remove(place: str) -> None:
+    if os.path.isdir(place) and not os.path.islink(place):
+        shutil.rmtree(place)
+    elif os.path.lexists(place):
+        os.remove(place)
 
 
-def _place(entry, target):
+def _place(entry: Entry, target: str, get_pack: Callable[[str], bytes]) -> None:
+    os.makedirs(os.path.dirname(target), exist_ok=True)
     # A suffix could make the name too long, or that of another saved file.
     partial = os.path.join(os.path.dirname(target), f".swarm-restore-{os.urandom(8).hex()}")
     try:
         if "link" in entry:
             os.symlink(placed(entry["link"]), partial)
         else:
-            storage.download(entry["key"], partial)
+            if "key" in entry:
+                storage.download(entry["key"], partial)
+            else:
+                with open(partial, "wb") as file:
+                    file.writelines(_blocks(entry, get_pack))
             os.chmod(partial, entry["mode"])
             os.utime(partial, ns=(entry["mtime"], entry["mtime"]))
         os.replace(partial, target)
-    except OSError:
-        if os.path.lexists(partial):
-            os.remove(partial)
-        raise
+    finally:
+        remove(partial)
 
 
-def mark_of(info):
-    """Tells a file from a changed one without reading it."""
-    return (info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns)
+def _blocks(entry: Entry, get_pack: Callable[[str], bytes]) -> Iterator[bytes]:
+    for key, start, size in parts_of(entry):
+        for at in range(start, start + size, SMALL_BYTES):
+            end = min(at + SMALL_BYTES, start + size)
+            yield get_pack(key)[at:end] if key.endswith(PACK) else storage.get(key, at, end)
 
 
-def shown(path):
-    """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
-    area, _, rest = path.partition("/")
-    return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}", "repository": path}.get(area, rest)
-
-
-def describe(files):
+def describe(files: dict[str, Entry]) -> str:
     """Says from where a program can go on: `out/checkpoint-40 and 3 more files, as of 14:03:12 UTC`."""
-    newest = max((path for path in files if not is_log(path)), key=lambda path: files[path]["mtime"], default=None)
+    paths = [path for path in files if not is_log(path)]
+    # Metrics are usually newer than the checkpoint.
+    newest = max(paths, key=lambda path: (not path.endswith((".jsonl", ".csv")), files[path]["mtime"]), default=None)
     if newest is None:
         return ""
     group = group_of(newest)

@@ -1,58 +1,207 @@
-"""Decides what fits into the storage for saved files."""
+"""Uploads as much of a snapshot as fits into the storage, the newest checkpoints first."""
 
-from _swarm_saving.groups import family_of, group_of, is_checkpoint
-from _swarm_saving.restore import shown
+from __future__ import annotations
 
-# The storage takes 20,000 objects, of all members together.
-_MOST_FILES = 8_000
+import enum
+import errno
+import time
+from http import HTTPStatus
+from typing import Callable, NamedTuple
+
+from _swarm_saving import index
+from _swarm_saving.groups import (
+    family_of,
+    group_of,
+    is_checkpoint,
+    is_log,
+    is_weights,
+    may_be_checkpoint,
+    without_numbers,
+)
+from _swarm_saving.index import Entry, is_experiment, parts_of
+from _swarm_saving.member import Member
+from _swarm_saving.places import Mark, shown
+from _swarm_saving.snapshot import SMALL_BYTES, Snapshot
+from _swarm_saving.uploads import PACK, SPARE, Uploads
+from swarm import storage
+
+MAX_FILES = 200_000
+# The storage takes 20,000 objects, of all members and of two backups.
+_MAX_OBJECTS, _MAX_JOB_OBJECTS, _CHECKPOINT_OBJECTS = 8_000, 9_000, 200
+# The shares of the storage below which a directory is tiny, above which it is bulky, and that lists may take.
+_TINY, _BULKY, _FOR_LISTS = 0.00002, 0.1, 0.01
+_RETRY_S = 300
 
 
-def fit(group, new, saved, max_bytes):
-    """Returns which new files of a group fit, the older checkpoints that have to go for them, and what there is to tell.
+class Rank(enum.IntEnum):
+    CHECKPOINT = enum.auto()
+    OTHER = enum.auto()
+    OLDER_CHECKPOINT = enum.auto()
+    EXPERIMENT = enum.auto()
 
-    Of a checkpoint, all files fit or none. The newest of the other checkpoints always stays.
-    """
-    if len(saved) + len(new) > _MOST_FILES:
-        return {}, [], [f"{_name(group, new)} is not saved for another attempt: the limit is {_MOST_FILES} files"]
-    older = _older_checkpoints(group, new, saved)
-    used = sum(entry["size"] for entry in saved.values())
-    free = max_bytes - used + sum(older.values())
-    fitting, size, problems = {}, 0, []
-    for path, mark in sorted(new.items(), key=lambda item: item[1][0]):
-        if size + mark[0] <= free:
-            fitting[path] = mark
-            size += mark[0]
+
+class Batch(NamedTuple):
+    """Files that get room together: a checkpoint, an experiment, a large file, or the rest of a directory."""
+
+    rank: Rank
+    size: int
+    name: str
+    paths: list[str]
+
+
+def whole_of(path: str) -> str | None:
+    """The checkpoint or experiment that is worthless without this file. Ray cannot resume a part of an experiment."""
+    if is_experiment(path):
+        return "/".join(path.split("/")[:2])
+    return group_of(path) if family_of(group_of(path)) and not is_log(path) else None
+
+
+class Room:
+    def __init__(self, member: Member, uploads: Uploads, warn: Callable[[str], None]) -> None:
+        self._max_bytes, self._uploads, self._warn = member.max_bytes, uploads, warn
+        self._max_objects = min(_MAX_OBJECTS, _MAX_JOB_OBJECTS // member.size)
+        # When each batch that had no room is tried again.
+        self._retry_at: dict[str, float] = {}
+
+    def fill(self, snapshot: Snapshot, saved: dict[str, Entry]) -> dict[str, Entry]:
+        """Returns the files that are stored. Raises OSError if the `saved` ones are worth more."""
+        uploads, marks = self._uploads, snapshot.marks
+        batches = self._batches(marks)
+        earlier = self._batches({path: Mark(entry["size"], entry["mtime"], 0, 0) for path, entry in saved.items()})
+        listed: list[Batch] = []
+        count = 0
+        for batch in batches:
+            if count + len(batch.paths) > MAX_FILES:
+                self._leave_out(batch, f"the limit is {MAX_FILES} files")
+                continue
+            listed.append(batch)
+            count += len(batch.paths)
+            try:
+                self._put(batch, snapshot, saved, earlier)
+            except OSError as error:
+                if isinstance(error, storage.StorageError) and not _is_full(error):
+                    raise
+                self._leave_out(batch, error.strerror or str(error))
+        try:
+            uploads.flush()
+        except storage.StorageError as error:
+            if not _is_full(error):
+                raise
+        files: dict[str, Entry] = {}
+        for batch in listed:
+            stored = [path for path in batch.paths if uploads.has(path, marks[path])]
+            if len(stored) == len(batch.paths) or whole_of(batch.paths[0]) is None:
+                files.update({path: uploads.entries[path] for path in stored})
+            if len(stored) < len(batch.paths) and self._is_needed(batch, batches, earlier):
+                raise OSError(f"{shown(batch.name)} does not fit, so the last backup stays")
+        return files
+
+    def _is_needed(self, batch: Batch, batches: list[Batch], earlier: list[Batch]) -> bool:
+        """Whether a program would resume from this batch, and the last backup has an earlier version of it."""
+        if batch.rank == Rank.EXPERIMENT:
+            resumes = not any(each.rank == Rank.CHECKPOINT for each in batches)
         else:
-            problems.append(
-                f"{shown(path)} is not saved for another attempt: it has {_gb(mark[0])}, and of the {_gb(max_bytes)} for "
-                f"saved files {_gb(free - size)} are free"
+            resumes = batch.rank == Rank.CHECKPOINT and (
+                is_weights(batch.name) or is_checkpoint(group_of(batch.paths[0]))
             )
-    if problems and is_checkpoint(group):
-        return {}, [], problems
-    gone = []
-    for other, other_bytes in older.items():
-        if used + size > max_bytes:
-            gone.append(other)
-            used -= other_bytes
-    return fitting, gone, problems
+        return resumes and any(without_numbers(each.name) == without_numbers(batch.name) for each in earlier)
+
+    def _put(self, batch: Batch, snapshot: Snapshot, saved: dict[str, Entry], earlier: list[Batch]) -> None:
+        uploads = self._uploads
+        new = [path for path in batch.paths if not uploads.has(path, snapshot.marks[path])]
+        if not new or time.monotonic() < self._retry_at.get(batch.name, 0):
+            return
+        prefixes = {path: uploads.prefix_of(path, snapshot) for path in new}
+        new_bytes = sum(snapshot.marks[path].size - prefix.size for path, prefix in prefixes.items())
+        lacking_bytes = new_bytes - (self._max_bytes * (1 - _FOR_LISTS) - uploads.used_bytes)
+        if lacking_bytes > 0 and not self._evict(batch, lacking_bytes, saved, earlier):
+            free = _gb(max(0, new_bytes - lacking_bytes))
+            raise OSError(
+                errno.ENOSPC,
+                f"it has {_gb(new_bytes)}, and of the {_gb(self._max_bytes)} for saved files {free} are free",
+            )
+        suffix = self._suffix_for(batch, len(new))
+        for path in new:
+            try:
+                uploads.put(path, snapshot, prefixes[path], suffix)
+            except storage.StorageError as error:
+                # The members share the storage, and its disk may be smaller than its limit.
+                if not _is_full(error) or suffix == SPARE:
+                    raise
+                if not self._evict(batch, new_bytes, saved, earlier):
+                    uploads.remove([key for key in index.sizes_below("files") if key.endswith(SPARE)])
+                uploads.put(path, snapshot, prefixes[path], suffix)
+
+    def _suffix_for(self, batch: Batch, count: int) -> str:
+        is_resumed_from = batch.rank == Rank.CHECKPOINT
+        if len(self._uploads.sizes) + count > self._max_objects + is_resumed_from * _CHECKPOINT_OBJECTS:
+            return PACK
+        is_spare = batch.rank == Rank.EXPERIMENT or (not is_resumed_from and batch.size > _BULKY * self._max_bytes)
+        return SPARE if is_spare else ""
+
+    def _evict(self, batch: Batch, lacking_bytes: float, saved: dict[str, Entry], earlier: list[Batch]) -> bool:
+        """Takes room from less important files of the last backup, if they have enough. Its newest checkpoints stay."""
+        victims = []
+        keys: set[str] = set()
+        for other in reversed(earlier):
+            if lacking_bytes <= 0 or self._order(other) <= self._order(batch):
+                break
+            if other.rank != Rank.CHECKPOINT and other.name != batch.name:
+                more = {key for path in other.paths for key, _, _ in parts_of(saved[path])} - keys
+                lacking_bytes -= sum(self._uploads.sizes.get(key, 0) for key in more)
+                keys |= more
+                victims.append(other)
+        if lacking_bytes > 0:
+            return False
+        self._uploads.remove(keys)
+        for victim in victims:
+            self._leave_out(victim, "other files need the room")
+        return True
+
+    def _leave_out(self, batch: Batch, reason: str) -> None:
+        if batch.rank != Rank.CHECKPOINT:
+            self._retry_at[batch.name] = time.monotonic() + _RETRY_S
+        if batch.rank != Rank.OLDER_CHECKPOINT:
+            self._warn(
+                f"{shown(batch.name if '/' in batch.name else min(batch.paths))} is not saved for another attempt: {reason}"
+            )
+
+    def _batches(self, marks: dict[str, Mark]) -> list[Batch]:
+        """In the order of their importance."""
+        large_bytes = min(SMALL_BYTES, _BULKY * self._max_bytes)
+        named: dict[str, list[str]] = {}
+        for path in sorted(marks, key=lambda each: -marks[each].mtime_ns):
+            is_alone = marks[path].size > large_bytes or may_be_checkpoint(path) or is_log(path)
+            named.setdefault(whole_of(path) or (path if is_alone else path.rpartition("/")[0]), []).append(path)
+        batches = []
+        series: dict[str, int] = {}
+        for name, paths in named.items():
+            rank, time_ns = Rank.OTHER, marks[paths[0]].mtime_ns
+            if is_experiment(name):
+                rank = Rank.EXPERIMENT
+            elif may_be_checkpoint(paths[0]):
+                is_newest = series.setdefault(_series_of(name), time_ns) == time_ns
+                rank = Rank.CHECKPOINT if is_newest else Rank.OLDER_CHECKPOINT
+            batches.append(Batch(rank, sum(marks[path].size for path in paths), name, paths))
+        return sorted(batches, key=self._order)
+
+    def _order(self, batch: Batch) -> tuple[int, int]:
+        """Small ones come first, since a large one may be a download. Older checkpoints stay in the order of their age."""
+        if batch.rank == Rank.OLDER_CHECKPOINT:
+            return batch.rank, 0
+        is_tiny = batch.size < _TINY * self._max_bytes and batch.name.count("/") <= 1
+        return (0 if is_tiny else batch.rank), batch.size
 
 
-def _older_checkpoints(group, new, saved):
-    """The sizes of all other numbered checkpoints but the newest, the oldest first. None is given up for an older one."""
-    times, sizes = {}, {}
-    for path, entry in saved.items():
-        other = group_of(path)
-        if family_of(other) is not None and other != group:
-            times[other] = max(times.get(other, 0), entry["mtime"])
-            sizes[other] = sizes.get(other, 0) + entry["size"]
-    written = max((mark[1] for mark in new.values()), default=0)
-    return {other: sizes[other] for other in sorted(times, key=times.get)[:-1] if times[other] < written}
+def _series_of(name: str) -> str:
+    """Only the last name is numbered by time. Directories above it may be those of trials."""
+    folder, _, last = name.rpartition("/")
+    return f"{folder}/{without_numbers(last)}"
 
 
-def _name(group, files):
-    """The working directory itself has no name, so one of its files stands for it."""
-    return shown(group) if "/" in group else shown(min(files))
+def _is_full(error: storage.StorageError) -> bool:
+    return error._status == HTTPStatus.INSUFFICIENT_STORAGE
 
 
-def _gb(size):
+def _gb(size: float) -> str:
     return f"{size / 1e9:.1f} GB"

@@ -1,325 +1,264 @@
-"""Decides which files of a program are saved, and when.
+"""Takes a backup of all members' files at one moment, or none.
 
-A checkpoint counts once none of its files is open for writing, and it stayed as it was while it was copied. Until then
-the one before stays. Files that are rewritten all the time are uploaded from a snapshot.
+Each member scans its files, waits until all have done so, and scans again. If nothing has changed for any of them, the
+files were like that when they met. If that keeps failing, the members whose files change pause their programs for it.
 """
 
+from __future__ import annotations
+
+import contextlib
 import os
-import shutil
-import stat
-import tempfile
+import random
 import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Callable, NamedTuple
 
-from _swarm_files import ray_results
-from _swarm_files.changes import LAYER, SENT, WORK
-from _swarm_saving import index, snapshot
-from _swarm_saving.experiments import Experiments
-from _swarm_saving.groups import family_of, group_of, is_begun, is_checkpoint, is_log, is_rng_state
-from _swarm_saving.headway import Headway
-from _swarm_saving.membership import Membership
-from _swarm_saving.ray_data import append_warnings
-from _swarm_saving.restore import describe, mark_of, restore, shown
-from _swarm_saving.room import fit
-from _swarm_saving.uploads import Uploads
-from _swarm_saving.watch import SMALL_BYTES, Watch
+from _swarm_saving import index
+from _swarm_saving.backup import Backup
+from _swarm_saving.barrier import FIRST_STEP, Abandoned, Barrier, Gone
+from _swarm_saving.groups import is_log
+from _swarm_saving.history import History
+from _swarm_saving.member import Member
+from _swarm_saving.moment import Moments, Phase
+from _swarm_saving.pause import Pauses
+from _swarm_saving.places import Places, Scan, shown
+from _swarm_saving.shards import Shards
+from _swarm_saving.snapshot import Changed, Snapshot
+from _swarm_saving.writers import find_writers
+from swarm import storage
 
-# What could not be saved is tried again after this time, or when it changes.
-_AGAIN_S = 300
-# How often the lists of all members are compared while this member keeps a checkpoint for the slower ones.
-_COMPARE_EVERY_S = 5
-# So long after the beginning, a member that has saved nothing may only have started later. After that it saves nothing at all,
-# as most programs save on one member only.
-_SLOW_START_S = 120
-# A copy to the requester may take long. After this time saving goes on all the same.
-_LATE_S = 1800
-# A snapshot takes at most this part of the free disk.
-_MOST_DISK = 0.25
-# Files that changed longer ago need no snapshot.
-_RECENT_NS = 10 * 10**9
-# After so many tries in vain the log says that a group is not saved.
-_MOST_MISSES = 10
+LOOK_EVERY_S, RETRY_S = 0.5, 0.1
+# Scanning and uploading take at most these shares of a core, but a scan happens at least so often.
+_SCAN_SHARE, _UPLOAD_SHARE, _LONGEST_REST_S = 0.02, 0.2, 15
+_LOGS_EVERY_S = 30
+_WARN_AFTER_S = 90
+_MISSES_BEFORE_PAUSE = 2
+# Two writes within one tick of the kernel's clock give a file the same time.
+_TICK_S = 0.01
+# How long a member waits for the scans and for the uploads of the others.
+_SCAN_WAIT_S, _UPLOAD_WAIT_S = 120, 6 * 3600
+GONE, LATE = "a member of the job has left", "a member of the job takes no part"
+_CHANGING = "they keep changing"
+
+
+class Capture(NamedTuple):
+    scan: Scan
+    unfinished: set[str]
+    # Why this moment is not saved, or ''.
+    obstacle: str
 
 
 class Saver:
-    """Saves the files of one member."""
-
     def __init__(
-        self, attempt, member, is_lead, members, max_bytes, places=None, sent=SENT, layer=LAYER, workdir="", resilient=False,
-        home="", subdir="", has_older_members=False, leaves_ray_results=False
-    ):
-        self.attempt, self.member, self.members = attempt, member, members
-        self.uploads = Uploads(attempt, member, is_lead, members)
-        self.membership = Membership(members)
-        self.max_bytes = max_bytes
-        # Whether training goes on without lost members.
-        self.resilient = resilient
-        # They would not take back the room of experiments when they need it.
-        self.has_older_members = has_older_members
-        self.watch = Watch(places or {"work": WORK, "output": os.environ["SWARM_OUTPUT"]}, sent, layer, workdir, subdir)
-        # What is saved, by path, and how these files looked on this disk when they were copied.
-        self.saved, self.marks = {}, {}
-        # Groups that could not be saved, as they looked then, and when they are tried again.
-        self.given_up, self.again_at = {}, 0
-        # When the lists of all members are compared again.
-        self.compare_at = 0
-        self.begun_at = None
-        self.headway = None
-        # The latest attempt with a newer checkpoint that is on a second machine, or 0.
-        self.checkpoint_attempt = 0
-        # How often in a row each group has changed before it could be copied.
-        self.misses = {}
-        self.problems = []
-        work = self.watch.places["work"]
-        folder = ray_results.folder(self.watch.places.get("output", work), work, workdir, home)
-        self.experiments = Experiments(folder if is_lead and not leaves_ray_results else None, self.uploads, self.problems)
-        # Called whenever there is a new list, with the number of its files, and of members that have them.
-        self.on_listed = lambda files, copies: None
-        # Called when `problems` cannot wait for the end of a look.
-        self.on_problems = lambda: None
+        self, member: Member, places: Places, warn: Callable[[str], None], on_saved: Callable[[int, int], None]
+    ) -> None:
+        """`on_saved` gets the number of this member's files, and of the members that have them."""
+        self._member, self._places, self._warn, self._on_saved = member, places, warn, on_saved
+        self.backup = Backup(member, places, warn)
+        self.restored = self.backup.restore() if member.attempt > 1 else ""
+        self.barrier = Barrier(member.peer)
+        self._saved = self.backup.restored
+        self._history = History(self._saved)
+        has_same_shards = self.backup.earlier_size == member.size and not member.saves_separately
+        self._shards = Shards(self._saved.marks if has_same_shards else {}, not member.saves_separately)
+        self.moments = Moments(self._history, self._shards, places.place_of)
+        self._pauses = Pauses()
+        # Only this thread yields to the program: a pause must not wait for a core.
+        self._uploader = ThreadPoolExecutor(1, initializer=os.nice, initargs=(19,))
+        self._failures: Counter[str] = Counter()
+        self._mapped: set[str] = set()
+        self._activity: dict[str, bool] = {}
+        # How often files have changed within the moment since the last backup, on any member and on this one.
+        self._misses = self._own_misses = 0
+        self._saved_size = 0 if member.attempt > 1 else member.size
+        self._saved_at = self._up_to_date_at = time.monotonic()
+        self._has_folder = member.attempt > 1
+        self._upload_cpu_s = self.due_at = 0.0
+        # Why the backup is behind, or ''.
+        self.obstacle = ""
+        self.is_stopping = False
+        # Whether another member's program may still save something at its stop.
+        self.awaits_others = False
 
-    def restore(self):
-        """Brings back what earlier attempts have saved.
-
-        Returns a text that says what that is, '' if there was nothing, and None if nothing of it could be fetched.
-        """
-        attempt, indexes = index.read_indexes(1, self.attempt - 1)
-        self.saved = index.merge(attempt, indexes) if indexes else index.inherited(self.attempt)
-        self.marks, problems = restore(self.watch.without_mounted(self.saved), self.watch.place_of)
-        self.problems += [f"not restored from an earlier attempt: {problem}" for problem in problems]
-        self.problems += append_warnings(self.marks)
-        here = {path: self.saved[path] for path in self.marks}
-        here.update(self.experiments.restore(index.experiments_of(indexes)))
-        return describe(here) if here or not self.saved else None
-
-    def look(self, now, is_last=False, is_urgent=False, has_failed=False):
-        """Saves what is ready, and returns whether that was all.
-
-        With `is_last` the program has ended by itself, and with `has_failed` its exit code was not 0. With `is_urgent` it is
-        about to be stopped.
-        """
-        self.uploads.begin()
-        self.headway = self.headway or Headway(self.attempt, {**self.saved, **self.experiments.saved})
-        self.begun_at = now if self.begun_at is None else self.begun_at
-        if now >= self.again_at:
-            self.given_up, self.again_at = {}, now + _AGAIN_S
-        waiting, ready = self.watch.look(self._is_saved, now, is_last, is_urgent, has_failed)
-        if self.watch.misnamed:
-            example = shown(self.watch.misnamed)
-            self.problems.append(f"files whose names are not UTF-8 are not saved for another attempt, such as {example}")
-        if is_urgent:
-            # The stop may come before this look has ended. Hot files are open only for moments.
-            self._name_open(now, is_urgent, skips_hot=True)
-            self.on_problems()
-        # Asked first, since a program that always has new files would never leave experiments a turn.
-        was_copied = self.uploads.is_copied()
-        if was_copied:
-            self.checkpoint_attempt = self.headway.attempt
-        asks_at = self.uploads.sent_bytes
-        for group in sorted(ready, key=lambda each: _urgency(each, self.watch.groups[each])):
-            if group not in self.watch.groups or group not in waiting:
-                continue
-            # At the end it is the last chance, and the next attempt can still fetch it from this provider.
-            if not (is_last or is_urgent) and self.uploads.sent_bytes >= asks_at:
-                if not self._may_go_on():
-                    break
-                # Small groups go together, or one that always changes would never give way to the next.
-                asks_at = self.uploads.sent_bytes + SMALL_BYTES
-            # A program that an error or a signal handler has ended may have closed half a file.
-            if has_failed and all(map(self.watch.is_hot, self._new(self.watch.groups[group]))):
-                continue
-            if self.watch.awaits_members(group, self.saved, now, is_last and not has_failed):
-                continue
-            marks = dict(self.marks)
-            if self._try(group):
-                waiting.remove(group)
-                if not is_log(group) and self.marks != marks:
-                    waiting = self._save_logs(waiting, is_urgent)
-                self._list()
-        # A snapshot may have found that the program has replaced a checkpoint meanwhile.
-        waiting = [group for group in waiting if group in self.watch.groups]
-        self._name_open(now, is_urgent)
-        self.misses = {path: count for path, count in self.misses.items() if count and self._mark_at(path)}
-        if all(map(is_log, waiting)):
-            self._forget_deleted(now)
-        self._list()
-        if self.uploads.has_evicted:
-            self.problems.append("~/ray_results is not saved for another attempt: other files need the room")
-        has_time = not waiting if is_urgent else is_last or was_copied
-        if has_time and not self.has_older_members:
-            self.experiments.save(now, is_last or is_urgent)
-            self._list()
-        self.uploads.clean()
-        return not waiting
-
-    def _save_logs(self, waiting: list[str], is_urgent: bool) -> list[str]:
-        """Saves logs as they are now, and returns the groups that still wait.
-
-        With a log that is older than its checkpoint, the next attempt would never write the lines in between.
-        """
-        for log in [group for group, files in self.watch.groups.items() if is_log(group) and group in files]:
-            mark = self._mark_at(log)
-            if mark is None or log in self.given_up or self.marks.get(log) == mark:
-                continue
-            if is_urgent or mark[0] <= SMALL_BYTES:
-                self.watch.groups[log] = {log: mark}
-                if self._save(log, {log: mark}, {}):
-                    waiting = [group for group in waiting if group != log]
-        return waiting
-
-    def _name_open(self, now, is_urgent, skips_hot=False):
-        for path, mark in self.watch.kept_open(now, is_urgent).items():
-            if self.marks.get(path) != mark and not (skips_hot and self.watch.is_hot(path)):
-                beside = self._new(self.watch.groups.get(group_of(path), {})).keys() - self.watch.opened.keys()
-                is_waited_for = self.watch.holds_up_group(path) or (beside and path not in self.watch.lingering)
-                whose = "the directory of " if is_waited_for else ""
-                self.problems.append(f"{whose}{shown(path)} is not saved for another attempt while that file is open for writing")
-
-    def _is_saved(self, group, files):
-        return self.given_up.get(group) == files or all(self.marks.get(path) == mark for path, mark in files.items())
-
-    def _may_go_on(self):
-        """Nothing more is saved until the list is on a second machine. On a slow line, the newest checkpoint so goes next."""
-        if self.uploads.is_copied():
-            return True
-        if time.monotonic() - self.uploads.listed_at < _LATE_S:
-            return False
-        self.problems.append("for half an hour, nothing that the program saves has reached your machine: is its disk full?")
-        return True
-
-    def _list(self):
-        saved = {**self.saved, **self.experiments.saved}
-        self.headway.mark(saved)
-        copies = self.uploads.write_list(saved)
-        if copies is not None:
-            self.on_listed(len(saved), copies)
-
-    def _new(self, files):
-        return {path: mark for path, mark in files.items() if self.marks.get(path) != mark}
-
-    def _try(self, group):
-        """Saves a group, but for files that are open. Returns whether it is saved now."""
-        files = self.watch.groups[group]
-        if group in self.watch.restless:
-            is_saved = self._save_snapshot(group)
-        else:
-            closed = {path: mark for path, mark in files.items() if is_log(group) or path not in self.watch.opened}
-            is_saved = self._save(group, closed, {})
-        for path, mark in files.items():
-            is_missed = not is_saved and self.marks.get(path) != mark
-            self.misses[path] = self.misses.get(path, 0) + 1 if is_missed else 0
-        stuck = [path for path in files if self.misses[path] >= _MOST_MISSES and group not in self.given_up]
-        if stuck:
-            self.problems.append(f"{shown(min(stuck))} is not saved for another attempt: it changes before it can be copied")
-        return is_saved
-
-    def _save_snapshot(self, group):
-        watch, paths = self.watch, {}
-        beside = os.path.dirname(watch.places.get("output") or watch.places["work"])
-        most_bytes = shutil.disk_usage(beside).free * _MOST_DISK / len(watch.groups[group])
-
-        def find():
-            files = watch.find_again(group)
-            paths.update({watch.place_of(path): path for path in files})
-            return {watch.place_of(path): mark for path, mark in files.items()}
-
-        def needs_copy(place, mark):
-            size, _, mode, changed_ns = mark
-            path = paths[place]
-            if path in watch.opened or watch.is_hot(path):
-                return stat.S_ISREG(mode) and size <= max(most_bytes, SMALL_BYTES)
-            is_recent = self.marks.get(path) != mark and time.time_ns() - changed_ns < _RECENT_NS
-            return stat.S_ISREG(mode) and is_recent and size <= SMALL_BYTES
-
-        with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=beside) as folder:
-            began = time.process_time()
-            taken = snapshot.take(find, needs_copy, set(map(watch.place_of, watch.lingering)), folder)
-            watch.looked_s += (time.process_time() - began) / 10
-            if taken is None:
-                return False
-            files = {paths[place]: mark for place, mark in taken.marks.items()}
-            copies = {paths[place]: copy for place, copy in taken.copies.items()}
-            if not files or any(watch.is_torn(path) and not (taken.went_on and watch.is_hot(path)) for path in self._new(files)):
-                return False
-            # What was too large for a snapshot may have been opened since the last look.
-            if any(snapshot.is_open(watch.place_of(path)) for path in self._new(files) if path not in copies):
-                return False
-            groups = {}
-            for path, mark in files.items():
-                groups.setdefault(group_of(path), {})[path] = mark
-            family = family_of(group)
-            before = watch.groups.pop(group)
-            watch.groups = {other: each for other, each in watch.groups.items() if not family or family_of(other) != family}
-            kept_open = {path: mark for path, mark in before.items() if path in watch.lingering}
-            watch.groups.update({other: {**kept_open, **each} for other, each in groups.items()})
-            saved = [not is_begun(other, each) and self._save(other, each, copies) for other, each in groups.items()]
-            return all(saved)
-
-    def _save(self, group, files, copies):
-        """Uploads files of a group, from their `copies` where there are any. Returns whether they count."""
-        # Once this member is lost, later checkpoints would count as incomplete without it. The Trainer does not need it.
-        if self.resilient and all(map(is_rng_state, files)):
-            self.given_up[group] = self.watch.groups[group]
-            return True
-        new = self._new(files)
-        fitting, gone, problems = fit(group, new, self.saved, self.max_bytes)
-        self.problems += problems
-        for other in gone:
-            self._drop([path for path in self.saved if group_of(path) == other])
-            self.given_up[other] = self.watch.groups.get(other)
-        if len(fitting) < len(new):
-            self.given_up[group] = self.watch.groups[group]
+    def look(self, now: float, is_urgent: bool = False) -> None:
+        """Takes a backup if all members are ready for one, and anything has changed."""
         try:
-            places = {path: copies.get(path) or self.watch.place_of(path) for path in fitting}
-            entries = {path: self.uploads.put(places[path], mark) for path, mark in fitting.items()}
-        except FileNotFoundError:
-            return False
+            states = self._meet(now, is_urgent)
+            is_urgent = any(state["is_urgent"] for state in states)
+            if self.obstacle == GONE:
+                self.obstacle = LATE
+            if not is_urgent and not all(state["is_due"] for state in states):
+                return
+            began_s, self._upload_cpu_s = time.thread_time(), 0.0
+            try:
+                self.obstacle = self._back_up(now, states, is_urgent)
+            finally:
+                busy_s = (time.thread_time() - began_s) / _SCAN_SHARE + self._upload_cpu_s / _UPLOAD_SHARE
+                # A fixed interval could meet a program at the same point of its loop each time.
+                rest_s = max(busy_s, RETRY_S if self.obstacle else LOOK_EVERY_S) * random.uniform(0.7, 1)
+                self.due_at = now + min(rest_s, _LONGEST_REST_S)
+        except Abandoned as error:
+            self.obstacle = GONE if isinstance(error, Gone) else LATE
+            self.moments.end_wait()
+        except Changed as error:
+            self.obstacle = f"{shown(error.args[0])} changes before it can be copied"
         except OSError as error:
-            self.problems.append(f"{shown(min(fitting))} is not saved for another attempt: {error}")
-            self.given_up[group] = self.watch.groups[group]
-            return False
-        # After a snapshot the program may also have deleted files that were saved before.
-        checked = [path for path in (fitting if copies else files) if path not in copies and not is_log(group)]
-        changed = [path for path in checked if self._mark_at(path) != files[path]]
-        for path in changed:
-            self.watch.heat(path)
-        if changed:
-            return False
-        if is_checkpoint(group) and fitting:
-            self._drop([path for path in self.saved if group_of(path) == group and path not in files])
-        self.membership.mark(group, entries, self.saved)
-        self.saved.update(entries)
-        self.marks.update(fitting)
-        self.watch.forget(group, files)
-        return True
+            self.obstacle = str(error)
+            self.warn_of_obstacle()
+        if not self.obstacle or not self._history.files:
+            self._up_to_date_at = max(now, time.monotonic())
+        elif now - self._up_to_date_at >= _WARN_AFTER_S:
+            self._up_to_date_at = now
+            self.warn_of_obstacle()
 
-    def _mark_at(self, path):
-        try:
-            return mark_of(os.lstat(self.watch.place_of(path)))
-        except (FileNotFoundError, NotADirectoryError):
+    def warn_of_obstacle(self) -> None:
+        self._warn(f"the newest files are not saved for another attempt: {self.obstacle}")
+
+    def _meet(self, now: float, is_urgent: bool) -> list[dict[str, Any]]:
+        # If the storage had nothing at all, the next attempt would ask for it again and again before it starts.
+        if not self._has_folder:
+            storage.makedirs("index")
+            self._has_folder = True
+        is_settled = self.backup.settle()
+        if not is_settled:
+            self._up_to_date_at = now
+        member = self._member
+        is_running = (member.is_lead or member.is_per_node) and self.moments.phase in (
+            Phase.RUNNING,
+            Phase.STOPPING,
+            Phase.SIGNALED,
+        )
+        state = {
+            "number": member.number,
+            "is_urgent": is_urgent,
+            "is_due": is_settled and now >= self.due_at,
+            "may_pause": self._pauses.is_allowed(),
+            "may_save": is_running and self.is_stopping,
+        }
+        states = self.barrier.meet(FIRST_STEP, state, wait_s=0)
+        self.awaits_others = any(each["may_save"] and each["number"] != member.number for each in states)
+        return states
+
+    def _back_up(self, now: float, states: list[dict[str, Any]], is_urgent: bool) -> str:
+        """Returns why there is no new backup, or '' if the latest is up to date."""
+        size = len(states) if self._member.peer else self._member.size
+        if size < self._saved_size:
+            self._shards.forget()
+        may_pause = self._misses >= _MISSES_BEFORE_PAUSE and (is_urgent or all(state["may_pause"] for state in states))
+        # A signal for a stopped process may reach any of its threads.
+        pauses = may_pause and self._own_misses > 0 and self.moments.phase == Phase.RUNNING
+        with Snapshot(self._places, self._failures) as snapshot:
+            with self._pauses.pause() if pauses else contextlib.nullcontext():
+                capture = self._capture(now, snapshot, is_urgent, pauses, size != self._saved_size)
+            self._report_activity()
+            if capture is None:
+                self._misses = self._own_misses = 0
+                self.moments.end_wait()
+                return ""
+            self._own_misses += capture.obstacle == _CHANGING
+            obstacles = set(filter(None, self.barrier.meet("held", capture.obstacle, _SCAN_WAIT_S)))
+            if obstacles:
+                # No pause helps against the other obstacles.
+                self._misses = (
+                    self._misses + 1 if obstacles == {_CHANGING} else min(self._misses, _MISSES_BEFORE_PAUSE - 1)
+                )
+                return min(obstacles)
+            self.moments.end_wait()
+            self._commit(self._uploader.submit(self._store, snapshot, capture.scan).result())
+        self.moments.accept(capture.unfinished)
+        self._saved, self._saved_size, self._saved_at = Scan(snapshot.marks, capture.scan.deleted), size, now
+        self._misses = self._own_misses = 0
+        return ""
+
+    def _capture(
+        self, now: float, snapshot: Snapshot, is_urgent: bool, is_paused: bool, is_resized: bool
+    ) -> Capture | None:
+        """Returns None if no member has anything new."""
+        phase, saved = self.moments.phase, self._saved
+        scan = self._scan()
+        scanned_at = time.monotonic()
+        changed = {path: mark for path, mark in scan.marks.items() if saved.marks.get(path) != mark}
+        writers = find_writers(self._places, changed)
+        self._history.note(now, scan, writers)
+        self.backup.note_written(scan.marks)
+        are_logs_due = is_urgent or now - self._saved_at >= _LOGS_EVERY_S
+        has_changes = any(are_logs_due or not is_log(path) for path in changed) or (are_logs_due and bool(self._mapped))
+        has_deletions = scan.deleted != saved.deleted or not saved.marks.keys() <= scan.marks.keys()
+        own = {
+            **self.moments.report(changed),
+            "number": self._member.number,
+            "is_new": has_changes or has_deletions or is_resized,
+            # The lead cannot see how a file in its shared directories was opened.
+            "appends": [
+                path
+                for path, writer in writers.items()
+                if writer.flags & os.O_APPEND and not self._places.is_here(path)
+            ],
+        }
+        reports = self.barrier.meet("scanned", own, _SCAN_WAIT_S)
+        if not any(report["is_new"] for report in reports):
             return None
+        for path in {path for report in reports for path in report["appends"]} & self._history.files.keys():
+            self._history.files[path].is_stream = True
+        others = [report for report in reports if report["number"] != own["number"]]
+        obstacle, unfinished = self.moments.judge(now, saved.marks, own, others, is_urgent)
+        if obstacle is not None:
+            return Capture(scan, unfinished, obstacle.reason)
+        if not is_paused:
+            time.sleep(max(0, scanned_at + _TICK_S - time.monotonic()))
+        uploads = self.backup.uploads
+        was_mapped, self._mapped = (
+            self._mapped,
+            {path for path, writer in writers.items() if writer.is_mapped} & scan.marks.keys(),
+        )
+        for path in was_mapped | self._mapped:
+            uploads.marks.pop(path, None)
+        marks = {path: mark for path, mark in scan.marks.items() if path not in unfinished}
+        with contextlib.suppress(Changed):
+            snapshot.hold(marks, [path for path, mark in marks.items() if uploads.marks.get(path) != mark], writers)
+            again = self._scan()
+            # It does not matter how an unfinished file goes on.
+            is_same = {path: mark for path, mark in again.marks.items() if path not in unfinished} == marks
+            if is_same and again.deleted == scan.deleted and self.moments.phase == phase:
+                return Capture(scan, unfinished, "")
+        return Capture(scan, unfinished, _CHANGING)
 
-    def _drop(self, paths):
-        for path in paths:
-            del self.saved[path]
-            self.marks.pop(path, None)
+    def _scan(self) -> Scan:
+        try:
+            return self._places.scan()
+        except (FileNotFoundError, NotADirectoryError):
+            return self._places.scan()
 
-    def _forget_deleted(self, now):
-        """Files that the program has deleted, such as old checkpoints, go once everything newer is saved."""
-        here = {path for files in self.watch.groups.values() for path in files}
-        # What could not be fetched from an earlier attempt has no mark. It stays.
-        gone = [path for path in self.marks if path not in here]
-        needed = {group for group in map(group_of, gone) if family_of(group)} if self.membership.has_had_others() else set()
-        if needed and now >= self.compare_at:
-            self.compare_at = now + _COMPARE_EVERY_S
-            _, lists = index.read_indexes(self.attempt, self.attempt)
-            lists[self.member] = {"files": self.saved}
-            savers_at_least = self.members if now - self.begun_at < _SLOW_START_S else 1
-            needed = index.unfinished(lists, self.attempt, self.member, savers_at_least)
-        self._drop([path for path in gone if group_of(path) not in needed])
+    def _report_activity(self) -> None:
+        """Only a Ray job goes on without a worker's files."""
+        member = self._member
+        if (
+            not (member.is_lead or member.is_per_node)
+            and (activity := self._history.activity(self._saved.marks)) != self._activity
+        ):
+            index.write_activity(member.attempt, member.number, activity)
+            self._activity = activity
 
+    def _store(self, snapshot: Snapshot, scan: Scan) -> index.MemberList:
+        began_s = time.thread_time()
+        try:
+            snapshot.copy_restless()
+            return self.backup.store(snapshot, scan.deleted, self._history.files)
+        finally:
+            self._upload_cpu_s = time.thread_time() - began_s
 
-def _urgency(group, files):
-    """The newest checkpoint comes first, and the largest folder last: it may be a data set that the program has fetched."""
-    if is_checkpoint(group):
-        return 0, -max(mark[1] for mark in files.values())
-    return 1, sum(mark[0] for mark in files.values())
+    def _commit(self, listed: index.MemberList) -> None:
+        backup, barrier = self.backup, self.barrier
+        if self._member.is_lead or not self._member.peer:
+            others = list(filter(None, barrier.meet("stored", None, _UPLOAD_WAIT_S)))
+            copies = backup.commit(backup.with_others(listed, others, barrier.drained))
+            with contextlib.suppress(Abandoned):
+                barrier.meet("committed", copies)
+        else:
+            barrier.meet("stored", backup.offer(listed), _UPLOAD_WAIT_S)
+            copies = max(barrier.meet("committed", 0, _UPLOAD_WAIT_S))
+            # Older providers read this copy of the list, and so does the requester if this worker is lost.
+            backup.commit(listed)
+        if copies:
+            self._on_saved(len(listed.files), copies)

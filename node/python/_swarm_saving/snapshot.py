@@ -1,140 +1,135 @@
-"""Copies files that change too often to be uploaded from their place, at a moment when they are whole."""
+"""Keeps files readable as they were at one moment, while the program goes on.
+
+The newest small files are copied. The others are read later from the program's own, and checked afterwards. A file
+that fails this check is copied right after the next moment, and if that fails too, within it.
+"""
 
 from __future__ import annotations
 
 import contextlib
-import fcntl
-import itertools
+import errno
+import math
 import os
-import signal
+import resource
+import shutil
 import stat
+import tempfile
 import time
+from collections import Counter
 from collections.abc import Iterator
-from typing import Callable, NamedTuple
+from typing import Callable
 
-from _swarm_saving.restore import mark_of
+from _swarm_saving.groups import is_weights
+from _swarm_saving.pause import MAX_PAUSE_S
+from _swarm_saving.places import Mark, Places
+from _swarm_saving.writers import Writer
 
-Mark = tuple[int, ...]
+SMALL_BYTES = 16 << 20
+BLOCK_BYTES = 1 << 20
+_MAX_COPIED_BYTES = 64 << 20
+_MAX_HELD_FILES = 1000
+_MAX_DISK_SHARE = 0.25
+_SAMPLES, _SAMPLE_BYTES = 16, 1024
 
-_POLL_S = 0.01
-# The pauses of the program are measured for this long, and then one is waited for.
-_MEASURE_S, _WAIT_S = 1.1, 2.0
-# A pause counts once it has lasted this share of the longest. Shorter ones may lie between two files of one checkpoint.
-_PAUSE_SHARE = 0.7
-_CALM_S = 0.5
-_BLOCK_BYTES = 1 << 20
+# Takes a number of bytes and an offset.
+Read = Callable[[int, int], bytes]
 
-# The kernel sends this when a writer waits for a lease, and by default it ends the process.
-signal.signal(signal.SIGIO, signal.SIG_IGN)
-
-
-class State(NamedTuple):
-    """The files of a group at one moment, by their places on the disk."""
-
-    marks: dict[str, Mark]
-    opened: frozenset[str]
-
-    def without(self, places: frozenset[str]) -> State:
-        return State({place: mark for place, mark in self.marks.items() if place not in places}, self.opened - places)
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 
-class Snapshot(NamedTuple):
-    marks: dict[str, Mark]
-    # The place of each copy, by that of its file.
-    copies: dict[str, str]
-    # Whether the program changed a file again afterwards. Otherwise it may have been killed while it wrote.
-    went_on: bool
+class Changed(Exception):
+    """A file is no longer as it was at the moment. The argument is its path."""
 
 
-def take(
-    find: Callable[[], dict[str, Mark]], needs_copy: Callable[[str, Mark], bool], may_stay_open: set[str], into: str
-) -> Snapshot | None:
-    """Copies files into a folder during a pause of their writers. None if there was no such pause.
+class Snapshot(contextlib.ExitStack):  # type: ignore[type-arg, unused-ignore]
+    def __init__(self, places: Places, failures: Counter[str]) -> None:
+        """`failures` counts for each file how often it changed before it was read."""
+        super().__init__()
+        self.marks: dict[str, Mark] = {}
+        self.links: dict[str, str] = {}
+        self._places, self._failures = places, failures
+        self._copies = self.enter_context(tempfile.TemporaryFile(dir=places.scratch))
+        self._offsets: dict[str, int] = {}
+        self._descriptors: dict[str, int] = {}
+        self._samples: dict[str, bytes] = {}
+        self._errors: dict[str, OSError] = {}
 
-    `find` lists the files. Those of `may_stay_open` are left out if they are never closed.
-    """
+    def hold(self, marks: dict[str, Mark], new: list[str], writers: dict[str, Writer]) -> None:
+        """Called within the moment, with the files that are not stored yet."""
+        self.marks = marks
+        deadline = time.monotonic() + MAX_PAUSE_S / 2
+        for count, path in enumerate(
+            sorted(new, key=lambda each: (marks[each].size <= SMALL_BYTES, -marks[each].ctime_ns))
+        ):
+            try:
+                if stat.S_ISLNK(marks[path].mode):
+                    self.links[path] = os.readlink(self._places.place_of(path))
+                elif count < _MAX_HELD_FILES or path in writers or self._failures[path]:
+                    self._hold(path, writers.get(path, Writer()), deadline)
+            except FileNotFoundError as error:
+                raise Changed(path) from error
+            except OSError as error:
+                self._errors[path] = error
+                del self._failures[path]
 
-    def look() -> State:
-        marks = find()
-        return State(marks, frozenset(place for place in marks if needs_copy(place, marks[place]) and is_open(place)))
+    def _hold(self, path: str, writer: Writer, deadline: float) -> None:
+        size = self.marks[path].size
+        descriptor = self._descriptors[path] = self._open(path)
+        self.callback(os.close, descriptor)
+        is_appended = writer.flags & os.O_APPEND
+        if self._failures[path] > 1 and not is_weights(path):
+            self._copy(path, deadline)
+        elif size <= SMALL_BYTES and self._copies.tell() < _MAX_COPIED_BYTES and not is_appended:
+            self._copy(path)
+        elif is_appended or not (writer.flags & os.O_RDWR or writer.is_database):
+            self._samples[path] = _samples(descriptor, size)
 
-    seen = list(_poll(look, _MEASURE_S))
-    never_closed = frozenset.intersection(*(state.opened for _, state in seen)) & may_stay_open
-    seen = [(at, state.without(never_closed)) for at, state in seen]
-    first = seen[0][1].marks.items()
-    moving = {place for _, state in seen for place, _ in state.marks.items() ^ first}
-    is_single = len(moving) <= 1
-    pause_s = 0.0 if is_single else min(_CALM_S, _PAUSE_SHARE * max((quiet for quiet, _ in _pauses(iter(seen))), default=0))
-    for quiet_s, state in _pauses(_poll(lambda: look().without(never_closed), _WAIT_S)):
-        if quiet_s < pause_s:
-            continue
-        wanted = [place for place, mark in state.marks.items() if needs_copy(place, mark)]
-        copies = {place: os.path.join(into, str(number)) for number, place in enumerate(wanted)}
-        marks = dict(state.marks)
-        try:
-            marks.update({place: _copy(place, copy) for place, copy in copies.items()})
-        except (BlockingIOError, FileNotFoundError):
-            continue
-        others = [place for place in marks if not (is_single and place in moving)]
-        now = find()
-        if all(marks[place] == state.marks[place] == now.get(place) for place in others):
-            later = _poll(lambda: look().without(never_closed), _CALM_S)
-            return Snapshot(marks, copies, any(each.marks != marks for _, each in later))  # noqa: B023
-    return None
+    def copy_restless(self) -> None:
+        """Called right after the moment. A local copy is much faster than an upload."""
+        for path in self._descriptors.keys() - self._offsets.keys() - self._errors.keys():
+            if self._failures[path]:
+                with contextlib.suppress(OSError), self.reading(path):
+                    self._copy(path)
 
-
-def _poll(look: Callable[[], State], seconds: float) -> Iterator[tuple[float, State]]:
-    until = time.monotonic() + seconds
-    while True:
-        yield time.monotonic(), look()
-        if time.monotonic() >= until:
+    @contextlib.contextmanager
+    def reading(self, path: str) -> Iterator[Read]:
+        """Raises `Changed` at the end if the bytes were not those of the moment. A file may have grown since."""
+        if path in self._errors:
+            raise self._errors[path]
+        if path in self._offsets:
+            yield lambda count, at: os.pread(self._copies.fileno(), count, self._offsets[path] + at)
             return
-        time.sleep(_POLL_S)
+        descriptor = os.dup(self._descriptors[path]) if path in self._descriptors else self._open(path)
+        try:
+            # An upload must send as many bytes as it has announced.
+            yield lambda count, at: os.pread(descriptor, count, at).ljust(count, b"\0")
+            mark, now = self.marks[path], os.fstat(descriptor)
+            has_grown = now.st_size > mark.size and self._samples.get(path) == _samples(descriptor, mark.size)
+            if (now.st_size, now.st_mtime_ns) != (mark.size, mark.mtime_ns) and not has_grown:
+                self._failures[path] += 1
+                raise Changed(path)
+        finally:
+            os.close(descriptor)
+
+    def _open(self, path: str) -> int:
+        try:
+            return os.open(self._places.place_of(path), os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        except (FileNotFoundError, NotADirectoryError) as error:
+            raise Changed(path) from error
+
+    def _copy(self, path: str, deadline: float = math.inf) -> None:
+        size, offset = self.marks[path].size, self._copies.tell()
+        if size > SMALL_BYTES and offset + size > shutil.disk_usage(self._places.scratch).free * _MAX_DISK_SHARE:
+            raise OSError(errno.ENOSPC, "it keeps changing, and the disk has no room for a copy")
+        for at in range(0, size, BLOCK_BYTES):
+            if size > SMALL_BYTES and time.monotonic() > deadline:
+                raise OSError(errno.ETIME, "it keeps changing, and is too large to copy in a pause")
+            self._copies.write(os.pread(self._descriptors[path], min(BLOCK_BYTES, size - at), at))
+        self._copies.flush()
+        self._offsets[path] = offset
 
 
-def _pauses(seen: Iterator[tuple[float, State]]) -> Iterator[tuple[float, State]]:
-    """Each state in which no file is open for writing, and for how long it has lasted."""
-    for state, same in itertools.groupby(seen, key=lambda each: each[1]):
-        since = None
-        for at, _ in same:
-            since = at if since is None else since
-            if not state.opened:
-                yield at - since, state
-
-
-@contextlib.contextmanager
-def _leased(place: str) -> Iterator[int]:
-    """Opens a file with a read lease, which makes writers wait. Raises BlockingIOError if one has it open already.
-
-    Unlike /proc, the kernel also knows of a writer that has truncated the file and has no descriptor yet.
-    """
-    fd = os.open(place, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
-    try:
-        fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_RDLCK)
-        yield fd
-    finally:
-        os.close(fd)
-
-
-def is_open(place: str) -> bool:
-    """Whether a process has a file open for writing, or the file is gone."""
-    if os.path.islink(place):
-        return False
-    try:
-        with _leased(place):
-            return False
-    except (BlockingIOError, FileNotFoundError):
-        return True
-
-
-def _copy(place: str, target: str) -> Mark:
-    # The copy is closed last, so that no writer waits for the disk.
-    with open(target, "wb") as copy, _leased(place) as fd:
-        info = os.fstat(fd)
-        if not stat.S_ISREG(info.st_mode):
-            raise FileNotFoundError(place)
-        for block in iter(lambda: os.read(fd, _BLOCK_BYTES), b""):
-            if fcntl.fcntl(fd, fcntl.F_GETLEASE) != fcntl.F_RDLCK:
-                raise BlockingIOError("the program waits to write it")
-            copy.write(block)
-        return mark_of(info)
+def _samples(descriptor: int, size: int) -> bytes:
+    """Pieces from the first byte to the last, which tell a file that has grown from one that was written anew."""
+    count = min(size, _SAMPLE_BYTES)
+    return b"".join(os.pread(descriptor, count, (size - count) * number // _SAMPLES) for number in range(_SAMPLES + 1))

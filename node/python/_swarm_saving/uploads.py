@@ -1,138 +1,187 @@
-"""What one member has in the job's storage: an object for each saved file, and the list that names them."""
+"""The objects that hold one member's files in the job's storage.
+
+Usually a file has an object of its own, which older providers can restore too. A large file that grows gets one more
+for its new bytes. Small files share packs once there are too many for the storage.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import io
 import os
-import time
 import zlib
-from http import HTTPStatus
-from typing import Any
+from collections import Counter
+from collections.abc import Iterable
+from typing import BinaryIO, NamedTuple, cast
 
 from _swarm_root import unplaced
 from _swarm_saving import index
+from _swarm_saving.index import Entry, Part, parts_of
+from _swarm_saving.member import Member
+from _swarm_saving.places import Mark
+from _swarm_saving.snapshot import BLOCK_BYTES, SMALL_BYTES, Read, Snapshot
 from swarm import storage
 
-Entry = dict[str, Any]
+# The ends of keys. Any member deletes spare objects when it needs their room for a checkpoint.
+PACK, SPARE = "-pack", "-spare"
+# Beyond these numbers, small parts and packs are merged.
+_MAX_PARTS, _MAX_SMALL_PACKS = 32, 100
 
-# Ends the keys of objects that any member deletes when it needs their room.
-_SPARE = "-spare"
+
+class Prefix(NamedTuple):
+    """The beginning of a file that is stored already."""
+
+    parts: list[Part]
+    size: int
+    crc: int
 
 
 class Uploads:
-    def __init__(self, attempt: int, member: int, is_lead: bool, members: int) -> None:
-        self._attempt, self._member, self._is_lead, self._members = attempt, member, is_lead, members
-        # A later attempt begins with a list of what it got.
-        self._listed: dict[str, Entry] | None = {} if attempt == 1 else None
-        self._has_folder = attempt > 1
-        # The change up to which the requester still has to copy the storage.
-        self._uncopied: int | None = None
-        # Whether the storage may have objects that no list names any more.
-        self._has_unused = False
-        self._has_cleaned = attempt == 1
-        self.has_evicted = False
-        self.listed_at = 0.0
-        self.count = self.sent_bytes = 0
+    def __init__(self, member: Member) -> None:
+        self._member = member
+        self._own = f"files/{member.attempt}-{member.number}-"
+        self._count = 0
+        # The latest upload of each file. It outlasts a backup that fails, so that the next one has less to do.
+        self.entries: dict[str, Entry] = {}
+        self.marks: dict[str, Mark] = {}
+        # The sizes of the objects that this member uses.
+        self.sizes: dict[str, int] = {}
+        self.used_bytes = self.sent_bytes = 0
+        self._stale: set[str] = set()
+        self._by_time: dict[tuple[int, int], Entry] = {}
+        self._pack, self._pack_key = bytearray(), self._next_key(PACK)
 
-    def begin(self) -> None:
-        """If the storage had nothing at all, the next attempt would ask for it again and again before it starts."""
-        if not self._has_folder:
-            storage.makedirs("index")
-            self._has_folder = True
+    def refresh(self, needed: set[str]) -> None:
+        """Deletes this member's objects that neither an upload uses nor are `needed`, and finds out which others exist."""
+        live: Counter[str] = Counter()
+        for entry in self.entries.values():
+            for key, _, size in parts_of(entry):
+                live[key] += size
+        stored = index.sizes_below("files")
+        self.sizes = {key: size for key, size in stored.items() if key in live or key in needed}
+        self.used_bytes = sum(self.sizes.values())
+        self.remove(key for key in stored if key.startswith(self._own) and key not in self.sizes)
+        small = [key for key, size in live.most_common() if key.endswith(PACK) and size < SMALL_BYTES / 4]
+        self._stale = set(small[len(small) // 2 :]) if len(small) > _MAX_SMALL_PACKS else set()
+        self._by_time = {(entry["size"], entry["mtime"]): entry for entry in self.entries.values()}
 
-    def put(self, place: str, mark: tuple[int, ...]) -> Entry:
-        """Uploads a file, and returns its entry for the list."""
-        try:
-            return self._put(place, mark)
-        except storage.StorageError as error:
-            spare = spare_keys() if error._status == HTTPStatus.INSUFFICIENT_STORAGE else []
-            if not spare:
-                raise
-        for key in spare:
+    def keep_only(self, paths: Iterable[str]) -> None:
+        self.entries = {path: self.entries[path] for path in paths if path in self.entries}
+        self.marks = {path: mark for path, mark in self.marks.items() if path in self.entries}
+
+    def remove(self, keys: Iterable[str]) -> None:
+        for key in keys:
+            self.used_bytes -= self.sizes.pop(key, 0)
             with contextlib.suppress(FileNotFoundError):
                 storage.remove(key)
-        self.has_evicted = True
-        return self._put(place, mark)
 
-    def put_spare(self, source: str | int, mark: tuple[int, ...]) -> Entry:
-        """Like `put`, for a file or descriptor that must not take the room of another file."""
-        return self._put(source, mark, _SPARE)
+    def has(self, path: str, mark: Mark) -> bool:
+        return self.marks.get(path) == mark and self._is_stored(self.entries[path])
 
-    def _put(self, place: str | int, mark: tuple[int, ...], suffix: str = "") -> Entry:
-        size, mtime, mode, _ = mark
-        entry = {"by": [self._attempt, self._member], "size": 0, "mtime": mtime}
-        if isinstance(place, str) and os.path.islink(place):
-            return {**entry, "link": unplaced(os.readlink(place))}
-        key = f"files/{self._attempt}-{self._member}-{self.count}{suffix}"
-        self.count += 1
-        self._has_unused = True
-        with _Sized(place, size) as file:
-            storage.put(key, file)
+    def _is_stored(self, entry: Entry) -> bool:
+        # An older lead deletes the objects of earlier attempts that it cannot see in any list.
+        if self._member.saves_separately and not all(key.startswith(self._own) for key, _, _ in entry.get("parts", [])):
+            return False
+        return all(key in self.sizes and key not in self._stale for key, _, _ in parts_of(entry))
+
+    def prefix_of(self, path: str, snapshot: Snapshot) -> Prefix:
+        """Compares a file with its last upload, or with the one that it may have been renamed from."""
+        mark, nothing = snapshot.marks[path], Prefix([], 0, 0)
+        base = self._by_time.get((mark.size, mark.mtime_ns)) or self.entries.get(path)
+        if base is None or "crc" not in base or path in snapshot.links or not self._is_stored(base):
+            return nothing
+        if mark.size != base["size"] and mark.size <= max(base["size"], SMALL_BYTES):
+            return nothing
+        if mark.size > base["size"] and not self._is_stored({"parts": parts_of(base)}):
+            return nothing
+        parts, size = list(parts_of(base)), base["size"]
+        if len(parts) >= _MAX_PARTS and mark.size > size:
+            size -= parts.pop()[2]
+            while len(parts) > 1 and parts[-1][2] <= 2 * (mark.size - size):
+                size -= parts.pop()[2]
+        with snapshot.reading(path) as read:
+            crc = _crc(read, 0, size, 0)
+            return Prefix(parts, size, crc) if _crc(read, size, base["size"], crc) == base["crc"] else nothing
+
+    def put(self, path: str, snapshot: Snapshot, prefix: Prefix, suffix: str) -> None:
+        mark = snapshot.marks[path]
+        # A restored file stays the same version, also if it has to be uploaded again.
+        earlier = self.entries[path] if self.marks.get(path) == mark else {}
+        entry = {
+            "by": earlier.get("by", [self._member.attempt, self._member.number]),
+            "mtime": earlier.get("mtime", mark.mtime_ns),
+        }
+        if path in snapshot.links:
+            entry.update(size=0, link=unplaced(snapshot.links[path]))
+        else:
+            parts, crc = prefix.parts, prefix.crc
+            if prefix.size < mark.size or not parts:
+                with snapshot.reading(path) as read:
+                    rest = _Rest(read, prefix, mark.size)
+                    is_packed = suffix == PACK and mark.size <= SMALL_BYTES
+                    part = (
+                        self._add_to_pack(rest.read())
+                        if is_packed
+                        else self.put_object(rest, suffix.removesuffix(PACK))
+                    )
+                parts, crc = [*parts, part], rest.crc
+            is_whole = len(parts) == 1 and not parts[0][0].endswith(PACK)
+            entry.update(
+                {"key": parts[0][0]} if is_whole else {"parts": parts}, size=mark.size, mode=mark.mode & 0o777, crc=crc
+            )
+        self.entries[path], self.marks[path] = entry, mark
+
+    def put_object(self, body: io.IOBase, suffix: str = "") -> Part:
+        return self._send(self._next_key(suffix), body)
+
+    def flush(self) -> None:
+        """Uploads the open pack."""
+        if self._pack:
+            pack, key = self._pack, self._pack_key
+            self._pack, self._pack_key = bytearray(), self._next_key(PACK)
+            self._send(key, io.BytesIO(pack))
+
+    def _add_to_pack(self, data: bytes) -> Part:
+        if len(self._pack) >= SMALL_BYTES:
+            self.flush()
+        offset = len(self._pack)
+        # Empty files need their pack too.
+        self._pack += data or b"\0"
+        return self._pack_key, offset, len(data)
+
+    def _send(self, key: str, body: io.IOBase) -> Part:
+        size = body.seek(0, os.SEEK_END)
+        storage.put(key, cast(BinaryIO, body))
+        self.sizes[key] = size
+        self.used_bytes += size
         self.sent_bytes += size
-        return {**entry, "size": size, "key": key, "mode": mode & 0o777, "crc": file.crc}
+        return key, 0, size
 
-    def write_list(self, saved: dict[str, Entry]) -> int | None:
-        """From now on these files count. Returns how many members have them, or None if they were listed already."""
-        if saved == self._listed:
-            return None
-        copies, uncopied = index.write_index(self._attempt, self._member, self._is_lead, saved)
-        self._uncopied = None if copies > 1 else uncopied
-        self._listed, self.listed_at = dict(saved), time.monotonic()
-        self._has_unused = True
-        return copies
-
-    def is_copied(self) -> bool:
-        """Whether what is listed is on a second machine. For a job on one provider that is the requester's."""
-        if self._uncopied is not None and index.is_copied(self._uncopied):
-            self._uncopied = None
-        return self._uncopied is None
-
-    def clean(self) -> None:
-        """Deletes objects that no list names any more: this member's own, and at the lead those of earlier attempts."""
-        if self._listed is None or not self._has_unused or not self.is_copied():
-            return
-        self._has_unused = False
-        named = {entry.get("key") for entry in self._listed.values()}
-        mine = f"files/{self._attempt}-{self._member}-"
-        objects = index.names_below("files")
-        unused = [key for key in objects if key.startswith(mine) and key not in named]
-        if self._is_lead and not self._has_cleaned:
-            _, lists = index.read_indexes(self._attempt, self._attempt)
-            # A member without a list may still fetch what the earlier ones name.
-            if len(lists) >= self._members:
-                self._has_cleaned = True
-                named |= {entry.get("key") for each in lists.values() for entry in each["files"].values()}
-                unused += [key for key in objects if _attempt_of(key) < self._attempt and key not in named]
-                unused += [name for name in index.names_below("index") if _attempt_of(name) < self._attempt]
-        for key in unused:
-            storage.remove(key)
+    def _next_key(self, suffix: str) -> str:
+        self._count += 1
+        return f"{self._own}{self._count}{suffix}"
 
 
-def spare_keys() -> list[str]:
-    return [key for key in index.names_below("files") if key.endswith(_SPARE)]
+class _Rest(io.RawIOBase):
+    """The bytes of a file after its stored prefix. Once they are read, `crc` is that of the whole file."""
 
+    def __init__(self, read: Read, prefix: Prefix, end: int) -> None:
+        self._read, self._prefix, self._end = read, prefix, end
+        self._at, self.crc = prefix.size, prefix.crc
 
-class _Sized(io.FileIO):
-    """Reads as many bytes as the upload announces. Otherwise the storage would wait for the rest of a file that has shrunk."""
+    def seek(self, _offset: int, whence: int = os.SEEK_SET) -> int:
+        """An upload seeks only to the beginning and the end."""
+        self._at, self.crc = self._end if whence == os.SEEK_END else self._prefix.size, self._prefix.crc
+        return self._at - self._prefix.size
 
-    def __init__(self, place: str | int, size: int) -> None:
-        super().__init__(place, closefd=isinstance(place, str))
-        self._size = size
-        self.crc = 0
-
-    def seek(self, at: int, whence: int = os.SEEK_SET) -> int:
-        return super().seek(self._size + at) if whence == os.SEEK_END else super().seek(at, whence)
-
-    def read(self, most: int | None = -1) -> bytes:
-        at = self.tell()
-        count = self._size - at if most is None or most < 0 else min(most, self._size - at)
-        data = super().read(count).ljust(count, b"\0")
-        super().seek(at + count)
-        self.crc = zlib.crc32(data, self.crc if at else 0)
+    def read(self, most: int = -1) -> bytes:
+        data = self._read(self._end - self._at if most < 0 else min(most, self._end - self._at), self._at)
+        self._at += len(data)
+        self.crc = zlib.crc32(data, self.crc)
         return data
 
 
-def _attempt_of(name: str) -> int:
-    """The attempt of an object or a list."""
-    return int(name.split("/")[1].split("-")[0])
+def _crc(read: Read, start: int, end: int, crc: int) -> int:
+    for at in range(start, end, BLOCK_BYTES):
+        crc = zlib.crc32(read(min(BLOCK_BYTES, end - at), at), crc)
+    return crc

@@ -14,7 +14,7 @@ import { CONCURRENCY, findFiles, type LocalFile, partBytesOf, readPart } from '.
 import { release, STALLED, type WebClient, type WebRequest } from '../../web/web-client.ts'
 import { attemptOwner, type BlobStore } from '../blobs.ts'
 import { TransferError, TransferErrorCode } from '../errors.ts'
-import { unpackInto } from '../output-folder.ts'
+import { refuseRestored, unpackInto } from '../output-folder.ts'
 import { type BucketRequest, sendLine, type StreamReader } from '../wire.ts'
 import { type Listing, uploadTimeoutMs, Messages, PartRequest, partHeaders } from './messages.ts'
 import type { HostPolicy } from '../../web/host-policy.ts'
@@ -135,6 +135,7 @@ export class DirectUploads {
     const maxBytes = Math.floor(((await diskSpace(this.#blobs.dir)).freeMib / 2) * 2 ** 20)
     const { reason, leftBehind, listing } = await unpackInto(this.#blobs.path(sha256), folder, maxBytes, signal)
     if (reason !== '') throw new Error('the result is incomplete')
+    await refuseRestored(folder)
     const { files, skipped } = await findFiles([{ folder, prefix: '' }])
     const areas = new Map(listing.map(({ path, area }) => [path, area]))
     const listed = files.map(({ key, sizeBytes }) => ({ key, sizeBytes, area: areas.get(key) }))

@@ -9,6 +9,7 @@ import { isSplit } from '../../../../protocol/requester/split.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 import { attemptOwner } from '../../../files/transfer/blobs.ts'
 import { createAccess } from '../host/access.ts'
+import { Reconciler } from '../requester/results/restarts/reconciler.ts'
 import { unpackBackup } from '../../../files/storage/backup-result.ts'
 import { RequesterCopies } from '../../../files/storage/requester-copy.ts'
 import { PROGRAM_STORAGE, BACKUP_STORAGE } from '../../../files/storage/room.ts'
@@ -135,12 +136,15 @@ export function openExchange(
     meterFor: (user) => (traffic) => parts.contacted.add(user, traffic)
   }
   const directUploads = new DirectUploads(blobs, hostPolicy, parts.traffic)
+  /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
+  const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: BACKUP_STORAGE }))
   const collector = stopOnClose(
     new Collector({
       ...shared,
       maxBytes,
       hasSucceeded,
       resultUploads,
+      reconciler: new Reconciler({ ...parts, saved, maxBytes, jobOf: (job) => stateOf().requester.jobs[job] }),
       membersOf,
       errorLinesOf: (job) =>
         hasSucceeded(job) ? [] : (stateOf().requester.jobs[job]?.result?.outcome.lastLines ?? []),
@@ -149,8 +153,6 @@ export function openExchange(
   )
   // Stores the checkpoints that programs write to `$SWARM_STORAGE`.
   const storages = stopOnClose(new StorageService({ ...parts, network: p2p, room: PROGRAM_STORAGE }))
-  /** Stores checkpoints of the files that programs write outside `$SWARM_STORAGE`. */
-  const saved = stopOnClose(new StorageService({ ...parts, network: p2p, room: BACKUP_STORAGE }))
   // The provider of a restartable single-node job. It is also the job's lead (`driver`).
   const onlyProvider = (id: string): string | undefined => {
     const job = stateOf().requester.jobs[id]

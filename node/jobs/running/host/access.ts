@@ -12,7 +12,7 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { isContainerImage } from '../../../../protocol/fit/image.ts'
 import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
-import { addsWorkers, replacementNumber } from '../../../../protocol/messages/roster.ts'
+import { addsWorkers, isOriginal, replacementNumber } from '../../../../protocol/messages/roster.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
 
 /**
@@ -81,8 +81,8 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
   }
   const replacement = replacementNumber(commit?.members ?? [], self)
   const isElastic = (commit?.minNodes ?? 0) > 0
-  const allMembersHave = (feature: Feature): boolean =>
-    commit?.members.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
+  const allMembersHave = (feature: Feature, members = commit?.members): boolean =>
+    members?.every(({ grant }) => grant.body.versions.features?.includes(feature)) === true
   // Whether Ray may be started on demand. Not for elastic multi-node jobs: a replacement member would have to find out
   // whether Ray is running, and may be an older provider.
   const mayDeferRay = needs.rayOnDemand === true && (needs.nodes === 1 || !needs.minNodes) && !addsWorkers(needs)
@@ -123,6 +123,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     mayDeferRay,
     defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
     hasLeadFiles: allMembersHave(Feature.leadFiles),
+    hasJointBackups: allMembersHave(Feature.jointBackups, commit?.members.filter(isOriginal)),
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

@@ -84,6 +84,7 @@ export function hostSettings(
       features: [
         Feature.dev,
         Feature.elasticRay,
+        Feature.jointBackups,
         Feature.leadFiles,
         // mpirun needs the same paths on every member. The process sandbox, which uses `copies` instead of mounts, does
         // not give that.

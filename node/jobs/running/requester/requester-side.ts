@@ -379,7 +379,6 @@ export class RequesterSide {
     if (record !== undefined && options.output !== undefined)
       await this.#lineage.trackCopies(record, [result.log, ...result.providers.flatMap(({ folder }) => folder || [])])
     await trackStoredResult(this.parts.trail, result, options)
-    if (view.hazards !== undefined) result.hazards = view.hazards
     const changes = await packageChanges(this, job)
     return changes.length === 0 ? result : { ...result, packageChanges: changes }
   }

@@ -186,6 +186,7 @@ async function packAndStore(
       origin,
       ...extraFields,
       ...marks,
+      ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),

@@ -84,6 +84,8 @@ export interface LeaseInfo {
   defersRay?: boolean
   /** Whether all members have `Feature.leadFiles`. */
   hasLeadFiles?: boolean
+  /** Whether all members with which the attempt began have `Feature.jointBackups`. */
+  hasJointBackups?: boolean
   /** The lease's time limit, counted from the Started message. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */

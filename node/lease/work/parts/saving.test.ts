@@ -73,7 +73,7 @@ function open(lines: object[], info: object = {}, attempt = 2) {
     if (line.startsWith('{')) seen.settings = JSON.parse(line) as object
     else seen.orders.push(line.trim())
     if (line === 'flush\n' && !hasExited) stdout.write('{"flushed": true}\n')
-    if (/^(finish|failed)/.test(line)) exited.resolve({ code: 0 })
+    if (line === 'finish\n') exited.resolve({ code: 0 })
   }
   const saver = { stdin: { on: () => {}, write }, stdout, exited: exited.promise, kill: write }
   const saving = new LeaseSaving({
@@ -104,10 +104,10 @@ test('a later attempt of a restartable job restores its files, and its lead says
       {},
       2,
       /resumes from its saved files: a.pt/,
-      { is_lead: true, has_older_members: false, resilient: undefined }
+      { member: { is_lead: true, is_resilient: false, peer: '' }, places: { has_ray_results: true } }
     ],
-    [null, {}, 2, /could not be downloaded/, { member: 1 }],
-    ['a.pt', older, 2, /^$/, { is_lead: false, has_older_members: true, resilient: true }],
+    [null, { hasJointBackups: true }, 2, /could not be downloaded/, { member: { number: 1, peer: 'me' } }],
+    ['a.pt', older, 2, /^$/, { member: { is_lead: false, is_resilient: true }, places: { has_ray_results: false } }],
     ['a.pt', { isElastic: false }, 2, /^$/, { member: undefined }],
     ['a.pt', {}, 1, /^$/, { member: undefined }]
   ] as const) {
@@ -121,11 +121,12 @@ test('a later attempt of a restartable job restores its files, and its lead says
 
 test('files are saved before a stop, and after the end unless a signal may have cut a write short', async (t) => {
   for (const [info, signal, exitCode, hasHandledStop, orders] of [
-    [{}, '', 0, false, 'begin flush finish'],
-    [{}, '', 1, false, 'begin flush failed'],
-    [{}, 'SIGTERM', 143, true, 'begin flush failed'],
-    [{}, 'SIGTERM', 143, false, 'begin flush SIGKILL failed'],
-    [{}, 'SIGKILL', 137, true, 'begin flush SIGKILL failed'],
+    [{}, '', 0, false, 'begin flush exited finish'],
+    [{}, '', 1, false, 'begin flush failed finish'],
+    [{}, 'SIGTERM', 143, true, 'begin flush failed finish'],
+    [{}, 'SIGTERM', 143, false, 'begin flush SIGKILL finish'],
+    [{}, 'SIGKILL', 137, true, 'begin flush SIGKILL finish'],
+    [{ hasJointBackups: true }, 'SIGTERM', 143, false, 'begin flush killed finish'],
     [{ isReplacement: true }, '', 0, false, 'finish'],
     [{ isElastic: false }, '', 0, false, '']
   ] as const) {

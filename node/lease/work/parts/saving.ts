@@ -4,10 +4,15 @@
  */
 import { addAbortListener } from 'node:events'
 import { createInterface } from 'node:readline'
-import type { Outcome, PeerId } from '../../../../protocol/messages/messages.ts'
+import type { Outcome } from '../../../../protocol/messages/messages.ts'
 import type { SandboxProcess } from '../../../machine/privileged/verbs.ts'
 import type { RayNode } from '../../runtime/lease.ts'
 import type { LeaseContext } from './context.ts'
+import type { LeaseJobApi } from './job-api.ts'
+import { FIRST_ADDED } from '../../../files/storage/backup-list.ts'
+import { Barrier, BARRIER_PATH } from '../../../files/storage/barrier.ts'
+import type { ReplicaMember } from '../../../files/storage/replicas.ts'
+import { forwardRoute } from '../../../files/storage/storage-route.ts'
 import type { ResultFolders } from '../../runtime/pack-output.ts'
 import { withProgress } from './reports.ts'
 import { tryParseJsonObject } from '../../../core/text/json.ts'
@@ -21,12 +26,11 @@ const FLUSH_TIMEOUT_MS = 6_000
 /** The maximum number of problems that are written to the program's log. */
 const MAX_PROBLEMS = 20
 
-/** The saver recognizes workers that joined a running attempt by their numbers, which start here. */
-const FIRST_ADDED = 100_000
-
 export interface LeaseSavingOptions
   extends Pick<LeaseContext, 'attempt' | 'self' | 'info' | 'signal' | 'ended' | 'emit' | 'onPreparing'> {
   ray: Pick<RayNode, 'startSaver'>
+  jobApi: Pick<LeaseJobApi, 'own' | 'mesh' | 'agent'>
+  network: { readonly members: readonly ReplicaMember[] }
   /** The maximum size of one job's checkpoints. */
   maxBytes: number
   resultFolders: () => ResultFolders | undefined
@@ -39,6 +43,8 @@ export interface LeaseSavingOptions
 }
 
 export class LeaseSaving {
+  /** Set on the lead if the members save together. */
+  barrier: Barrier | undefined
   readonly #options: LeaseSavingOptions
   /** What was restored, '' if nothing had been saved. Undefined if the saver failed before reporting it. */
   readonly #restored = Promise.withResolvers<string | undefined>()
@@ -48,11 +54,10 @@ export class LeaseSaving {
   #hasBegun = false
   /** Set once the saver has been sent `begin`. */
   #watching: Promise<void> | undefined
-  #hasProgramEnded = false
-  #hasProgramFailed = false
+  /** The order that tells the saver how the program has ended. Empty while it runs. */
+  #programEnd = ''
   #isSignaled = false
   #problemCount = 0
-  readonly #absent = new Set<PeerId>()
 
   constructor(options: LeaseSavingOptions) {
     this.#options = options
@@ -65,6 +70,13 @@ export class LeaseSaving {
 
   get #isWanted(): boolean {
     return this.#options.info()?.isElastic === true
+  }
+
+  /** With `--sync local`, any rank may leave at any time, also the lead. */
+  get #savesTogether(): boolean {
+    const { members = [], addsWorkers, hasJointBackups, sync } = this.#options.info() ?? {}
+    const hasOthers = members.length > 1 || addsWorkers === true
+    return this.#isWanted && hasOthers && hasJointBackups === true && sync?.mode !== 'local'
   }
 
   /**
@@ -85,31 +97,32 @@ export class LeaseSaving {
     if (info()?.driver === self && !isFirstStart) onRestored(restoreMessage(restoredFiles))
   }
 
+  /** Adds the route at which the members' savers meet, if they save together. */
+  open(): void {
+    const { self, info, jobApi, network } = this.#options
+    const { members = [], driver } = info() ?? {}
+    if (!this.#savesTogether) return
+    if (driver !== self) {
+      const leadAddress = (): string | undefined => network.members.find(({ peer }) => peer === driver)?.address
+      return void jobApi.own.add(forwardRoute(jobApi.agent, leadAddress, BARRIER_PATH))
+    }
+    this.barrier = new Barrier(members)
+    for (const server of [jobApi.own, jobApi.mesh]) server.add(this.barrier.route)
+  }
+
   /** Starts checkpointing files. */
   begin(): void {
-    if (this.#hasBegun || !this.#isWanted || this.#options.info()?.isReplacement === true) return
+    const { isReplacement, addedIndex } = this.#options.info() ?? {}
+    if (this.#hasBegun || !this.#isWanted || isReplacement === true) return
     this.#hasBegun = true
-    if (this.#saver !== undefined) return void this.#startWatching()
+    // A worker that is added gets tasks at once.
+    if (this.#saver !== undefined || addedIndex !== undefined) return void this.#startWatching()
     this.#startTimer = setTimeout(() => void this.#startWatching(), START_AFTER_MS)
-  }
-
-  /** Reports a worker that joined or left, which changes how many shards a whole checkpoint can have. */
-  setPresent(peer: PeerId, isPresent: boolean): void {
-    if (isPresent) this.#absent.delete(peer)
-    else this.#absent.add(peer)
-    const line = this.#membersLine()
-    if (line !== '') void this.#watching?.then(async () => (await this.#saver)?.stdin.write(line)).catch(() => {})
-  }
-
-  #membersLine(): string {
-    const { members = [], driver, addsWorkers } = this.#options.info() ?? {}
-    if (addsWorkers !== true || driver !== this.#options.self) return ''
-    return `members ${members.filter((peer) => !this.#absent.has(peer)).length} ${Date.now()}\n`
   }
 
   #startWatching(): Promise<void> {
     this.#watching ??= this.#start().then(
-      (saver) => void saver.stdin.write(`begin\n${this.#membersLine()}`),
+      (saver) => void saver.stdin.write(`begin\n${this.#programEnd}`),
       (error: unknown) => this.#fail((error as Error).message)
     )
     return this.#watching
@@ -117,21 +130,22 @@ export class LeaseSaving {
 
   /**
    * Called when the program has exited. If an unhandled signal killed it, it may have left a partial file, so the saver
-   * is stopped.
+   * is stopped, unless the other members need it.
    */
   async programEnded(
     { signal, exitCode }: Pick<Outcome, 'signal' | 'exitCode'>,
     hasHandledStop: boolean
   ): Promise<void> {
-    this.#hasProgramEnded = true
-    this.#hasProgramFailed = exitCode !== 0
-    const isHandled = signal === 'SIGTERM' && hasHandledStop
-    if (signal !== '' && !isHandled) await this.end()
+    const isKilled = signal !== '' && !(signal === 'SIGTERM' && hasHandledStop)
+    this.#programEnd = exitCode === 0 ? 'exited\n' : 'failed\n'
+    if (isKilled) this.#programEnd = 'killed\n'
+    if (isKilled && !this.#savesTogether) return await this.end()
+    await this.#watching?.then(async () => (await this.#saver)?.stdin.write(this.#programEnd)).catch(() => {})
   }
 
   /** Saves the latest files before the program is stopped, while the saver can still tell which are complete. */
   async flush(graceMs: number, graceOver: AbortSignal): Promise<void> {
-    if (!this.#hasBegun || this.#hasProgramEnded) return
+    if (!this.#hasBegun || this.#programEnd !== '') return
     clearTimeout(this.#startTimer)
     const giveUp = (): void => this.#flushed.resolve()
     using waits = new DisposableStack()
@@ -158,7 +172,7 @@ export class LeaseSaving {
     const saver = await this.#saver?.catch(() => undefined)
     if (saver === undefined) return
     using _ = addAbortListener(graceOver, () => saver.kill('SIGKILL'))
-    saver.stdin.write(this.#hasProgramFailed ? 'failed\n' : 'finish\n')
+    saver.stdin.write('finish\n')
     await saver.exited
   }
 
@@ -170,22 +184,26 @@ export class LeaseSaving {
   async #startSaver(): Promise<SandboxProcess> {
     const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver, sync, hasLeadFiles, addedIndex } = info() ?? {}
+    const { members = [], driver, sync, hasLeadFiles, addedIndex, isPerNode } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const { leavesRayResults, ...folders } = resultFolders() ?? {}
-    const settings = {
+    const member = {
       attempt,
-      member: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
+      number: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
       is_lead: driver === self,
-      members: members.length,
+      size: members.length,
       max_bytes: maxBytes,
-      ...folders,
-      leaves_ray_results: leavesRayResults,
-      has_older_members: hasLeadFiles === false,
-      ...(sync?.mode === 'local' && { resilient: true })
+      peer: this.#savesTogether ? self : '',
+      is_per_node: isPerNode === true,
+      is_resilient: sync?.mode === 'local'
     }
-    saver.stdin.write(`${JSON.stringify(settings)}\n`)
+    // Members without `leadFiles` would not take back the room of experiments when they need it.
+    const places = {
+      ...folders,
+      has_ray_results: member.is_lead && leavesRayResults !== true && hasLeadFiles !== false
+    }
+    saver.stdin.write(`${JSON.stringify({ member, places })}\n`)
     if (saver.stdout !== undefined) createInterface({ input: saver.stdout }).on('line', (line) => this.#onLine(line))
     void saver.exited.then(({ code }) => {
       if (code !== null && code !== 0)

@@ -127,6 +127,8 @@ class Fields(TypedDict, total=False):
     hold: Time
     # with min_nodes: fail after this many consecutive restarts without progress (default: 10)
     restarts: int
+    # with min_nodes: count the result as complete even if files were lost with a provider
+    accept_loss: bool
     # with min_nodes: automatically replace a provider that slows down the others (a straggler)
     replace_slow: bool
     # how long providers keep a result that has not been downloaded (default: 7d)

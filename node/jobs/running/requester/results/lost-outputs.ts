@@ -72,6 +72,6 @@ function whyAbsent({ mayGetFiles }: JobView, outcome: Outcome | undefined, { unk
   return mayGetFiles === true ? 'its files have not arrived, and are lost if it has crashed' : LOST_REASON
 }
 
-function missingRow({ peer, name }: Pick<JobMember, 'peer' | 'name'>, reason: string): ProviderOutput {
+export function missingRow({ peer, name }: Pick<JobMember, 'peer' | 'name'>, reason: string): ProviderOutput {
   return { peer, name, folder: '', sizeBytes: 0, missing: true, reason }
 }

@@ -21,7 +21,8 @@ import {
   unpackToNewFolder
 } from '../../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../../parts.ts'
-import { droppedOutputs, lostOutputs } from './lost-outputs.ts'
+import { droppedOutputs, lostOutputs, missingRow } from './lost-outputs.ts'
+import { removeFiles } from './restarts/folder.ts'
 import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'
 
@@ -45,7 +46,9 @@ export async function jobResult(
   const { log, providers } =
     copyDir === undefined ? original : await unpackCopy(job, record, parts, copyDir, original.log, projects)
   const lost = lostOutputs(view, outcome, providers)
-  const dropped = droppedOutputs(view, outcome, providers)
+  const explained = (record?.dropped ?? []).map((row) => missingRow(row, row.reason))
+  const isExplained = ({ peer }: { peer: string }): boolean => explained.some((row) => row.peer === peer)
+  const dropped = [...explained, ...droppedOutputs(view, outcome, providers).filter((row) => !isExplained(row))]
   return {
     job,
     outcome,
@@ -54,6 +57,7 @@ export async function jobResult(
     providers: [...providers, ...lost],
     ...(view.cachedModels && { cachedModels: view.cachedModels }),
     ...(view.unshared && { unshared: view.unshared }),
+    ...(view.hazards && { hazards: view.hazards }),
     ...(dropped.length > 0 && { dropped })
   }
 }
@@ -138,7 +142,11 @@ async function unpackCopy(
       }
       // An output that could not be unpacked earlier, for lack of space or permission, may succeed in the new folder.
       const { listing: _, ...unpackedCopy } = await unpackToNewFolder(blobs.path(sha256), ...destination)
-      return { ...row, ...unpackedCopy, missing: false }
+      const surplus = await files.surplus(job, unpackedRow)
+      await removeFiles(unpackedCopy.folder, surplus)
+      return surplus.length === 0
+        ? { ...row, ...unpackedCopy, missing: false }
+        : { ...row, folder: unpackedCopy.folder }
     })
   )
   return { log: copiedLogName === undefined ? originalLog : join(parent, copiedLogName), providers }

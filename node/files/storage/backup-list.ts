@@ -1,0 +1,111 @@
+/** Reads the files of one member from a job's backup. `_swarm_saving/index.py` describes the format. */
+import { constants, createReadStream } from 'node:fs'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import * as z from 'zod'
+import { makeFolder } from '../../core/disk/folder.ts'
+import { pathProblem } from '../archive/names.ts'
+import type { DiskStore } from './disk-store.ts'
+
+/** In a backup, the numbers of workers that joined a running attempt start here. The other members have their rank. */
+export const FIRST_ADDED = 100_000
+const MAX_LIST_BYTES = 128 * 1024 * 1024
+
+const Count = z.int().min(0)
+/** A link has neither `key` nor `parts`. A part is the key of an object, an offset in it and a number of bytes. */
+const SavedFile = z.object({
+  by: z.array(Count).default([]),
+  crc: Count.optional(),
+  key: z.string().optional(),
+  parts: z.array(z.tuple([z.string(), Count, Count])).optional()
+})
+export type SavedFile = z.infer<typeof SavedFile>
+const SavedFiles = z.record(z.string(), SavedFile).default({})
+
+export const MemberList = z
+  .object({
+    lead: z.boolean().default(true),
+    files: SavedFiles,
+    experiments: SavedFiles,
+    parted: SavedFiles,
+    replaced: z.array(z.string()).default([]),
+    leftOut: z.record(z.string(), z.boolean()).default({})
+  })
+  .transform(({ files, experiments, parted, ...rest }) => ({ ...rest, files: { ...files, ...experiments, ...parted } }))
+export type MemberList = z.infer<typeof MemberList>
+
+/** The objects of a backup, on this node or another. */
+export interface BackupObjects {
+  /** Undefined if there is no such object. */
+  sizeOf(key: string): number | undefined
+  /** Resolves with the path of a local copy. */
+  fetch(key: string): Promise<string>
+}
+
+export function objectsOf(store: DiskStore): BackupObjects {
+  return { sizeOf: (key) => store.get(key)?.sizeBytes, fetch: async (key) => store.path(store.get(key)?.sha256 ?? '') }
+}
+
+export async function readObject<T>(objects: BackupObjects, key: string, schema: z.ZodType<T>): Promise<T | undefined> {
+  const sizeBytes = objects.sizeOf(key)
+  if (sizeBytes === undefined) return undefined
+  if (sizeBytes > MAX_LIST_BYTES) throw new Error('it lists too many files')
+  return schema.parse(JSON.parse(await readFile(await objects.fetch(key), 'utf8')))
+}
+
+/** The areas whose files lie side by side in a result. The first keeps a path that several have. */
+const MERGED_AREAS = ['output', 'work', 'image']
+
+/** Where a saved path is in a result, unless another file has taken that name. */
+export function resultPathOf(savedPath: string): string {
+  const [area = '', ...rest] = savedPath.split('/')
+  return MERGED_AREAS.includes(area) ? rest.join('/') : savedPath
+}
+
+/** The regular files outside of `~/ray_results`, by their paths in a result. */
+export function byResultPath(files: Record<string, SavedFile>): Map<string, SavedFile> {
+  const found = new Map<string, SavedFile>()
+  for (const area of [...MERGED_AREAS, 'repository'])
+    for (const [savedPath, file] of Object.entries(files)) {
+      let path = resultPathOf(savedPath)
+      if (!savedPath.startsWith(`${area}/`) || !isWritable(path, file)) continue
+      while (found.has(path)) path = `${area}/${path}`
+      found.set(path, file)
+    }
+  return found
+}
+
+export function isWritable(path: string, { key, parts }: SavedFile): boolean {
+  return (key ?? parts) !== undefined && pathProblem(path) === undefined
+}
+
+/** False if the file has given up its room to a checkpoint. */
+export function isStored(objects: BackupObjects, { key, parts = [] }: SavedFile): boolean {
+  return [key ?? [], parts.map(([each]) => each)].flat().every((each) => objects.sizeOf(each) !== undefined)
+}
+
+export function totalBytes(objects: BackupObjects, files: Iterable<SavedFile>): number {
+  const sizes = [...files].flatMap(
+    ({ key = '', parts }) => parts?.map(([, , size]) => size) ?? objects.sizeOf(key) ?? 0
+  )
+  return sizes.reduce((sum, size) => sum + size, 0)
+}
+
+export async function writeSavedFiles(
+  objects: BackupObjects,
+  files: Map<string, SavedFile>,
+  folder: string
+): Promise<object> {
+  for (const [path, { key, parts = [] }] of files) {
+    const target = `${folder}/${path}`
+    await makeFolder(dirname(target))
+    if (key === undefined) await writeFile(target, '')
+    else await copyFile(await objects.fetch(key), target, constants.COPYFILE_FICLONE)
+    for (const [partKey, start, size] of key === undefined ? parts : [])
+      if (size > 0)
+        await writeFile(target, createReadStream(await objects.fetch(partKey), { start, end: start + size - 1 }), {
+          flag: 'a'
+        })
+  }
+  return {}
+}

@@ -1,0 +1,118 @@
+/** Backups of large files and of many, and of more than fits. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import test from 'ava'
+import { scratch } from '../data/_sets.ts'
+import { JOB, openGang } from './_gang.ts'
+import { run, runOn } from './_saver.ts'
+import { unpackBackup } from './backup-result.ts'
+
+test('a large file that grows by a line costs a line, and one that is renamed nothing', async (t) => {
+  const program = `
+one = Member("one")
+rows = one.open("rows.jsonl", "a", "x" * (17 << 20))
+one.rest()
+def cost(change):
+    before = one.backup.uploads.sent_bytes
+    change()
+    one.after(1)
+    return one.backup.uploads.sent_bytes - before
+costs = [cost(lambda: print(f"{n:09}", file=rows, flush=True)) for n in range(40)]
+print(costs[0], max(costs) <= 400, len(one.saved["work/rows.jsonl"]["parts"]) <= 32)
+print(cost(lambda: os.rename(rows.name, rows.name + "2")))
+print(Member("two", attempt=2).read("rows.jsonl2") == one.read("rows.jsonl2"))
+print(*json.loads(storage.get("index/1/0"))["files"])`
+  t.deepEqual(await run(t, program, 1e8), ['10 True True', '0', 'True', 'output/swarm-not-restored'])
+})
+
+test('a large file that is rewritten during each upload is saved from a copy', async (t) => {
+  const program = `
+one = Member("one")
+one.moments.phase = Phase.EXITED
+letters = iter("abcdefgh")
+def rewrite(): one.write("model", next(letters) * (17 << 20))
+rewrite()
+put = storage.put
+storage.put = lambda *args: (rewrite(), put(*args))
+one.after(1)
+print(one.names())
+one.after(1)
+print(*set(Member("two", attempt=2).read("model")))`
+  t.deepEqual(await run(t, program, 1e8), ['[]', 'b'])
+})
+
+test('more small outputs than the storage has objects are saved, and an older provider still finds the checkpoint', async (t) => {
+  const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
+  const count = Number(process.env['SAVED_FILES'] ?? 20_001)
+  const program = `
+one = Member("one")
+for n in range(${count}): one.write(f"out/{n}", str(n))
+one.write("model.pt")
+one.moments.phase = Phase.EXITED
+one.after(1)
+two = Member("two", attempt=2)
+print(sum(two.read(f"out/{n}") == str(n) for n in range(${count})), *json.loads(storage.get("index/1/0"))["files"])
+shutil.rmtree(one.root)
+shutil.rmtree(two.root)`
+  t.deepEqual(await runOn(t, member!, program), [`${count} work/model.pt`])
+})
+
+test('files in packs and in parts become the result of a job that cannot restart', async (t) => {
+  const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
+  const program = `
+sys.modules["_swarm_saving.room"]._MAX_OBJECTS = 0
+one = Member("one")
+for name in "", "a", "bb": one.write(f"out/{name}.txt", name)
+rows = one.open("rows", "a", "x" * (17 << 20))
+one.rest()
+print("end", file=rows, flush=True)
+one.rest()`
+  await runOn(t, member!, program)
+  const parent = await scratch(t)
+  await member!.disk.withStore(JOB, async (store) => await unpackBackup(store, { peer: 'p', name: 'p' }, parent, 1e8))
+  const read = (path: string): string => readFileSync(join(parent, 'p', path), 'utf8')
+  t.deepEqual(
+    readdirSync(join(parent, 'p/out')).map((name) => read(`out/${name}`)),
+    ['', 'a', 'bb']
+  )
+  t.true(read('rows') === `${'x'.repeat(17 << 20)}end\n`)
+})
+
+test('a download gives way to the checkpoint, and is missing until it is written again', async (t) => {
+  const program = `
+one = Member("one", max_bytes=1000)
+one.write("data/set.tar", "d" * 800)
+one.rest()
+one.write("model.pt", "m" * 400)
+one.rest()
+two = Member("two", attempt=2)
+print(*two.names(), *(each["path"] for each in two.note()["missing"]))
+two.write("data/set.tar")
+print(two.note())`
+  t.deepEqual(await run(t, program), ['work/model.pt work/data/set.tar', '{}'])
+})
+
+test('the last backup stays whole if the next checkpoint does not fit', async (t) => {
+  const program = `
+one = Member("one", max_bytes=1000)
+for step in "12":
+    one.write("model.pt", step * 600)
+    one.write("rows.csv", step)
+    one.rest()
+two = Member("two", attempt=2)
+print(two.read("model.pt")[0], two.read("rows.csv"), one.problems[-1].partition(": ")[2])`
+  t.deepEqual(await run(t, program), ['1 1 model.pt does not fit, so the last backup stays'])
+})
+
+test('an old checkpoint that did not fit is not missing once the program has deleted a newer one', async (t) => {
+  const program = `
+one = Member("one", max_bytes=1000)
+for step in 1, 2, 3: one.write(f"checkpoint-{step}/model.pt", "x" * 400, step)
+one.rest()
+two = Member("two", attempt=2)
+print(*(each["directory"] for each in two.note()["missing"]))
+shutil.rmtree(two.places["work"] + "/checkpoint-2")
+two.rest()
+print(two.note())`
+  t.deepEqual(await run(t, program), ['work/checkpoint-1', '{}'])
+})

@@ -1,0 +1,232 @@
+"""One member's part of the job's backup: what it got from the last attempt, and what it has committed since."""
+
+from __future__ import annotations
+
+import dataclasses
+import io
+import time
+from typing import Any, Callable
+
+from _swarm_files import restored
+from _swarm_saving import index, separate
+from _swarm_saving.groups import family_of, group_of, is_log, is_rng_state, may_be_checkpoint, top_of, without_numbers
+from _swarm_saving.headway import Headway
+from _swarm_saving.history import File
+from _swarm_saving.index import FIRST_ADDED, Entry, MemberList, version_of
+from _swarm_saving.member import Member
+from _swarm_saving.merge import inheritance
+from _swarm_saving.places import Mark, Places, Scan
+from _swarm_saving.restore import describe, remove, restore
+from _swarm_saving.room import Room, whole_of
+from _swarm_saving.snapshot import Snapshot
+from _swarm_saving.uploads import Uploads
+from swarm import storage
+
+# A backup names at most so many of the files that it leaves out of each top-level directory.
+_MAX_LEFT_OUT = 1000
+# Until then, a member that has saved nothing may only have started later. Most programs save on one member only.
+_SLOW_START_S = 120
+# A copy to the requester may take long. After this time saving goes on all the same.
+_LATE_S = 1800
+
+
+class Backup:
+    def __init__(self, member: Member, places: Places, warn: Callable[[str], None]) -> None:
+        self._member, self._places, self._warn = member, places, warn
+        self.uploads = Uploads(member)
+        self._room = Room(member, self.uploads, warn)
+        self.listed = self._inherited = MemberList(member.is_lead, {})
+        self.restored = Scan({}, [])
+        # How many members saved what was restored.
+        self.earlier_size = 0
+        # The latest attempt with a newer checkpoint that is on a second machine, or 0.
+        self.checkpoint_attempt = 0
+        self._headway = Headway(member.attempt, {})
+        # The objects of each list that may be the committed one, on this machine or on a second.
+        self._needed: set[str] = set()
+        # A worker's latest list, and the object that has it.
+        self._offered = self._written = b""
+        self._offered_key = ""
+        # The change up to which the requester still has to copy the storage.
+        self._uncopied: int | None = None
+        self._committed_at = self._begun_at = time.monotonic()
+        self._is_settled = True
+        self._cleaned_for: list[str] | None = None
+
+    def restore(self) -> str | None:
+        """Returns a text that says what was restored: '' if nothing was saved, and None if nothing could be fetched."""
+        places = self._places
+        inherited, self.earlier_size = inheritance(self._member)
+        wanted = {path: entry for path, entry in inherited.files.items() if places.is_here(path)}
+        for path in filter(places.is_here, inherited.deleted):
+            remove(places.place_of(path))
+        marks, problems = restore(wanted, places.place_of)
+        # The lead of a running attempt deletes objects as it goes.
+        if self._member.number < FIRST_ADDED:
+            for problem in problems:
+                self._warn(f"not restored from an earlier attempt: {problem}")
+            inherited.left_out.update(_sample({path: "grows" in wanted[path] for path in wanted.keys() - marks.keys()}))
+        here = {path: wanted[path] for path in marks}
+        self.listed = self._inherited = inherited
+        self.restored = Scan(marks, places.scan().deleted)
+        self.uploads.entries, self.uploads.marks = dict(here), dict(marks)
+        self._needed = inherited.keys()
+        self._headway = Headway(self._member.attempt, inherited.files)
+        self._record()
+        return describe(here) if here or not wanted else None
+
+    def _record(self) -> None:
+        """Tells the packer of the result what was restored, and what is missing."""
+        places, inherited = self._places, self._inherited
+        files = [
+            restored.File(
+                places.place_of(path),
+                version_of(path, inherited.files[path]),
+                mark.ctime_ns,
+                mark.size,
+                inherited.files[path].get("crc"),
+            )
+            for path, mark in self.restored.marks.items()
+        ]
+        missing = [
+            restored.Missing(
+                path,
+                whole_of(path) or top_of(path),
+                places.place_of(path) if places.is_here(path) and not is_lasting else "",
+            )
+            for path, is_lasting in inherited.left_out.items()
+        ]
+        restored.record(places.scratch, files, missing, self._member.size > 1 or bool(self._member.peer))
+
+    def note_written(self, marks: dict[str, Mark]) -> None:
+        """A file that the last backup lacked is not missing once it is written again, or would have been rotated out."""
+        left_out = self._inherited.left_out
+        if not left_out:
+            return
+        rotated = {
+            without_numbers(path) for path in self.restored.marks.keys() - marks.keys() if may_be_checkpoint(path)
+        }
+        self._inherited.left_out = {
+            path: is_lasting
+            for path, is_lasting in left_out.items()
+            if is_lasting or not (path in marks or without_numbers(path) in rotated)
+        }
+        if self._inherited.left_out != left_out:
+            self._record()
+
+    def store(self, snapshot: Snapshot, deleted: list[str], written: dict[str, File]) -> MemberList:
+        """Uploads the files. They count once the list is committed."""
+        member, inherited, marks = self._member, self._inherited, snapshot.marks
+        self.uploads.refresh(self._needed)
+        try:
+            files = self._room.fill(snapshot, self.listed.files)
+        finally:
+            self.uploads.keep_only(marks)
+        self.uploads.keep_only(files)
+        growing = {path for path, file in written.items() if file.has_grown and not may_be_checkpoint(path)}
+        for path in growing & files.keys():
+            files[path]["grows"] = True
+        left_out = {**_sample({path: path in growing for path in marks.keys() - files.keys()}), **inherited.left_out}
+        replaced = [
+            version_of(path, inherited.files[path])
+            for path, mark in self.restored.marks.items()
+            if marks.get(path) != mark
+        ]
+        if member.saves_separately:
+            files = self._for_separate_moments(files)
+        self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
+        listed = MemberList(member.is_lead, files, bool(member.peer), deleted, replaced, left_out)
+        self._needed |= listed.keys()
+        # From here on, it is unknown until `commit` which list counts, so nothing may be cleaned up.
+        self._is_settled = True
+        return listed
+
+    def _for_separate_moments(self, files: dict[str, Entry]) -> dict[str, Entry]:
+        member = self._member
+        # The lead may be lost before it has listed what only it holds.
+        files = {
+            **{path: entry for path, entry in self._inherited.files.items() if not self._places.is_here(path)},
+            **files,
+        }
+        # Once this member is lost, later checkpoints would count as incomplete without it. The Trainer does not need it.
+        if member.is_resilient:
+            complete = {group_of(path) for path in files if not is_rng_state(path)}
+            files = {path: entry for path, entry in files.items() if group_of(path) in complete}
+        groups = set(map(group_of, files))
+        gone = {
+            path: entry
+            for path, entry in self.listed.files.items()
+            if family_of(group_of(path)) and group_of(path) not in groups
+        }
+        if not gone:
+            return files
+        _, lists = index.read_lists(member.attempt, member.attempt)
+        lists[member.number] = MemberList(member.is_lead, {**gone, **files})
+        savers_at_least = member.size if time.monotonic() - self._begun_at < _SLOW_START_S else 1
+        needed = separate.unfinished(lists, member.attempt, member.number, savers_at_least)
+        return {**{path: entry for path, entry in gone.items() if group_of(path) in needed}, **files}
+
+    def offer(self, listed: MemberList) -> dict[str, Any]:
+        """Stores a worker's list, and returns how the lead's list names it."""
+        text = index.encode(listed)
+        if text != self._offered:
+            self._offered_key, self._offered = self.uploads.put_object(io.BytesIO(text))[0], text
+        self._needed.add(self._offered_key)
+        return {"member": self._member.number, "peer": self._member.peer, "key": self._offered_key}
+
+    def with_others(self, listed: MemberList, present: list[dict[str, Any]], drained: list[str]) -> MemberList:
+        """The lead's list. It keeps the last list of each lost worker, unless the lead has collected its files."""
+        numbers = {other["member"] for other in present}
+        absent = [other for other in self.listed.others if other["member"] not in numbers]
+        lost = [{**other, "lost": True} for other in absent if other.get("lost") or other["peer"] not in drained]
+        return dataclasses.replace(listed, others=present + lost)
+
+    def commit(self, listed: MemberList) -> int:
+        """Writes this member's list. Returns how many members have it, or 0 if it is unchanged."""
+        text, copies = index.encode(listed), 0
+        if text != self._written:
+            copies, changes = index.write(self._member.attempt, self._member.number, text)
+            self._uncopied = None if copies > 1 else changes
+        self.listed, self._written, self._committed_at, self._is_settled = listed, text, time.monotonic(), False
+        return copies
+
+    def settle(self) -> bool:
+        """Cleans up once the last list is on a second machine. Returns whether the next backup may begin.
+
+        On a slow link, the newest checkpoint so goes next.
+        """
+        if self._is_settled:
+            return True
+        if self._uncopied is None or index.is_copied(self._uncopied):
+            self.checkpoint_attempt = self._headway.attempt
+        elif time.monotonic() - self._committed_at < _LATE_S:
+            return False
+        else:
+            self._warn("for half an hour, nothing that the program saves has reached your machine: is its disk full?")
+        self._needed = self.listed.keys() | {self._offered_key}
+        self.uploads.refresh(self._needed)
+        if self._member.is_lead and self._member.attempt > 1 and self._cleaned_for != self.listed.replaced:
+            self._remove_earlier_attempts()
+        self._is_settled = True
+        return True
+
+    def _remove_earlier_attempts(self) -> None:
+        attempt = self._member.attempt
+        _, lists = index.read_lists(attempt, attempt)
+        # A member without a list may still fetch what the earlier ones name.
+        if self._member.saves_separately and len(lists) < self._member.size:
+            return
+        self._cleaned_for = self.listed.replaced
+        named = {key for each in lists.values() for key in each.keys()}
+        for folder in ("index", "activity", "files"):
+            for key in index.sizes_below(folder).keys() - named:
+                if int(key.split("/")[1].split("-")[0]) < attempt:
+                    storage.remove(key)
+
+
+def _sample(left_out: dict[str, bool]) -> dict[str, bool]:
+    tops: dict[tuple[str, bool], list[str]] = {}
+    for path in sorted(left_out):
+        if not is_log(path):
+            tops.setdefault((top_of(path), left_out[path]), []).append(path)
+    return {path: left_out[path] for paths in tops.values() for path in paths[:: 1 + len(paths) // _MAX_LEFT_OUT]}

@@ -1,0 +1,78 @@
+"""Decides which of the saved files a member of the next attempt gets."""
+
+from __future__ import annotations
+
+from _swarm_saving import index, separate
+from _swarm_saving.groups import group_of, is_checkpoint, is_log, may_be_checkpoint
+from _swarm_saving.index import FIRST_ADDED, Entry, Lists, MemberList, version_of
+from _swarm_saving.member import Member
+
+# Has the versions of files that belong to no member any more.
+_EARLIER_RANKS = "output/earlier-ranks"
+
+
+def inheritance(member: Member) -> tuple[MemberList, int]:
+    """Returns what the member gets, and how many members have saved it."""
+    # The lead deletes the lists of earlier attempts before a later worker joins.
+    if member.number >= FIRST_ADDED and (lead := index.read_leads_list(member.attempt)):
+        earlier = {path: entry for path, entry in lead.files.items() if entry["by"][0] < member.attempt}
+        return MemberList(False, earlier, deleted=lead.deleted, left_out=lead.left_out), 0
+    attempt, lists = index.read_lists(1, member.attempt - 1)
+    versions = _versions(attempt, lists)
+    files = {name: entry for path, held in versions.items() for name, entry in _share_of(member, path, held).items()}
+    missing = sorted(item for each in lists.values() for item in each.left_out.items())
+    left_out = {path: is_lasting for path, is_lasting in missing if is_lasting or path not in versions}
+    for lost in (other["member"] for each in lists.values() for other in each.others if other.get("lost")):
+        for path, is_changing in index.read_activity(attempt, lost).items():
+            # What another member has too is a download.
+            if is_changing or not versions.get(path, {}).keys() - {lost}:
+                left_out[f"{path.rpartition('/')[0]}/*"] = True
+    deleted = sorted({path for each in lists.values() for path in each.deleted})
+    return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out), len(lists)
+
+
+def _versions(attempt: int, lists: Lists) -> dict[str, dict[int, Entry]]:
+    """The current versions of each path, by the members that hold them.
+
+    The lead comes first, and then the worker that joined last, since it may have replaced another.
+    """
+    order = sorted(lists, key=lambda number: (not lists[number].is_lead, -max(number, FIRST_ADDED - 1), number))
+    replaced = {version for each in lists.values() for version in each.replaced}
+    written = {path for each in lists.values() for path, entry in each.files.items() if entry["by"][0] == attempt}
+    versions: dict[str, dict[int, Entry]] = {}
+    for number in order:
+        for path, entry in lists[number].files.items():
+            if lists[number].is_joint:
+                is_current = version_of(path, entry) not in replaced
+            else:
+                # Older members do not record what they have replaced.
+                is_current = entry["by"][0] == attempt or (path not in written and path in lists[order[0]].files)
+            if is_current:
+                versions.setdefault(path, {})[number] = entry
+    if all(each.is_joint for each in lists.values()):
+        return versions
+    torn = separate.torn(lists, attempt, versions)
+    return {path: held for path, held in versions.items() if group_of(path) not in torn}
+
+
+def _share_of(member: Member, path: str, held: dict[int, Entry]) -> dict[str, Entry]:
+    """Each rank gets its own version of a file. The lead also gets those whose ranks are gone, under other names."""
+    first = next(iter(held.values()))
+    contents = {_content_of(entry): entry for entry in held.values()}
+    if len(contents) == 1:
+        return {path: held.get(member.number, first)}
+    # A Ray worker would append to another one's rows, which would then arrive twice.
+    is_needed = member.is_per_node or may_be_checkpoint(path)
+    own = held.get(member.number, first if is_needed else None)
+    share = {} if own is None else {path: own}
+    if member.is_lead and not is_log(path) and not is_checkpoint(group_of(path)):
+        taken = [*share.values(), *(entry for number, entry in held.items() if number < member.size)]
+        for content in contents.keys() - set(map(_content_of, taken)):
+            attempt, number = contents[content]["by"]
+            share[f"{_EARLIER_RANKS}/{attempt}-{number}/{path}"] = contents[content]
+    return share
+
+
+def _content_of(entry: Entry) -> tuple[int, object]:
+    # The first releases saved no checksum.
+    return entry["size"], entry.get("crc", entry.get("link", entry.get("key")))

@@ -1,0 +1,113 @@
+"""The directories that are backed up. A path in a backup begins with the name of its area, as in `work/out/model.pt`."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import stat
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from _swarm_files import changes, image, ray_results, volumes
+
+
+class Mark(NamedTuple):
+    """Tells a file from a changed one without reading it."""
+
+    size: int
+    mtime_ns: int
+    mode: int
+    ctime_ns: int
+
+
+def mark_of(info: os.stat_result) -> Mark:
+    return Mark(info.st_size, info.st_mtime_ns, info.st_mode, info.st_ctime_ns)
+
+
+class Scan(NamedTuple):
+    # The files and links that were written.
+    marks: dict[str, Mark]
+    # The uploads that are gone. A directory stands for everything in it.
+    deleted: list[str]
+
+
+class Places:
+    def __init__(
+        self,
+        work: str = changes.WORK,
+        output: str = "",
+        sent: str = changes.SENT,
+        layer: str = changes.LAYER,
+        workdir: str = "",
+        home: str = "",
+        subdir: str = "",
+        has_ray_results: bool = True,
+    ) -> None:
+        """`workdir` is the WORKDIR of the job's image. With a `subdir`, that is `work`, and the rest is `repository`."""
+        output = output or os.environ["SWARM_OUTPUT"]
+        self._work, self._sent, self._layer, self._workdir, self._subdir = work, sent, layer, workdir, subdir
+        # A directory on the job's disk that is not backed up.
+        self.scratch = os.path.dirname(output)
+        self._areas = {"work": work, "output": output}
+        if subdir:
+            self._areas.update(work=os.path.join(work, subdir), repository=work)
+        if workdir:
+            self._areas["image"] = os.path.normpath(image.ROOT + workdir)
+        if has_ray_results and (experiments := ray_results.folder(output, work, workdir, home)):
+            self._areas[ray_results.NAME] = experiments
+        # Links in /proc name the files of programs in an image by their paths in the sandbox.
+        roots = ("", image.ROOT) if workdir else ("",)
+        self._prefixes = {
+            f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots
+        }
+        # Shared directories are mounted before the saver starts.
+        self._mounted = tuple(f"{place}/" for place in volumes.shared_points())
+
+    def place_of(self, path: str) -> str:
+        area, _, rest = path.partition("/")
+        return os.path.join(self._areas[area], rest)
+
+    def path_of(self, place: str) -> str | None:
+        found = (
+            f"{area}/{place[len(prefix) :]}" for prefix, area in self._prefixes.items() if place.startswith(prefix)
+        )
+        return next(found, None)
+
+    def is_here(self, path: str) -> bool:
+        """False for what only the lead holds: shared directories and `~/ray_results`."""
+        return path.partition("/")[0] in self._areas and not f"{self.place_of(path)}/".startswith(self._mounted)
+
+    def scan(self) -> Scan:
+        """Raises FileNotFoundError if the program deletes an uploaded directory meanwhile."""
+        deleted = changes.deleted(self._work, self._sent) if os.path.isdir(self._sent) else []
+        return Scan({path: mark_of(info) for path, info in self._written()}, list(map(self._in_work, deleted)))
+
+    def _in_work(self, name: str) -> str:
+        prefix = self._subdir and f"{self._subdir}/"
+        return f"work/{name[len(prefix) :]}" if name.startswith(prefix) else f"repository/{name}"
+
+    def _written(self) -> Iterator[tuple[str, os.stat_result]]:
+        for name, info in changes.changed(self._work, self._sent, self._layer):
+            yield self._in_work(name), info
+        for area in self._areas.keys() - {"work", "repository"}:
+            for name, info in image.changed(self._workdir) if area == "image" else _all_below(self._areas[area]):
+                yield f"{area}/{name}", info
+
+
+def _all_below(root: str) -> Iterator[tuple[str, os.stat_result]]:
+    for folder, folders, names in os.walk(root):
+        # Symlinks to directories are among the folders.
+        for name in names + folders:
+            place = f"{folder}/{name}"
+            with contextlib.suppress(FileNotFoundError):
+                info = os.lstat(place)
+                # Reading a pipe would block all further saving.
+                if stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
+                    yield place[len(root) + 1 :], info
+
+
+def shown(path: str) -> str:
+    """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
+    path = os.fsencode(path).decode(errors="backslashreplace")
+    area, _, rest = path.partition("/")
+    return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}", "repository": path}.get(area, rest)

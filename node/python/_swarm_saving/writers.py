@@ -1,0 +1,105 @@
+"""Finds the files that are open for writing."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import fcntl
+import os
+import signal
+import stat
+import struct
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from _swarm_saving.places import Mark, Places
+
+_SQLITE_HEADER = b"SQLite format 3\0"
+_AT_FDCWD, _STATX_BTIME, _STATX_BYTES, _BTIME_OFFSET = -100, 0x800, 256, 80
+_LIBC = ctypes.CDLL(None)
+
+# The kernel sends this when a writer waits for a lease, and by default it ends the process.
+signal.signal(signal.SIGIO, signal.SIG_IGN)
+
+
+@dataclass
+class Writer:
+    """How a file is open. Nothing but its birth is known if another member writes it."""
+
+    pids: set[str] = field(default_factory=set)
+    flags: int = 0
+    # Writes to mapped memory leave a file's times as they are.
+    is_mapped: bool = False
+    # SQLite recovers from a crash at any moment.
+    is_database: bool = False
+    # Whether it takes what a program prints.
+    is_printed: bool = False
+    born_ns: int = 0
+
+
+def find_writers(places: Places, changed: dict[str, Mark]) -> dict[str, Writer]:
+    writers: dict[str, Writer] = {}
+    serves_files = False
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            name = _read(f"/proc/{pid}/comm").strip()
+            serves_files |= name == b"sftp-server"
+            for path, descriptor, flags, is_mapped in _written_by(pid, places):
+                writer = writers.setdefault(path, Writer())
+                writer.pids.add(pid)
+                writer.flags |= flags
+                writer.is_mapped |= is_mapped
+                writer.is_printed |= descriptor in ("1", "2") or name == b"tee"
+    for path, mark in changed.items():
+        # sftp-server hides its descriptors, and a writer that is still truncating a file has none yet.
+        may_be_hidden = (serves_files or mark.size == 0) and stat.S_ISREG(mark.mode)
+        if path in writers or (may_be_hidden and _refuses_lease(places.place_of(path))):
+            writer = writers.setdefault(path, Writer())
+            writer.born_ns, writer.is_database = birth_ns(places.place_of(path)), _is_database(places.place_of(path))
+    return writers
+
+
+def _written_by(pid: str, places: Places) -> Iterator[tuple[str, str, int, bool]]:
+    maps = b""
+    for descriptor in os.listdir(f"/proc/{pid}/fd"):
+        # It may be closed meanwhile.
+        with contextlib.suppress(OSError, IndexError):
+            place = os.readlink(f"/proc/{pid}/fd/{descriptor}")
+            if (path := places.path_of(place)) is None:
+                continue
+            flags = int(_read(f"/proc/{pid}/fdinfo/{descriptor}").partition(b"flags:")[2].split()[0], 8)
+            if flags & os.O_RDWR:
+                maps = maps or _read(f"/proc/{pid}/maps")
+            if flags & (os.O_WRONLY | os.O_RDWR):
+                yield path, descriptor, flags, os.fsencode(f"/{os.path.basename(place)}\n") in maps
+
+
+def _read(place: str, size: int = -1) -> bytes:
+    with open(os.open(place, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
+        return file.read(size)
+
+
+def _refuses_lease(place: str) -> bool:
+    """The kernel grants a read lease only if nobody has the file open for writing."""
+    try:
+        with open(os.open(place, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
+
+
+def _is_database(place: str) -> bool:
+    database = place.rpartition("-")[0] if place.endswith(("-journal", "-wal", "-shm")) else place
+    with contextlib.suppress(OSError):
+        return _read(database, len(_SQLITE_HEADER)) == _SQLITE_HEADER
+    return False
+
+
+def birth_ns(place: str) -> int:
+    """When a file was created, or 0 if the system does not tell. Python has no `statx`."""
+    result = ctypes.create_string_buffer(_STATX_BYTES)
+    if not hasattr(_LIBC, "statx") or _LIBC.statx(_AT_FDCWD, os.fsencode(place), 0, _STATX_BTIME, result) != 0:
+        return 0
+    seconds, nanoseconds = struct.unpack_from("qI", result, _BTIME_OFFSET)
+    return seconds * 10**9 + nanoseconds if struct.unpack_from("I", result)[0] & _STATX_BTIME else 0
