@@ -13,7 +13,8 @@ const differential = (name: string): string => `testnet/differential/${name}.sys
 
 const NPM_PACKAGE_TESTS = ['scripts/package.system.test.ts', 'scripts/bundle.system.test.ts', ...cli('update/package')]
 const RELEASE_TESTS = local('released', 'released-older')
-const PROVIDER_LOSS_TESTS = local('faults', 'elastic', 'leaving', 'churn')
+const RESTART_TESTS = 'testnet/nemesis'
+const PROVIDER_LOSS_TESTS = [...local('faults', 'elastic', 'leaving', 'churn'), RESTART_TESTS]
 const NAT_TESTS = local('homes', 'homes-jobs', 'direct', 'phone-call', 'weather', 'homes-lab')
 const PYTHON_PACKAGE_TESTS = [
   ...local('environment', 'packages', 'project', 'python', 'conda', 'source-builds', 'vllm-driver'),
@@ -125,7 +126,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/job-api': [...local('storage', 'map'), ...rootless('features')],
   'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
   'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
-  'node/files/storage': local('storage', 'elastic', 'leaving'),
+  'node/files/storage': [...local('storage', 'elastic', 'leaving'), RESTART_TESTS],
   'node/files/archive/include': ['testnet/guarantees/include.system.test.ts'],
   'node/files/logs': ['testnet/guarantees/output.system.test.ts'],
   'node/files/transfer': [
@@ -199,7 +200,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_project.py': local('project', 'volumes'),
   'node/python/_swarm_ray': [...RAY_TESTS, ...rootless('demo')],
   'node/python/_swarm_lead': [differential('ray-files')],
-  'node/python/_swarm_saving': local('storage', 'leaving', 'elastic'),
+  'node/python/_swarm_saving': [...local('storage', 'leaving', 'elastic'), RESTART_TESTS],
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_scaling': local('autoscaling'),
   'node/python/_swarm_setup': local('setup'),
@@ -228,6 +229,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'testnet/demo.ts': rootless('demo'),
   'testnet/examples': [],
   'testnet/guarantees': [],
+  'testnet/nemesis': [],
   'testnet/sim': ['testnet/experiment', 'testnet/cli', 'testnet/replay']
 }
 

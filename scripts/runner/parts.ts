@@ -26,6 +26,7 @@ const GATE: readonly string[] = [
   // Lost or wrong results.
   ...systemFiles('testnet/differential', 'run', 'map'),
   ...systemFiles('testnet/guarantees', 'snapshot', 'transfers'),
+  ...systemFiles('testnet/nemesis', 'restarts'),
   ...systemFiles('testnet/local', 'churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
   ...systemFiles('node/app/cli', 'backup/backup', 'job/again', 'job/copy', 'run'),
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
@@ -75,6 +76,7 @@ export const PARTS = {
   /** Promises for every workload, lost providers, payment and NAT. */
   guarantees: [
     'testnet/guarantees',
+    'testnet/nemesis',
     'testnet/soak',
     ...systemFiles('testnet/local', 'closed-network', 'direct', 'down', 'elastic', 'faults', 'homes', 'homes-jobs'),
     ...systemFiles(

@@ -4,7 +4,6 @@ import { chmod, cp, mkdtemp, readFile, realpath, rm, symlink, writeFile } from '
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { ExecutionContext } from 'ava'
 import { build, type Plugin } from 'esbuild'
 import { execa } from 'execa'
 import { cached } from '../../node/lease/environment/_downloads.ts'
@@ -43,7 +42,10 @@ export async function refreshCliBundle() {}
 const mainOf = (release: Release): string => (release < '0.3.0' ? 'node/cli/main.ts' : 'node/app/cli/main.ts')
 
 /** Installs a release for one test, and returns its entry point. Each release is bundled only once for each user. */
-export async function unpackRelease(t: ExecutionContext, release: Release): Promise<string> {
+export async function unpackRelease(
+  t: { teardown: (remove: () => Promise<void>) => void },
+  release: Release
+): Promise<string> {
   // A bundle also depends on the installed packages, and on this file.
   const inputs = [join(REPOSITORY, 'package-lock.json'), import.meta.filename]
   const key = [RELEASES[release], ...(await Promise.all(inputs.map(async (file) => await readFile(file, 'utf8'))))]

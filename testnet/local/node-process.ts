@@ -18,7 +18,7 @@ export function startNode(plan: NodePlan, bootstrap: string[]): ProcessId {
     ...(bootstrap.length > 0 ? { SWARM_BOOTSTRAP: bootstrap.join(',') } : {})
   })
   const swarm = plan.main === undefined ? [SWARM] : [process.execPath, plan.main]
-  const [file, ...args] = inNamespace(plan.namespace, [...swarm, 'start'])
+  const [file, ...args] = inNamespace(plan.namespace, [...(plan.launcher ?? swarm), 'start'])
   const child = spawn(file ?? 'nsenter', args, { env, stdio: ['ignore', log, log], detached: true })
   closeSync(log)
   child.unref()

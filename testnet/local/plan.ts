@@ -69,6 +69,8 @@ export interface NodePlan {
   env: Record<string, string>
   /** The `swarm` entry point, if it is not this version's. */
   main?: string
+  /** Replaces the `swarm` command, for example to run it as another user. */
+  launcher?: string[]
 }
 
 /** The plan of an entire testnet. */

@@ -1,0 +1,39 @@
+/** Runs the trials of some seeds, and prints a line for each and the totals. */
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { type Release, unpackRelease } from '../local/_releases.ts'
+import { drawTrial } from './_plan.ts'
+import { runTrials } from './_rounds.ts'
+import { VERDICTS } from './_verdict.ts'
+
+function addSeeds(text: string, seeds: number[] = []): number[] {
+  const [, first, last = first] = /^([1-9]\d*)(?:-(\d+))?$/.exec(text) ?? []
+  const length = Number(last) - Number(first) + 1
+  if (!(length > 0)) throw new InvalidArgumentError('Use a seed like 7, or a range like 1-80.')
+  return [...new Set([...seeds, ...Array.from({ length }, (_, index) => Number(first) + index)])]
+}
+
+function list(seeds: number[]): void {
+  for (const { seed, name, setup, faults } of seeds.map(drawTrial))
+    console.log(`seed ${seed}: ${[name, setup, ...faults.map((fault) => fault.join(' '))].join(', ')}`)
+}
+
+async function run(seeds: number[], release: Release | undefined): Promise<void> {
+  await using resources = new AsyncDisposableStack()
+  const main = release && (await unpackRelease({ teardown: (remove) => resources.defer(remove) }, release))
+  const verdicts: string[] = []
+  for await (const { line, verdict, isExpected } of runTrials(seeds, main)) {
+    console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${line}`)
+    verdicts.push(verdict)
+    if (!isExpected) process.exitCode = 1
+  }
+  console.log(VERDICTS.map((verdict) => `${verdicts.filter((each) => each === verdict).length} ${verdict}`).join(', '))
+}
+
+await new Command('nemesis')
+  .argument('<seeds...>', 'seeds and ranges, like 7 or 1-80', addSeeds)
+  .addOption(new Option('--release <version>', 'run all nodes as this release').choices(['0.7.0']))
+  .option('--list', 'print the trials without running them')
+  .action((seeds: number[], options: { release?: Release; list?: true }) =>
+    options.list ? list(seeds) : run(seeds, options.release)
+  )
+  .parseAsync()

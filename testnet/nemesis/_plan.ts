@@ -1,0 +1,71 @@
+/** Draws a trial from a seed. Neighboring seeds form a round, whose jobs run together and share their faults. */
+import { createRng, type Rng } from '../../protocol/rng.ts'
+import { type Program, type ProgramName, PROGRAMS, SINGLE } from './_programs.ts'
+
+const OUTAGES = ['kill', 'cut', 'hang'] as const
+export type FaultKind = (typeof OUTAGES)[number] | 'pause' | 'reclaim'
+export type Fault = [kind: FaultKind, target: 'lead' | 'worker' | 'requester']
+/** The providers' sandbox. `paid` has the full one. */
+export type Setup = 'full' | 'paid' | 'userns' | 'process'
+
+export interface Trial {
+  seed: number
+  round: number
+  setup: Setup
+  faults: Fault[]
+  name: ProgramName
+  program: Program
+  stepMs: number
+  /** How often the program reports progress before each backup that a fault waits for. */
+  reports: number
+}
+
+const SINGLES = Object.keys(SINGLE) as ProgramName[]
+const RANKS: ProgramName[] = ['ranks-own-files', 'ranks-one-name', 'ranks-shared']
+
+/** Seeds 1 to 80. Hangs are rare, because it takes a minute to detect one. */
+const ROUNDS: Array<[Setup, ProgramName[], ...Fault[]]> = [
+  ['full', SINGLES, ['kill', 'lead']],
+  ['full', RANKS, ['kill', 'worker']],
+  ['full', SINGLES, ['pause', 'lead'], ['cut', 'lead']],
+  ['full', RANKS, ['cut', 'lead'], ['pause', 'worker']],
+  ['full', SINGLES, ['kill', 'requester'], ['reclaim', 'lead']],
+  ['full', RANKS, ['hang', 'worker']],
+  ['full', RANKS, ['cut', 'requester'], ['reclaim', 'worker']],
+  ['full', RANKS, ['hang', 'requester'], ['pause', 'lead']],
+  ['paid', SINGLES, ['hang', 'lead']],
+  ['paid', RANKS, ['kill', 'lead']],
+  ['userns', SINGLES, ['cut', 'lead']],
+  // An ordinary user may lack /dev/fuse, and the process sandbox has no `--shared`.
+  ['userns', RANKS.slice(0, 2), ['kill', 'lead']],
+  ['process', SINGLES, ['kill', 'lead'], ['kill', 'lead']],
+  ['process', [...RANKS.slice(0, 2), ...RANKS.slice(0, 2)], ['cut', 'worker']],
+  ['full', ['ray-tasks'], ['cut', 'worker']],
+  ['full', ['ray-tasks'], ['pause', 'lead']],
+  ['full', ['ray-tasks'], ['kill', 'lead']],
+  ['full', ['ray-data'], ['pause', 'lead']],
+  ['full', ['ray-data'], ['kill', 'lead']],
+  ['full', ['ray-tune'], ['kill', 'lead']],
+  ['full', ['trainer'], ['kill', 'lead']],
+  ['full', ['trainer'], ['cut', 'worker']]
+]
+const ROWS = ROUNDS.flatMap(([setup, names, ...faults], round) => names.map((name) => ({ round, setup, faults, name })))
+
+/** Later seeds repeat the table with random faults. */
+export function drawTrial(seed: number): Trial {
+  const row = ROWS[(seed - 1) % ROWS.length]!
+  const program: Program = PROGRAMS[row.name]
+  const round = row.round + Math.floor((seed - 1) / ROWS.length) * ROUNDS.length
+  const faults = seed <= ROWS.length ? row.faults : drawFaults(createRng(round).fork('faults'), row.setup, program)
+  const rng = createRng(seed).fork('nemesis')
+  const stepMs = program.stepMs + rng.below(program.stepMs)
+  return { ...row, seed, round, faults, program, stepMs, reports: 3 + rng.below(4) }
+}
+
+function drawFaults(rng: Rng, setup: Setup, { nodes }: Program): Fault[] {
+  const pick = <T>(items: readonly T[]): T => items[rng.below(items.length)]!
+  // With a weaker sandbox, the requester counts as the owner, whose jobs are not reclaimed.
+  const kinds: FaultKind[] = [...OUTAGES, 'pause', setup === 'full' || setup === 'paid' ? 'reclaim' : 'pause']
+  const loss = (): Fault => [pick(kinds), rng.below(nodes) === 0 ? 'lead' : 'worker']
+  return [...pick<Fault[]>([[], [loss()], [[pick(OUTAGES), 'requester']]]), loss()]
+}

@@ -1,0 +1,5 @@
+/** The trials that are too slow for the gate. */
+import { testSeeds } from './_test.ts'
+
+testSeeds('Ray tasks, Ray Data, Tune and the Trainer lose no row silently', [73, 76, 78, 79])
+testSeeds('restless files and four writers survive in the weaker sandboxes', [54, 56, 64, 66])
