@@ -1,11 +1,13 @@
 /** Shared by system tests of sandboxes: makes jobs with a sandbox, runs shell scripts in them, and removes them. */
 import { execFileSync } from 'node:child_process'
-import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
+import { chmodSync, globSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { generateWireguardKeys } from '../../network/wireguard/keys.ts'
 import { MeshPorts } from '../../network/wireguard/ports.ts'
 import { jobName, ownerName, sandboxSpec, tempFolder } from './_lab.ts'
 import { namesOf } from './names.ts'
+import { trashOf } from './teardown.ts'
+import { until } from './host/wait.ts'
 import { createPrivileged } from './privileged.ts'
 import type { ExecSpec, SandboxSpec } from './verbs.ts'
 
@@ -86,6 +88,8 @@ export class Sandboxes {
     for (const name of this.#names) await this.privileged.destroy(name)
     await beforeFolders?.()
     for (const folder of this.#folders) folder.remove()
+    // Large folders are deleted in the background, and a second removal at the same time leaves some.
+    await until(() => globSync('*', { cwd: trashOf(this.state.path) }).length === 0, 60_000)
     this.state.remove()
   }
 }
