@@ -200,7 +200,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_project.py': local('project', 'volumes'),
   'node/python/_swarm_ray': [...RAY_TESTS, ...rootless('demo')],
   'node/python/_swarm_lead': [differential('ray-files')],
-  'node/python/_swarm_saving': [...local('storage', 'leaving', 'elastic'), RESTART_TESTS],
+  'node/python/_swarm_saving': [...local('storage', 'leaving', 'elastic', 'released-restarts'), RESTART_TESTS],
   'node/python/_swarm_scalars': ['testnet/scalars', 'testnet/gpu/programs.system.test.ts'],
   'node/python/_swarm_scaling': local('autoscaling'),
   'node/python/_swarm_setup': local('setup'),

@@ -103,7 +103,7 @@ export const PARTS = {
   clusters: [
     'testnet/clusters',
     ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
-    ...systemFiles('testnet/local', 'released-older')
+    ...systemFiles('testnet/local', 'released-older', 'released-restarts')
   ],
   /** Fine-tuning, serving, `--sync` and GPUs. */
   models: [

@@ -129,7 +129,7 @@ function checkpointIn(folder: string): Way {
     const script = `cd ${folder}; if [ -e tree ]; then python /work/main.py list tree; else ${first}; fi`
     const { job, lead } = await trip.detach(script, '--min-nodes=1')
     const lines = list(trip.makeIn()).trim().split('\n')
-    const count = lines.filter((line) => !/"directory"|latin1/.test(line)).length
+    const count = lines.filter((line) => !line.includes('"directory"')).length
     await trip.stage.event(
       lead,
       ({ event, job: of, files }) => event === 'saving:saved' && of === job && Number(files) >= count,

@@ -151,10 +151,12 @@ if os.path.exists('out/whole'):
     raise SystemExit
 barrier()
 if not is_lead:
+    write('out/whole', 'saved')
+    # File times cannot tell the order of writes within a few milliseconds.
+    time.sleep(0.1)
     os.mkdir('out/next')
     half = open('out/next/half', 'wb', 0)
     half.write(b'x')
-    write('out/whole', 'saved')
 print('waits', flush=True)
 for _ in range(6000): glob.glob('out/*'); time.sleep(0.1)
 `

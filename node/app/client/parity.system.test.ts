@@ -29,8 +29,22 @@ interface Row {
 
 const JOBS: Row[] = [
   {
-    job: { command, gpus: 'A100:2', memory: '2GiB', nodes: 3, minNodes: 2, perNode: true, only: 'mine', forget: true },
-    submission: { only: 'mine', needs: { nodes: 3, minNodes: 2, perNode: true, memoryMib: 2048, forget: true } }
+    job: {
+      command,
+      gpus: 'A100:2',
+      memory: '2GiB',
+      nodes: 3,
+      minNodes: 2,
+      perNode: true,
+      only: 'mine',
+      forget: true,
+      acceptLoss: true
+    },
+    submission: {
+      acceptLoss: true,
+      only: 'mine',
+      needs: { nodes: 3, minNodes: 2, perNode: true, memoryMib: 2048, forget: true }
+    }
   },
   {
     job: {

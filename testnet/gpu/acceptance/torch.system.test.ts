@@ -104,6 +104,12 @@ for (const level of LEVEL_NAMES)
     }
   )
 
+test(`${WHERE} a program that backups pause keeps computing correctly`, NEEDS, async (t, site) => {
+  const provider = await (await providerAt('full', site)).start()
+  const { ranks } = await runJob(t, provider, '--min-nodes', '1', '--', 'python', 'paused.py')
+  t.like(ranks, [{ wasPaused: true, wrong: 0 }])
+})
+
 test(`${WHERE} the backend nccl all-reduces between two providers`, NEEDS, async (t, site) => {
   const { log, ranks } = await runOnTwo(t, site, 'sum', '--env', 'NCCL_DEBUG=INFO', '--', 'torchrun', 'all_reduce.py')
   t.like(ranks, [{ wrong: 0 }, { wrong: 0 }])
