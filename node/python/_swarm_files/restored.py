@@ -9,27 +9,19 @@ import json
 import os
 import re
 import zlib
-from typing import NamedTuple
+
+# Every job's packer loads this module, and `typing` is slow to import.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    # A file's place, version, ctime, size and checksum.
+    File = tuple[str, str, int, int, "int | None"]
+    # A path, its directory, and the place where the program may write it again, or ''.
+    Missing = tuple[str, str, str]
 
 _RECORD = ".swarm-restored"
 _BLOCK_BYTES = 1 << 20
 # Ray Data's files have the ID of their write, and the number of their task.
 _RAY_DATA_FILE = re.compile(r"_[0-9a-f]{32}_\d{6}[^/]*$")
-
-
-class File(NamedTuple):
-    place: str
-    version: str
-    ctime_ns: int
-    size: int
-    crc: int | None
-
-
-class Missing(NamedTuple):
-    path: str
-    directory: str
-    # Where the program may write it again, or ''.
-    place: str
 
 
 def record(folder: str, files: list[File], missing: list[Missing], has_others: bool) -> None:

@@ -79,7 +79,7 @@ class Backup:
         """Tells the packer of the result what was restored, and what is missing."""
         places, inherited = self._places, self._inherited
         files = [
-            restored.File(
+            (
                 places.place_of(path),
                 version_of(path, inherited.files[path]),
                 mark.ctime_ns,
@@ -89,7 +89,7 @@ class Backup:
             for path, mark in self.restored.marks.items()
         ]
         missing = [
-            restored.Missing(
+            (
                 path,
                 whole_of(path) or top_of(path),
                 places.place_of(path) if places.is_here(path) and not is_lasting else "",

@@ -60,8 +60,8 @@ class Places:
         self._prefixes = {
             f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots
         }
-        # Shared directories are mounted before the saver starts.
-        self._mounted = tuple(f"{place}/" for place in volumes.shared_points())
+        # Volumes and shared directories are mounted before the saver starts.
+        self._mounted = tuple(f"{place}/" for place in volumes.mount_points())
 
     def place_of(self, path: str) -> str:
         area, _, rest = path.partition("/")
@@ -74,7 +74,7 @@ class Places:
         return next(found, None)
 
     def is_here(self, path: str) -> bool:
-        """False for what only the lead holds: shared directories and `~/ray_results`."""
+        """False for volumes, and for what only the lead holds: shared directories and `~/ray_results`."""
         return path.partition("/")[0] in self._areas and not f"{self.place_of(path)}/".startswith(self._mounted)
 
     def scan(self) -> Scan:
