@@ -3564,6 +3564,9 @@ export namespace swarm {
         /** Terms outageMs. */
         outageMs?: (number|null);
 
+        /** Terms packsBackups. */
+        packsBackups?: (boolean|null);
+
         /**
          * Encodes the specified Terms message. Does not implicitly {@link swarm.Terms.verify|verify} messages.
          * @param message Terms message or plain object to encode
@@ -3640,6 +3643,9 @@ export namespace swarm {
 
             /** Terms outageMs */
             outageMs?: (number|null);
+
+            /** Terms packsBackups */
+            packsBackups?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

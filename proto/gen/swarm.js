@@ -7053,6 +7053,7 @@ Terms.prototype.paysGrace = null;
 Terms.prototype.advanceMs = null;
 Terms.prototype.unattended = null;
 Terms.prototype.outageMs = null;
+Terms.prototype.packsBackups = null;
 
 let $oneOfFields;
 
@@ -7077,6 +7078,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Terms.prototype, "_outageMs", {
 get: $util.oneOfGetter($oneOfFields = ["outageMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Terms.prototype, "_packsBackups", {
+get: $util.oneOfGetter($oneOfFields = ["packsBackups"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -7107,6 +7114,8 @@ if (message.resultBytes != null && $Object.hasOwnProperty.call(message, "resultB
 writer.uint32(72).uint64(message.resultBytes);
 if (message.outageMs != null && $Object.hasOwnProperty.call(message, "outageMs"))
 writer.uint32(80).uint64(message.outageMs);
+if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
+writer.uint32(88).bool(message.packsBackups);
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 writer.uint32(1040).bool(message.paysGrace);
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))
@@ -7255,6 +7264,13 @@ message.outageMs = reader.uint64();
 message._outageMs = "outageMs";
 continue;
 }
+case 11: {
+if (wireType !== 0)
+break;
+message.packsBackups = reader.bool();
+message._packsBackups = "packsBackups";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -7397,6 +7413,8 @@ else if (typeof message.outageMs === "number")
 object.outageMs = options.longs === $String ? $String(message.outageMs) : message.outageMs;
 else
 object.outageMs = options.longs === $String ? $util.Long.prototype.toString.call(message.outageMs) : options.longs === $Number ? new $util.LongBits(message.outageMs.low >>> 0, message.outageMs.high >>> 0).toNumber(true) : message.outageMs;
+if (message.packsBackups != null && $Object.hasOwnProperty.call(message, "packsBackups"))
+object.packsBackups = message.packsBackups;
 if (message.paysGrace != null && $Object.hasOwnProperty.call(message, "paysGrace"))
 object.paysGrace = message.paysGrace;
 if (message.unattended != null && $Object.hasOwnProperty.call(message, "unattended"))

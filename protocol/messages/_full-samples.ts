@@ -59,7 +59,14 @@ function fullCommit(commit: Commit): Commit {
     relayCommit: signedSample('commit') as Signed<Commit>,
     amendment: { revision: 2, lost: [{ peer: alice, cause: 'provider-lost', detail: 'silent for 10 s' }] },
     readsScalars: true,
-    terms: { ...commit.terms, paysGrace: true, advanceMs: 7_200_000, unattended: true, outageMs: 360_000 },
+    terms: {
+      ...commit.terms,
+      paysGrace: true,
+      advanceMs: 7_200_000,
+      unattended: true,
+      outageMs: 360_000,
+      packsBackups: true
+    },
     maxNodes: 8,
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }

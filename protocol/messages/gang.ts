@@ -31,6 +31,8 @@ export interface Terms {
   unattended?: boolean
   /** How long the members wait for a silent one (`fit/outage.ts`). Absent: for seconds. */
   outageMs?: number
+  /** Lets backups pack small files, which is much faster. Providers up to 0.7.0 cannot restore those. */
+  packsBackups?: boolean
   /** The maximum time from Lease to Started. */
   phaseTimeoutMs: number
   /** How long the result of a finished job is kept for its requester. */

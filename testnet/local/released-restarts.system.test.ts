@@ -10,6 +10,10 @@ const PROGRAM = `
 import os, pathlib, time
 checkpoint = pathlib.Path(f"starts-{os.environ.get('SWARM_NODE_RANK', 0)}.ckpt")
 starts = int(checkpoint.read_text()) + 1 if checkpoint.exists() else 1
+# So many would be packed if no older provider had bid.
+os.makedirs('out', exist_ok=True)
+for number in range(201 if starts == 1 else 0): open(f'out/{number}', 'w').close()
+assert len(os.listdir('out')) == 201
 checkpoint.write_text(str(starts))
 print('start', starts, flush=True)
 if starts < 3: time.sleep(600)
@@ -31,11 +35,18 @@ it(`${TITLE} providers of 0.7.0 and new ones resume from each other's backups`, 
       for (const { peer } of members)
         await stage.event(
           stage.byPeer(peer),
-          (each) => each.event === 'saving:saved' && each.job === job && each.attempt === attempt,
+          (each) =>
+            each.event === 'saving:saved' &&
+            each.job === job &&
+            each.attempt === attempt &&
+            Number(each['files']) > 201,
           'a backup'
         )
-      leads.add(members[0]!.name)
-      t.like(await stage.swarm(requester, 'job', 'replace', job, members[0]!.name, '--now'), { code: 0 })
+      const lead = stage.byPeer(members[0]?.peer)
+      leads.add(lead.name)
+      await stage.swarm(lead, 'provider', 'pause', '--now')
+      if (nodes === 1) await run.waitFor('stdout', new RegExp(`(start \\d[^]*){${start + 1}}`))
+      await stage.swarm(lead, 'provider', 'resume')
     }
     const { code, stdout, stderr } = await run.ended
     t.is(code, 0, stderr)

@@ -41,9 +41,9 @@ print(*set(Member("two", attempt=2).read("model")))`
   t.deepEqual(await run(t, program, 1e8), ['[]', 'b'])
 })
 
-test('more small outputs than the storage has objects are saved, and an older provider still finds the checkpoint', async (t) => {
+test('50,000 small outputs are saved, and an older provider still finds the checkpoint', async (t) => {
   const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
-  const count = Number(process.env['SAVED_FILES'] ?? 20_001)
+  const count = 50_000
   const program = `
 one = Member("one")
 for n in range(${count}): one.write(f"out/{n}", str(n))
@@ -60,7 +60,7 @@ shutil.rmtree(two.root)`
 test('files in packs and in parts become the result of a job that cannot restart', async (t) => {
   const [member] = await openGang(t, ['a'], { maxBytes: 1e8 })
   const program = `
-sys.modules["_swarm_saving.room"]._MAX_OBJECTS = 0
+index.OLDER_MAX_FILES = 0
 one = Member("one")
 for name in "", "a", "bb": one.write(f"out/{name}.txt", name)
 rows = one.open("rows", "a", "x" * (17 << 20))
@@ -115,4 +115,14 @@ shutil.rmtree(two.places["work"] + "/checkpoint-2")
 two.rest()
 print(two.note())`
   t.deepEqual(await run(t, program), ['work/checkpoint-1', '{}'])
+})
+
+test('small files share an object, unless an older provider may have to restore them', async (t) => {
+  const program = `
+for packs in True, False:
+    one = Member("one", packs=packs)
+    for n in range(201): one.write(f"out/{n}")
+    one.rest()
+    print(len(one.backup.listed.keys()), "output/swarm-not-restored" in json.loads(storage.get("index/1/0"))["files"])`
+  t.deepEqual(await run(t, program), ['1 True', '201 False'])
 })

@@ -22,6 +22,8 @@ Entry = dict[str, Any]
 Part = tuple[str, int, int]
 
 FORMAT = 2
+# Releases up to 0.7.0 save so many files.
+OLDER_MAX_FILES = 8_000
 # Workers that joined a running attempt have numbers from here on, see `node/files/storage/backup-list.ts`.
 FIRST_ADDED = 100_000
 # A requester that is there asks every few seconds.
@@ -68,9 +70,14 @@ def is_experiment(path: str) -> bool:
 
 def encode(listed: MemberList) -> bytes:
     sections: dict[str, dict[str, Entry]] = {"files": {}, "experiments": {}, "parted": {}}
+    may_be_download = len(listed.files) > OLDER_MAX_FILES
     for path, entry in listed.files.items():
         sections["parted" if "parts" in entry else "experiments" if is_experiment(path) else "files"][path] = entry
-        if "parts" in entry and not is_log(path) and (len(entry["parts"]) > 1 or path.startswith("output/")):
+        if (
+            "parts" in entry
+            and not is_log(path)
+            and (len(entry["parts"]) > 1 or path.startswith("output/") or not may_be_download)
+        ):
             sections["files"][_NOTICE] = {"by": entry["by"], "size": 0, "mtime": 0, "link": _NOTICE_TARGET}
     fields = {
         "joint": listed.is_joint,

@@ -27,7 +27,9 @@ from swarm import storage
 
 MAX_FILES = 200_000
 # The storage takes 20,000 objects, of all members and of two backups.
-_MAX_OBJECTS, _MAX_JOB_OBJECTS, _CHECKPOINT_OBJECTS = 8_000, 9_000, 200
+_MAX_JOB_OBJECTS, _CHECKPOINT_OBJECTS = 9_000, 200
+# Each object takes round trips and disk syncs, so only the first small files get their own if there is a choice.
+_FEW_OBJECTS, _PACKED_BYTES = 200, 1 << 20
 # The shares of the storage below which a directory is tiny, above which it is bulky, and that lists may take.
 _TINY, _BULKY, _FOR_LISTS = 0.00002, 0.1, 0.01
 _RETRY_S = 300
@@ -59,7 +61,8 @@ def whole_of(path: str) -> str | None:
 class Room:
     def __init__(self, member: Member, uploads: Uploads, warn: Callable[[str], None]) -> None:
         self._max_bytes, self._uploads, self._warn = member.max_bytes, uploads, warn
-        self._max_objects = min(_MAX_OBJECTS, _MAX_JOB_OBJECTS // member.size)
+        self._max_objects = min(index.OLDER_MAX_FILES, _MAX_JOB_OBJECTS // member.size)
+        self._packs = member.packs
         # When each batch that had no room is tried again.
         self._retry_at: dict[str, float] = {}
 
@@ -120,8 +123,10 @@ class Room:
                 errno.ENOSPC,
                 f"it has {_gb(new_bytes)}, and of the {_gb(self._max_bytes)} for saved files {free} are free",
             )
-        suffix = self._suffix_for(batch, len(new))
+        batch_suffix = self._suffix_for(batch, len(new))
         for path in new:
+            # An older provider still finds a file of progress that is rewritten.
+            suffix = "" if batch_suffix == PACK and "key" in saved.get(path, {}) else batch_suffix
             try:
                 uploads.put(path, snapshot, prefixes[path], suffix)
             except storage.StorageError as error:
@@ -134,7 +139,9 @@ class Room:
 
     def _suffix_for(self, batch: Batch, count: int) -> str:
         is_resumed_from = batch.rank == Rank.CHECKPOINT
-        if len(self._uploads.sizes) + count > self._max_objects + is_resumed_from * _CHECKPOINT_OBJECTS:
+        is_small = batch.size < _PACKED_BYTES * len(batch.paths)
+        max_objects = _FEW_OBJECTS if self._packs and is_small else self._max_objects
+        if len(self._uploads.sizes) + count > max_objects + is_resumed_from * _CHECKPOINT_OBJECTS:
             return PACK
         is_spare = batch.rank == Rank.EXPERIMENT or (not is_resumed_from and batch.size > _BULKY * self._max_bytes)
         return SPARE if is_spare else ""

@@ -1,7 +1,7 @@
 """The objects that hold one member's files in the job's storage.
 
 Usually a file has an object of its own, which older providers can restore too. A large file that grows gets one more
-for its new bytes. Small files share packs once there are too many for the storage.
+for its new bytes. Small files share packs once there are many.
 """
 
 from __future__ import annotations

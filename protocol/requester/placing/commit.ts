@@ -162,6 +162,12 @@ function formWhenLeased(transition: Transition, id: JobId): void {
   leaveQueues(transition, job, Object.keys(leased))
 }
 
+/** Any bidder may take over after a loss, so all of them must be able to read the backup. */
+function backupTerms({ spec, plan }: Job): { packsBackups?: true } {
+  const areAllNew = plan.every(({ versions }) => versions.features?.includes(Feature.jointBackups))
+  return spec.needs.minNodes > 0 && areAllNew ? { packsBackups: true } : {}
+}
+
 function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {
   const rows = new Map(job.plan.map((row) => [row.peer, row]))
   const members = grants.map((grant, position) => ({
@@ -195,7 +201,13 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     head,
     driver,
     delegates: [driver, ...peers.filter((peer) => peer !== driver)],
-    terms: { ...terms, ...(paysGrace && { paysGrace }), ...advanceFor(job, bodies), ...outageTerms(job, bodies) },
+    terms: {
+      ...terms,
+      ...(paysGrace && { paysGrace }),
+      ...advanceFor(job, bodies),
+      ...outageTerms(job, bodies),
+      ...backupTerms(job)
+    },
     command: job.spec.command,
     readsScalars: true,
     archive: job.spec.archive,

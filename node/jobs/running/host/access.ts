@@ -124,6 +124,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     defersRay: mayDeferRay && allMembersHave(Feature.rayOnDemand),
     hasLeadFiles: allMembersHave(Feature.leadFiles),
     hasJointBackups: allMembersHave(Feature.jointBackups, commit?.members.filter(isOriginal)),
+    packsBackups: commit?.terms.packsBackups,
     command: commit?.command,
     startMs: commit?.terms.phaseTimeoutMs,
     storage,

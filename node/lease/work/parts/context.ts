@@ -86,6 +86,8 @@ export interface LeaseInfo {
   hasLeadFiles?: boolean
   /** Whether all members with which the attempt began have `Feature.jointBackups`. */
   hasJointBackups?: boolean
+  /** See `Terms`. */
+  packsBackups?: boolean | undefined
   /** The lease's time limit, counted from the Started message. */
   termMs?: number | undefined
   /** Whether the job has `--forget`. */

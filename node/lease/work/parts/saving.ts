@@ -184,7 +184,7 @@ export class LeaseSaving {
   async #startSaver(): Promise<SandboxProcess> {
     const { attempt, self, ray, info, maxBytes, ended, resultFolders } = this.#options
     ended.throwIfAborted()
-    const { members = [], driver, sync, hasLeadFiles, addedIndex, isPerNode } = info() ?? {}
+    const { members = [], driver, sync, hasLeadFiles, addedIndex, isPerNode, packsBackups } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
     const { leavesRayResults, ...folders } = resultFolders() ?? {}
@@ -196,6 +196,7 @@ export class LeaseSaving {
       max_bytes: maxBytes,
       peer: this.#savesTogether ? self : '',
       is_per_node: isPerNode === true,
+      packs: packsBackups === true,
       is_resilient: sync?.mode === 'local'
     }
     // Members without `leadFiles` would not take back the room of experiments when they need it.
