@@ -39,8 +39,10 @@ const ROUNDS: Array<[Setup, ProgramName[], ...Fault[]]> = [
   // An ordinary user may lack /dev/fuse, and the process sandbox has no `--shared`.
   ['userns', RANKS.slice(0, 2), ['kill', 'lead']],
   ['process', SINGLES, ['kill', 'lead'], ['kill', 'lead']],
-  ['process', [...RANKS.slice(0, 2), ...RANKS.slice(0, 2)], ['cut', 'worker']],
+  ['process', RANKS.slice(0, 2), ['cut', 'worker']],
+  ['full', ['ray-tasks'], ['kill', 'worker'], ['kill', 'lead']],
   ['full', ['ray-tasks'], ['cut', 'worker']],
+  ['full', ['ray-tasks'], ['kill', 'worker']],
   ['full', ['ray-tasks'], ['pause', 'lead']],
   ['full', ['ray-tasks'], ['kill', 'lead']],
   ['full', ['ray-data'], ['pause', 'lead']],

@@ -12,11 +12,14 @@ const FIRST_STEP = 'ready'
 const LEFT = 'left'
 /** A member that wants to wait longer asks again. */
 const WAIT_MS = 2_000
+/** How long a member's word holds that it has written nothing. Noticing its crash takes ten seconds. */
+const BLANK_FOR_MS = 20_000
 const MAX_ARRIVAL_BYTES = 1 << 20
 const MAX_MEMBERS = 256
 
 const Arrival = z.object({ peer: z.string().max(100), round: z.int(), step: z.string(), value: z.unknown() })
 type Arrival = z.infer<typeof Arrival>
+const ScanReport = z.object({ is_blank: z.boolean() })
 
 interface Release {
   round: number
@@ -33,6 +36,7 @@ export class Barrier {
   /** No round begins without these members, and they will not come. */
   readonly #left = new Set<PeerId>()
   readonly #waiting = new Map<PeerId, Arrival & PromiseWithResolvers<Release>>()
+  readonly #blankUntilMs = new Map<PeerId, number>()
   #inRound = new Set<PeerId>()
   #round = 0
 
@@ -58,6 +62,8 @@ export class Barrier {
     if (step === FIRST_STEP && this.#inRound.has(peer)) this.#endRound()
     if (!this.#expected.has(peer) || this.#left.size > 0) throw new JobApiRefusal(410, 'a member has left')
     if (step !== FIRST_STEP && !(round === this.#round && this.#inRound.has(peer))) throw abandoned()
+    const { data: scan } = ScanReport.safeParse(arrival.value)
+    if (scan !== undefined) this.#blankUntilMs.set(peer, scan.is_blank ? performance.now() + BLANK_FOR_MS : 0)
     const waiter = { ...arrival, ...Promise.withResolvers<Release>() }
     this.#waiting.get(peer)?.reject(abandoned())
     this.#waiting.set(peer, waiter)
@@ -82,9 +88,10 @@ export class Barrier {
     this.#release(FIRST_STEP)
   }
 
-  /** This member saves no more. A backup without it would be a mix of moments. */
+  /** This member saves no more. A backup without it would be a mix of moments, unless it has written nothing. */
   leave(peer: PeerId): void {
     if (!this.#expected.has(peer)) return
+    if (performance.now() < (this.#blankUntilMs.get(peer) ?? 0)) return this.remove(peer)
     this.#left.add(peer)
     this.#endRound()
     for (const waiter of this.#waiting.values()) waiter.reject(abandoned())

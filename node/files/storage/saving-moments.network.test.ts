@@ -199,6 +199,34 @@ lose(worker)
 lead.write("out/3.txt")
 lead.rest()
 two = Member("two", attempt=2)
-print(*two.names(), *(each["directory"] for each in two.note()["missing"]))`
-  t.deepEqual(await run(t, program), ['work/data/set.tar work/out/1.txt work/out/3.txt work/out'])
+print(*two.names(), *(each["directory"] for each in two.note()["missing"]))
+shutil.rmtree(two.places["work"] + "/out")
+two.rest()
+print(two.note())`
+  t.deepEqual(await run(t, program), ['work/data/set.tar work/out/1.txt work/out/3.txt work/out', '{}'])
+})
+
+for (const [written, restored] of Object.entries({ 'rank1.log': 'last', 'rows.csv': 'first' }))
+  test(`after a member with ${written} has left, a restart gets the lead's ${restored} checkpoint`, async (t) => {
+    const program = `
+lead, other = first = gang()
+lead.write("model.pt", "first")
+other.write("${written}")
+together(first)
+other.barrier.leave()
+lead.write("model.pt", "last")
+lead.rest()
+print(Member("two", attempt=2).read("model.pt"))`
+    t.deepEqual(await run(t, program), [restored])
+  })
+
+test("a worker's copy of a restored checkpoint does not keep it in the storage", async (t) => {
+  const program = `
+for attempt in 1, 2:
+    members = gang(attempt)
+    members[0].write("model.pt", str(attempt))
+    together(members)
+    together(members)
+print([key for key in index.sizes_below("files") if key.startswith("files/1-")], gang(3)[1].read("model.pt"))`
+  t.deepEqual(await run(t, program), ['[] 2'])
 })

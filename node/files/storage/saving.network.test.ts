@@ -266,20 +266,24 @@ print(one.problems)
   t.regex(lines[2]!, /^\['data\.bin is not saved for another attempt: [^']+'\]$/)
 })
 
-test('the last files of a program are saved although it ended while its saver started', async (t) => {
-  const [member] = await openGang(t, ['a'])
-  const root = await mkdtemp(join(tmpdir(), 'swarm-saving-'))
-  t.teardown(async () => await rm(root, { recursive: true, force: true }))
-  await mkdir(join(root, 'work'))
-  await writeFile(join(root, 'work', 'model.pt'), 'whole')
-  const places = { work: join(root, 'work'), output: join(root, 'output'), sent: '', layer: '' }
-  const settings = { member: { attempt: 1, number: 0, is_lead: true, size: 1, max_bytes: 1e9 }, places }
-  const env = { ...process.env, SWARM_STORAGE: member!.url, PYTHONDONTWRITEBYTECODE: '1' }
-  const saver = promisify(execFile)('python3', ['-I', '-S', join(PACKAGES, '_swarm_saving/main.py')], { env })
-  // Its input stays open, as in a lease.
-  saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nexited\nfinish\n`)
-  t.deepEqual((await saver).stdout.trim().split('\n'), ['{"saved": 1, "copies": 1}', '{"finished": true}'])
-})
+for (const [end, lines] of Object.entries({ exited: ['{"saved": 1, "copies": 1}'], killed: [] }))
+  test(`a program's files count only if it was not killed, also when the saver is behind its orders: ${end}`, async (t) => {
+    const [member] = await openGang(t, ['a'])
+    const root = await mkdtemp(join(tmpdir(), 'swarm-saving-'))
+    t.teardown(async () => await rm(root, { recursive: true, force: true }))
+    await mkdir(join(root, 'work'))
+    await writeFile(join(root, 'work', 'model.pt'), 'whole')
+    const places = { work: join(root, 'work'), output: join(root, 'output'), sent: '', layer: '' }
+    const settings = { member: { attempt: 1, number: 0, is_lead: true, size: 1, max_bytes: 1e9 }, places }
+    const env = { ...process.env, SWARM_STORAGE: member!.url, PYTHONDONTWRITEBYTECODE: '1' }
+    const saver = promisify(execFile)('python3', ['-I', '-S', join(PACKAGES, '_swarm_saving/main.py')], { env })
+    // Its input stays open, as in a lease.
+    saver.child.stdin?.write(`${JSON.stringify(settings)}\nbegin\nflush\nstopping\n${end}\nfinish\n`)
+    t.deepEqual(
+      (await saver).stdout.split('\n').filter((line) => /"(saved|finished)"/.test(line)),
+      [...lines, '{"finished": true}']
+    )
+  })
 
 test("if training outlives a member, the next attempt gets all of rank 0's checkpoints and no others", async (t) => {
   const program = `

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import heapq
 import io
 import time
 from typing import Any, Callable
@@ -14,7 +15,7 @@ from _swarm_saving.headway import Headway
 from _swarm_saving.history import File
 from _swarm_saving.index import FIRST_ADDED, Entry, MemberList, version_of
 from _swarm_saving.member import Member
-from _swarm_saving.merge import inheritance
+from _swarm_saving.merge import any_beside, inheritance
 from _swarm_saving.places import Mark, Places, Scan
 from _swarm_saving.restore import describe, remove, restore
 from _swarm_saving.room import Room, whole_of
@@ -24,6 +25,7 @@ from swarm import storage
 
 # A backup names at most so many of the files that it leaves out of each top-level directory.
 _MAX_LEFT_OUT = 1000
+_MAX_OBSOLETE = 200
 # Until then, a member that has saved nothing may only have started later. Most programs save on one member only.
 _SLOW_START_S = 120
 # A copy to the requester may take long. After this time saving goes on all the same.
@@ -51,7 +53,10 @@ class Backup:
         self._uncopied: int | None = None
         self._committed_at = self._begun_at = time.monotonic()
         self._is_settled = True
-        self._cleaned_for: list[str] | None = None
+        # What any member has reported from `obsolete`.
+        self.obsolete_versions: set[str] = set()
+        # How much of the restored files was replaced or obsolete at the last commit, and at the last cleanup.
+        self._outdated, self._cleaned_for = 0, -1
 
     def restore(self) -> str | None:
         """Returns a text that says what was restored: '' if nothing was saved, and None if nothing could be fetched."""
@@ -81,7 +86,7 @@ class Backup:
         files = [
             (
                 places.place_of(path),
-                version_of(path, inherited.files[path]),
+                self._version_of(path),
                 mark.ctime_ns,
                 mark.size,
                 inherited.files[path].get("crc"),
@@ -99,27 +104,46 @@ class Backup:
         restored.record(places.scratch, files, missing, self._member.size > 1 or bool(self._member.peer))
 
     def note_written(self, marks: dict[str, Mark]) -> None:
-        """A file that the last backup lacked is not missing once it is written again, or would have been rotated out."""
+        """A file that the last backup lacked is not missing once it is written again, or would have been deleted."""
         left_out = self._inherited.left_out
         if not left_out:
             return
-        rotated = {
-            without_numbers(path) for path in self.restored.marks.keys() - marks.keys() if may_be_checkpoint(path)
-        }
+        gone = self.restored.marks.keys() - marks.keys()
+        rotated = {without_numbers(path) for path in gone if may_be_checkpoint(path)}
+        emptied = set(map(any_beside, gone)) - set(map(any_beside, self.restored.marks.keys() - gone))
         self._inherited.left_out = {
             path: is_lasting
             for path, is_lasting in left_out.items()
-            if is_lasting or not (path in marks or without_numbers(path) in rotated)
+            if path not in emptied and (is_lasting or not (path in marks or without_numbers(path) in rotated))
         }
         if self._inherited.left_out != left_out:
             self._record()
 
+    def obsolete(self, marks: dict[str, Mark]) -> list[str]:
+        """The largest restored versions that this member has replaced, or has no room for. Copies must not keep them stored."""
+        paths = [
+            path
+            for path, mark in self.restored.marks.items()
+            if marks.get(path) != mark or path in self.listed.left_out
+        ]
+        largest = heapq.nlargest(_MAX_OBSOLETE, paths, key=lambda path: self.restored.marks[path].size)
+        return [self._version_of(path) for path in largest] if self._member.peer else []
+
+    def _version_of(self, path: str) -> str:
+        return version_of(path, self._inherited.files[path])
+
     def store(self, snapshot: Snapshot, deleted: list[str], written: dict[str, File]) -> MemberList:
         """Uploads the files. They count once the list is committed."""
-        member, inherited, marks = self._member, self._inherited, snapshot.marks
+        member, inherited, marks = self._member, self._inherited, dict(snapshot.marks)
+        replaced = []
+        for path, mark in self.restored.marks.items():
+            if marks.get(path) != mark:
+                replaced.append(self._version_of(path))
+            elif self._version_of(path) in self.obsolete_versions and path not in self.listed.left_out:
+                del marks[path]
         self.uploads.refresh(self._needed)
         try:
-            files = self._room.fill(snapshot, self.listed.files)
+            files = self._room.fill(snapshot, marks, self.listed.files)
         finally:
             self.uploads.keep_only(marks)
         self.uploads.keep_only(files)
@@ -127,11 +151,6 @@ class Backup:
         for path in growing & files.keys():
             files[path]["grows"] = True
         left_out = {**_sample({path: path in growing for path in marks.keys() - files.keys()}), **inherited.left_out}
-        replaced = [
-            version_of(path, inherited.files[path])
-            for path, mark in self.restored.marks.items()
-            if marks.get(path) != mark
-        ]
         if member.saves_separately:
             files = self._for_separate_moments(files)
         self._headway.mark(files, {path for path, file in written.items() if file.is_stream})
@@ -188,6 +207,7 @@ class Backup:
             copies, changes = index.write(self._member.attempt, self._member.number, text)
             self._uncopied = None if copies > 1 else changes
         self.listed, self._written, self._committed_at, self._is_settled = listed, text, time.monotonic(), False
+        self._outdated = len(listed.replaced) + len(self.obsolete_versions)
         return copies
 
     def settle(self) -> bool:
@@ -205,7 +225,7 @@ class Backup:
             self._warn("for half an hour, nothing that the program saves has reached your machine: is its disk full?")
         self._needed = self.listed.keys() | {self._offered_key}
         self.uploads.refresh(self._needed)
-        if self._member.is_lead and self._member.attempt > 1 and self._cleaned_for != self.listed.replaced:
+        if self._member.is_lead and self._member.attempt > 1 and self._cleaned_for != self._outdated:
             self._remove_earlier_attempts()
         self._is_settled = True
         return True
@@ -216,7 +236,7 @@ class Backup:
         # A member without a list may still fetch what the earlier ones name.
         if self._member.saves_separately and len(lists) < self._member.size:
             return
-        self._cleaned_for = self.listed.replaced
+        self._cleaned_for = self._outdated
         named = {key for each in lists.values() for key in each.keys()}
         for folder in ("index", "activity", "files"):
             for key in index.sizes_below(folder).keys() - named:

@@ -30,6 +30,7 @@ class Barrier:
         """Without a peer, this member saves by itself."""
         self._peer = peer
         self._round = 0
+        self.met_at = 0.0
         # The workers whose files the lead has collected.
         self.drained: list[str] = []
 
@@ -43,6 +44,7 @@ class Barrier:
             if status == HTTPStatus.OK:
                 answer = json.loads(text)
                 self._round, self.drained = answer["round"], answer["drained"]
+                self.met_at = time.monotonic()
                 return answer["values"]
             if status not in (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.CONFLICT):
                 raise Gone

@@ -8,7 +8,7 @@ from collections import Counter, deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from _swarm_saving.groups import is_log, shape_of, stem_of, without_numbers
+from _swarm_saving.groups import is_log, is_rng_state, shape_of, stem_of, without_numbers
 from _swarm_saving.places import Mark, Scan
 from _swarm_saving.writers import Writer
 
@@ -137,6 +137,11 @@ class History:
     def latest_writes(self) -> list[Write]:
         writes = [self._deletion, *(self.write_of(file) for file in self.files.values() if not file.is_unfinished)]
         return sorted({write.series: write for write in sorted(writes) if write.at_ns}.values())[-_MAX_WRITES:]
+
+    def is_blank(self) -> bool:
+        """Whether this attempt has written nothing here that a restart needs, like most ranks of a training."""
+        has_deleted = self._last.deleted != self._restored.deleted
+        return not has_deleted and all(file.is_log or is_rng_state(path) for path, file in self.files.items())
 
     def activity(self, saved: dict[str, Mark]) -> dict[str, bool]:
         """The oldest file of each shape that is still being added to or not `saved`, and whether it grows or is rewritten itself."""

@@ -1,8 +1,8 @@
 """Saves what the program of a job writes, and fetches it at the start of a later attempt.
 
 It runs beside the program as the job's user. Its input has one line with its settings, and then one for each order:
-`begin` when the program starts, `flush` before it is stopped, `exited`, `failed` or `killed` when it has ended, and
-`finish` if there is time to save its last files. Each line of its output is a JSON object.
+`begin` when the program starts, `flush` and then `stopping` before its SIGTERM, `exited`, `failed` or `killed` at its
+end, and `finish` if there is time to save its last files. Each line of its output is a JSON object.
 """
 
 from __future__ import annotations
@@ -11,9 +11,10 @@ import functools
 import io
 import json
 import os
-import select
+import queue
 import signal
 import sys
+import threading
 import time
 
 # Python itself adds nothing of the job's to its path (`-I`).
@@ -42,33 +43,42 @@ def warn_once(problem: str) -> None:
 class Session:
     def __init__(self, saver: Saver) -> None:
         self._saver, self._moments = saver, saver.moments
+        self._orders: queue.SimpleQueue[str] = queue.SimpleQueue()
         self._signaled_at = 0.0
         self._reported_attempt = 0
         signal.signal(signal.SIGTERM, self._on_sigterm)
 
     def run(self, source: io.FileIO) -> None:
         saver, moments = self._saver, self._moments
+        threading.Thread(target=self._read_orders, args=(source,), daemon=True).start()
         while True:
             # The members meet also while they rest, since any of them may be stopped.
             wait_s = saver.due_at - time.monotonic()
-            has_order = select.select([source], [], [], wait_s if 0 < wait_s < LOOK_EVERY_S else LOOK_EVERY_S / 2)[0]
-            order = source.readline().decode().strip() if has_order else None
-            if (
-                moments.phase == Phase.SIGNALED
-                and not saver.is_stopping
-                and time.monotonic() - self._signaled_at > _STOP_FOLLOWS_S
-            ):
+            try:
+                order = self._orders.get(timeout=wait_s if 0 < wait_s < LOOK_EVERY_S else LOOK_EVERY_S / 2)
+            except queue.Empty:
+                order = "look"
+            if moments.phase == Phase.SIGNALED and not saver.is_stopping and not self._is_signaled():
                 moments.phase = Phase.RUNNING
-            if order is None:
+            if order == "look":
                 self._look()
             elif order == "flush":
                 self._flush()
-            elif order == "finish":
-                return self._finish()
-            elif order:
-                moments.phase = Phase(order)
             else:
-                return None
+                return self._finish() if order == "finish" else None
+
+    def _read_orders(self, source: io.FileIO) -> None:
+        """The state of the program counts at once, also if an upload still holds up earlier orders."""
+        for line in source:
+            order = line.decode().strip()
+            if order in ("flush", "finish"):
+                self._orders.put(order)
+            elif order != Phase.STOPPING or self._moments.phase == Phase.RUNNING:
+                self._moments.phase = Phase(order)
+        self._orders.put("")
+
+    def _is_signaled(self) -> bool:
+        return time.monotonic() - self._signaled_at <= _STOP_FOLLOWS_S
 
     def _on_sigterm(self, *_: object) -> None:
         """Slurm sends it to the program too, whose files may then be half written: only its end counts."""
@@ -94,12 +104,11 @@ class Session:
     def _flush(self) -> None:
         saver = self._saver
         saver.is_stopping = True
-        if self._moments.phase == Phase.SIGNALED:
+        if self._is_signaled():
             return say(flushed=True, signaled=True)
         self._hurry()
         if saver.obstacle not in ("", GONE):
             saver.warn_of_obstacle()
-        self._moments.phase = Phase.STOPPING
         return say(flushed=True)
 
     def _finish(self) -> None:
@@ -108,7 +117,7 @@ class Session:
         if self._moments.phase == Phase.SIGNALED:
             self._moments.phase = Phase.FAILED
         self._look()
-        while saver.awaits_others and saver.obstacle != GONE:
+        while saver.awaits_others and saver.obstacle != GONE and time.monotonic() - saver.barrier.met_at < _LATE_S:
             time.sleep(RETRY_S)
             self._look()
         if saver.obstacle != GONE:
@@ -119,7 +128,7 @@ class Session:
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: None)
-    # `sys.stdin` reads ahead, and `select` does not know of a line that it has read.
+    # Python aborts at its exit if a thread waits on the buffered `sys.stdin`.
     source = io.FileIO(0, closefd=False)
     settings = json.loads(source.readline())
     member = Member(**settings["member"])

@@ -26,9 +26,14 @@ def inheritance(member: Member) -> tuple[MemberList, int]:
         for path, is_changing in index.read_activity(attempt, lost).items():
             # What another member has too is a download.
             if is_changing or not versions.get(path, {}).keys() - {lost}:
-                left_out[f"{path.rpartition('/')[0]}/*"] = True
+                left_out[any_beside(path)] = True
     deleted = sorted({path for each in lists.values() for path in each.deleted})
     return MemberList(member.is_lead, files, deleted=deleted, left_out=left_out), len(lists)
+
+
+def any_beside(path: str) -> str:
+    """Stands for lost files of unknown names in the directory of this one."""
+    return f"{path.rpartition('/')[0]}/*"
 
 
 def _versions(attempt: int, lists: Lists) -> dict[str, dict[int, Entry]]:

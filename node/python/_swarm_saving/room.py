@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 import errno
 import time
+from collections import Counter
 from http import HTTPStatus
 from typing import Callable, NamedTuple
 
@@ -66,9 +67,9 @@ class Room:
         # When each batch that had no room is tried again.
         self._retry_at: dict[str, float] = {}
 
-    def fill(self, snapshot: Snapshot, saved: dict[str, Entry]) -> dict[str, Entry]:
+    def fill(self, snapshot: Snapshot, marks: dict[str, Mark], saved: dict[str, Entry]) -> dict[str, Entry]:
         """Returns the files that are stored. Raises OSError if the `saved` ones are worth more."""
-        uploads, marks = self._uploads, snapshot.marks
+        uploads = self._uploads
         batches = self._batches(marks)
         earlier = self._batches({path: Mark(entry["size"], entry["mtime"], 0, 0) for path, entry in saved.items()})
         listed: list[Batch] = []
@@ -150,11 +151,16 @@ class Room:
         """Takes room from less important files of the last backup, if they have enough. Its newest checkpoints stay."""
         victims = []
         keys: set[str] = set()
+        # A pack stays while any other file is in it.
+        users: Counter[str] | None = None
         for other in reversed(earlier):
             if lacking_bytes <= 0 or self._order(other) <= self._order(batch):
                 break
             if other.rank != Rank.CHECKPOINT and other.name != batch.name:
-                more = {key for path in other.paths for key, _, _ in parts_of(saved[path])} - keys
+                users = users or Counter(key for entry in saved.values() for key, _, _ in parts_of(entry))
+                used = [key for path in other.paths for key, _, _ in parts_of(saved[path])]
+                users.subtract(used)
+                more = {key for key in used if users[key] == 0}
                 lacking_bytes -= sum(self._uploads.sizes.get(key, 0) for key in more)
                 keys |= more
                 victims.append(other)

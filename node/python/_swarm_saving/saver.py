@@ -189,6 +189,8 @@ class Saver:
             **self.moments.report(changed),
             "number": self._member.number,
             "is_new": has_changes or has_deletions or is_resized,
+            "is_blank": not self._member.is_lead and self._history.is_blank(),
+            "obsolete": self.backup.obsolete(scan.marks),
             # The lead cannot see how a file in its shared directories was opened.
             "appends": [
                 path
@@ -201,6 +203,7 @@ class Saver:
             return None
         for path in {path for report in reports for path in report["appends"]} & self._history.files.keys():
             self._history.files[path].is_stream = True
+        self.backup.obsolete_versions.update(version for report in reports for version in report["obsolete"])
         others = [report for report in reports if report["number"] != own["number"]]
         obstacle, unfinished = self.moments.judge(now, saved.marks, own, others, is_urgent)
         if obstacle is not None:

@@ -121,12 +121,12 @@ test('a later attempt of a restartable job restores its files, and its lead says
 
 test('files are saved before a stop, and after the end unless a signal may have cut a write short', async (t) => {
   for (const [info, signal, exitCode, hasHandledStop, orders] of [
-    [{}, '', 0, false, 'begin flush exited finish'],
-    [{}, '', 1, false, 'begin flush failed finish'],
-    [{}, 'SIGTERM', 143, true, 'begin flush failed finish'],
-    [{}, 'SIGTERM', 143, false, 'begin flush SIGKILL finish'],
-    [{}, 'SIGKILL', 137, true, 'begin flush SIGKILL finish'],
-    [{ hasJointBackups: true }, 'SIGTERM', 143, false, 'begin flush killed finish'],
+    [{}, '', 0, false, 'begin flush stopping exited finish'],
+    [{}, '', 1, false, 'begin flush stopping failed finish'],
+    [{}, 'SIGTERM', 143, true, 'begin flush stopping failed finish'],
+    [{}, 'SIGTERM', 143, false, 'begin flush stopping SIGKILL finish'],
+    [{}, 'SIGKILL', 137, true, 'begin flush stopping SIGKILL finish'],
+    [{ hasJointBackups: true }, 'SIGTERM', 143, false, 'begin flush stopping killed finish'],
     [{ isReplacement: true }, '', 0, false, 'finish'],
     [{ isElastic: false }, '', 0, false, '']
   ] as const) {

@@ -157,6 +157,7 @@ export class LeaseSaving {
     await Promise.race([this.#startWatching(), this.#flushed.promise])
     void this.#saver?.then((saver) => saver.stdin.write('flush\n')).catch(giveUp)
     await this.#flushed.promise
+    void this.#saver?.then((saver) => saver.stdin.write('stopping\n')).catch(() => {})
   }
 
   /** Kills the saver, so that it does not mistake a killed program's partial files for complete ones. */

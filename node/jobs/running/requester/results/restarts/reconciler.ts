@@ -6,6 +6,8 @@ import { EndCause, type JobId, type PeerId } from '../../../../../../protocol/me
 import { gangOf, type Job } from '../../../../../../protocol/requester/job.ts'
 import { restartsOf } from '../../../../../../protocol/requester/losses.ts'
 import { type BackupObjects, totalBytes, writeSavedFiles } from '../../../../../files/storage/backup-list.ts'
+import { pause } from '../../../../../core/waiting.ts'
+import { isTransient } from '../../../../../files/transfer/errors.ts'
 import { withBackup } from '../../../../../files/storage/remote-backup.ts'
 import type { StorageService } from '../../../../../files/storage/service.ts'
 import type { JobFiles, JobRecord, UnpackedOutput } from '../../../../../files/transfer/job-files.ts'
@@ -20,6 +22,8 @@ import { readResultFolder, removeFiles, type ResultFolder, sizeOfFiles } from '.
 import { type LostWorker, lostWorkers, readWorkerBackup } from './lost-worker.ts'
 
 const ADVICE = 'run the job again, or pass --accept-loss if it can do without them'
+const MAX_TRIES = 20
+const RETRY_MS = 15_000
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000
 
 export interface ReconcilerOptions {
@@ -56,8 +60,23 @@ export class Reconciler {
     return job.spec.needs.minNodes > 0 ? lostWorkers(gang, job.result.outputs) : []
   }
 
-  /** Can be repeated after a crash, since the notes in the results are removed last. */
+  /** A result that cannot be reconciled is incomplete, since it may have files twice or lack some. */
   async reconcile(id: JobId, signal: AbortSignal): Promise<void> {
+    const { files } = this.#options
+    await this.#reconcile(id, signal).catch(async ({ message }: Error) => {
+      signal.throwIfAborted()
+      const record = files.get(id)
+      const reason = `its restored files could not be checked: ${message}`
+      if (record !== undefined)
+        await files.save({
+          ...record,
+          unpacked: record.unpacked.map((row) => ({ ...row, reason: row.reason || reason }))
+        })
+    })
+  }
+
+  /** Can be repeated after a crash, since the notes in the results are removed last. */
+  async #reconcile(id: JobId, signal: AbortSignal): Promise<void> {
     const { files, jobOf } = this.#options
     const job = jobOf(id)
     const record = files.get(id)
@@ -139,15 +158,18 @@ export class Reconciler {
       maxBytes,
       signal
     }
-    try {
-      return (await withBackup(saved, address, unpack)) ?? failed(lossText(false), false)
-    } catch (error) {
-      stopping.throwIfAborted()
-      return failed(
-        `the job continued without it, and its backed-up files cannot be downloaded: ${(error as Error).message}`,
-        true
-      )
-    }
+    for (let tries = 1; ; tries++)
+      try {
+        return (await withBackup(saved, address, unpack)) ?? failed(lossText(false), false)
+      } catch (error) {
+        stopping.throwIfAborted()
+        if (isTransient(error) && tries < MAX_TRIES) await pause(RETRY_MS, stopping)
+        else
+          return failed(
+            `the job continued without it, and its backed-up files cannot be downloaded: ${(error as Error).message}`,
+            true
+          )
+      }
   }
 }
 
