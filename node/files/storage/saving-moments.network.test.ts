@@ -26,6 +26,15 @@ const PROGRAMS: Record<string, [program: string, restored: string]> = {
     'files = [one.open(f"out/{n}.txt") for n in range(4)]; files[2].close(); one.write("run.log")',
     'in/0 in/1 out/2.txt=half run.log=x'
   ],
+  'no half-written output because another one was finished during a scan': [
+    `from _swarm_saving import saver
+files = [one.open(f"out/{n}.txt") for n in range(3)]; find_writers = saver.find_writers
+def finish_first(*args):
+    files[1].write("+rest"); files[1].close(); saver.find_writers = find_writers
+    return find_writers(*args)
+saver.find_writers = finish_first`,
+    'in/0 in/1 out/1.txt=half+rest'
+  ],
   'no half-written output because of what the program prints, or of the other files of a finished one': [
     `one.write("out/0.wav"); last = one.open("out/1.wav"); one.write("out/0.json")
 os.dup2(os.open(one.places["work"] + "/printed", os.O_WRONLY | os.O_CREAT | os.O_APPEND), 2)`,

@@ -82,6 +82,14 @@ class Places:
         deleted = changes.deleted(self._work, self._sent) if os.path.isdir(self._sent) else []
         return Scan({path: mark_of(info) for path, info in self._written()}, list(map(self._in_work, deleted)))
 
+    def marks_of(self, paths: set[str]) -> dict[str, Mark]:
+        """The current marks of those files that still exist."""
+        marks = {}
+        for path in paths:
+            with contextlib.suppress(OSError):
+                marks[path] = mark_of(os.lstat(self.place_of(path)))
+        return marks
+
     def _in_work(self, name: str) -> str:
         prefix = self._subdir and f"{self._subdir}/"
         return f"work/{name[len(prefix) :]}" if name.startswith(prefix) else f"repository/{name}"

@@ -180,7 +180,9 @@ class Saver:
         scanned_at = time.monotonic()
         changed = {path: mark for path, mark in scan.marks.items() if saved.marks.get(path) != mark}
         writers = find_writers(self._places, changed)
-        self._history.note(now, scan, writers)
+        # A file that was finished since the scan must not look as if it was closed first and rewritten later.
+        closed = self._places.marks_of(changed.keys() - writers.keys())
+        self._history.note(now, scan._replace(marks={**scan.marks, **closed}), writers)
         self.backup.note_written(scan.marks)
         are_logs_due = is_urgent or now - self._saved_at >= _LOGS_EVERY_S
         has_changes = any(are_logs_due or not is_log(path) for path in changed) or (are_logs_due and bool(self._mapped))
