@@ -36,6 +36,7 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
       Feature.paidGrace,
       Feature.advance,
       Feature.leadFiles,
+      Feature.jointBackups,
       Feature.packing,
       Feature.streams,
       Feature.rayOnDemand

@@ -12,6 +12,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   slurm: /^--(account|comment|cpus-per-task|export|gpus-per-task|mem|ntasks|partition|signal)$/,
   'lease/environment/': /^--(find-links|hash|pre)$/,
   _swarm_sync: /^--(standalone|nnodes|rdzv-backend)$/,
+  'jobs/hazards.ts': /^--standalone$/,
   'gpu/allocation.ts': /^--pids-limit$/,
   'engines/llama-nodes.ts': /^--ctx-size$/,
   'host/bind-fd.ts': /^--bind-fd$/,
