@@ -1,6 +1,6 @@
 """What a restarted job has done with its restored files. The saver records them, and the packer adds a note to the result.
 
-The requester reads the notes of all members, and removes them: see `node/jobs/running/requester/results/restarts/`.
+The requester reads the notes of all members, and removes them: see `node/jobs/running/restarts/`.
 """
 
 from __future__ import annotations

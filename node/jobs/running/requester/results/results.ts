@@ -22,7 +22,7 @@ import {
 } from '../../../../files/transfer/output-folder.ts'
 import type { NodeParts } from '../../parts.ts'
 import { droppedOutputs, lostOutputs, missingRow } from './lost-outputs.ts'
-import { removeFiles } from './restarts/folder.ts'
+import { removeFiles } from '../../restarts/folder.ts'
 import { replacedBy } from './replaced-download.ts'
 import { failedDownload } from './stored-result.ts'
 

@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { ExecutionContext } from 'ava'
-import { queryOf, reply } from '../job-api/route.ts'
-import { type GangMember, openGang } from './_gang.ts'
-import { Barrier } from './barrier.ts'
+import { queryOf, reply } from '../../job-api/route.ts'
+import { type GangMember, openGang } from '../_gang.ts'
+import { Barrier } from '../barrier.ts'
 
-export const PACKAGES = fileURLToPath(new URL('../../python', import.meta.url))
+export const PACKAGES = fileURLToPath(new URL('../../../python', import.meta.url))
 
 /** What each program begins with. `Member` is one member of an attempt with folders of its own. */
 const START = `

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { scratch } from '../data/_sets.ts'
-import { JOB, openGang } from './_gang.ts'
+import { scratch } from '../../data/_sets.ts'
+import { JOB, openGang } from '../_gang.ts'
 import { run, runOn } from './_saver.ts'
-import { unpackBackup } from './backup-result.ts'
+import { unpackBackup } from '../backup-result.ts'
 
 test('a large file that grows by a line costs a line, and one that is renamed nothing', async (t) => {
   const program = `

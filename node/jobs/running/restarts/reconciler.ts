@@ -2,21 +2,16 @@
  * Completes the downloaded result of a job that has restarted or lost a worker: each file is there once, a lost worker's
  * backup is added, and a known loss makes the result incomplete.
  */
-import { EndCause, type JobId, type PeerId } from '../../../../../../protocol/messages/messages.ts'
-import { gangOf, type Job } from '../../../../../../protocol/requester/job.ts'
-import { restartsOf } from '../../../../../../protocol/requester/losses.ts'
-import { type BackupObjects, totalBytes, writeSavedFiles } from '../../../../../files/storage/backup-list.ts'
-import { pause } from '../../../../../core/waiting.ts'
-import { isTransient } from '../../../../../files/transfer/errors.ts'
-import { withBackup } from '../../../../../files/storage/remote-backup.ts'
-import type { StorageService } from '../../../../../files/storage/service.ts'
-import type { JobFiles, JobRecord, UnpackedOutput } from '../../../../../files/transfer/job-files.ts'
-import {
-  fillNewFolder,
-  logNumberOf,
-  outputFolderName,
-  type Provider
-} from '../../../../../files/transfer/output-folder.ts'
+import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
+import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
+import { restartsOf } from '../../../../protocol/requester/losses.ts'
+import { type BackupObjects, totalBytes, writeSavedFiles } from '../../../files/storage/backup-list.ts'
+import { pause } from '../../../core/waiting.ts'
+import { isTransient } from '../../../files/transfer/errors.ts'
+import { withBackup } from '../../../files/storage/remote-backup.ts'
+import type { StorageService } from '../../../files/storage/service.ts'
+import type { JobFiles, JobRecord, UnpackedOutput } from '../../../files/transfer/job-files.ts'
+import { fillNewFolder, logNumberOf, outputFolderName, type Provider } from '../../../files/transfer/output-folder.ts'
 import { findAppended, findNotRestored, findSurplus, judgeLoss, type Loss } from './findings.ts'
 import { readResultFolder, removeFiles, type ResultFolder, sizeOfFiles } from './folder.ts'
 import { type LostWorker, lostWorkers, readWorkerBackup } from './lost-worker.ts'

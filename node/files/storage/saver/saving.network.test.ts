@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { openGang } from './_gang.ts'
+import { openGang } from '../_gang.ts'
 import { PACKAGES, run } from './_saver.ts'
 
 test('the next attempt finds what was saved, with its names, times and rights', async (t) => {

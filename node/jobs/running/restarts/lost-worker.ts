@@ -3,11 +3,11 @@ import { createReadStream } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import * as z from 'zod'
-import type { Output } from '../../../../../../protocol/messages/messages.ts'
-import { isOriginal, isReturned } from '../../../../../../protocol/messages/roster.ts'
-import type { Gang, GangMember } from '../../../../../../protocol/requester/job.ts'
-import { formerOutputName } from '../../../../../../protocol/requester/losses.ts'
-import { pathIn } from '../../../../../files/archive/byte-names.ts'
+import type { Output } from '../../../../protocol/messages/messages.ts'
+import { isOriginal, isReturned } from '../../../../protocol/messages/roster.ts'
+import type { Gang, GangMember } from '../../../../protocol/requester/job.ts'
+import { formerOutputName } from '../../../../protocol/requester/losses.ts'
+import { pathIn } from '../../../files/archive/byte-names.ts'
 import {
   type BackupObjects,
   byResultPath,
@@ -18,9 +18,9 @@ import {
   resultPathOf,
   type SavedFile,
   totalBytes
-} from '../../../../../files/storage/backup-list.ts'
-import type { Provider } from '../../../../../files/transfer/output-folder.ts'
-import { mayHaveWorked, owesOutput } from '../../../../member-view.ts'
+} from '../../../files/storage/backup-list.ts'
+import type { Provider } from '../../../files/transfer/output-folder.ts'
+import { mayHaveWorked, owesOutput } from '../../member-view.ts'
 import { isRayDataFile } from './findings.ts'
 import type { MissingFile, ResultFolder } from './folder.ts'
 
