@@ -3,7 +3,7 @@ import type { PlanRow } from '../../../../protocol/requester/job.ts'
 import type { JobSubmission } from '../../job.ts'
 import { needs, TestNetwork } from '../_network.ts'
 
-test('on its own machine, only a job that nothing could replace is planned to survive for its whole term', async (t) => {
+test('on its own machine, every job but a replica is planned to survive for its whole term', async (t) => {
   const network = await TestNetwork.create(t, { program: async () => 0 })
   const node = await network.start('one', 'provider')
   const oneDay = { ...needs, nodes: 1, termMs: 86_400_000 }
@@ -16,7 +16,7 @@ test('on its own machine, only a job that nothing could replace is planned to su
   }
   t.is(await survivesMs({}), undefined)
   t.is(await survivesMs({ times: { orphanMs: 3_600_000 } }), 3_600_000)
-  t.is(await survivesMs({ needs: { ...oneDay, minNodes: 1 } }), 600_000)
+  t.is(await survivesMs({ needs: { ...oneDay, minNodes: 1 } }), undefined)
   t.is(await survivesMs({ origin: { isReplica: true } }), 600_000)
-  t.is(await survivesMs({ origin: { study: 'sweep' } }), 600_000)
+  t.is(await survivesMs({ origin: { study: 'sweep' } }), undefined)
 })
