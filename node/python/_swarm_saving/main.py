@@ -10,6 +10,7 @@ from __future__ import annotations
 import functools
 import io
 import json
+import math
 import os
 import queue
 import signal
@@ -44,7 +45,8 @@ class Session:
     def __init__(self, saver: Saver) -> None:
         self._saver, self._moments = saver, saver.moments
         self._orders: queue.SimpleQueue[str] = queue.SimpleQueue()
-        self._signaled_at = 0.0
+        # Not 0: a sandbox's monotonic clock starts there.
+        self._signaled_at = -math.inf
         self._reported_attempt = 0
         signal.signal(signal.SIGTERM, self._on_sigterm)
 
