@@ -96,16 +96,20 @@ export async function writeSavedFiles(
   files: Map<string, SavedFile>,
   folder: string
 ): Promise<object> {
-  for (const [path, { key, parts = [] }] of files) {
+  for (const [path, { key, parts }] of files) {
     const target = `${folder}/${path}`
     await makeFolder(dirname(target))
-    if (key === undefined) await writeFile(target, '')
+    if (key === undefined) await joinParts(objects, parts, target)
     else await copyFile(await objects.fetch(key), target, constants.COPYFILE_FICLONE)
-    for (const [partKey, start, size] of key === undefined ? parts : [])
-      if (size > 0)
-        await writeFile(target, createReadStream(await objects.fetch(partKey), { start, end: start + size - 1 }), {
-          flag: 'a'
-        })
   }
   return {}
+}
+
+async function joinParts(objects: BackupObjects, parts: SavedFile['parts'], target: string): Promise<void> {
+  await writeFile(target, '')
+  for (const [key, start, size] of parts ?? []) {
+    if (size === 0) continue
+    const part = createReadStream(await objects.fetch(key), { start, end: start + size - 1 })
+    await writeFile(target, part, { flag: 'a' })
+  }
 }
