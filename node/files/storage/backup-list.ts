@@ -53,6 +53,15 @@ export async function readObject<T>(objects: BackupObjects, key: string, schema:
   return schema.parse(JSON.parse(await readFile(await objects.fetch(key), 'utf8')))
 }
 
+/** Names one content of a saved file by the attempt and member that wrote it, as in `2-0:work/rows.csv`. */
+export function versionOf(savedPath: string, { by }: SavedFile): string {
+  return `${by.join('-')}:${savedPath}`
+}
+
+export function parseVersion(version: string): { attempt: number; savedPath: string } {
+  return { attempt: Number.parseInt(version, 10), savedPath: version.slice(version.indexOf(':') + 1) }
+}
+
 /** The areas whose files lie side by side in a result. The first keeps a path that several have. */
 const MERGED_AREAS = ['output', 'work', 'image']
 
@@ -95,14 +104,13 @@ export async function writeSavedFiles(
   objects: BackupObjects,
   files: Map<string, SavedFile>,
   folder: string
-): Promise<object> {
+): Promise<void> {
   for (const [path, { key, parts }] of files) {
     const target = `${folder}/${path}`
     await makeFolder(dirname(target))
     if (key === undefined) await joinParts(objects, parts, target)
     else await copyFile(await objects.fetch(key), target, constants.COPYFILE_FICLONE)
   }
-  return {}
 }
 
 async function joinParts(objects: BackupObjects, parts: SavedFile['parts'], target: string): Promise<void> {

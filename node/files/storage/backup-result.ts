@@ -38,7 +38,7 @@ export async function unpackBackup(
     if (files.size === 0) return undefined
     const sizeBytes = totalBytes(objects, files.values())
     if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
-    const fill = async (partial: string): Promise<object> => await writeSavedFiles(objects, files, partial)
+    const fill = async (partial: string): Promise<void> => await writeSavedFiles(objects, files, partial)
     const { folder } = await fillNewFolder(parent, outputFolderName(row, [row]), 1, fill)
     return { ...row, folder, sizeBytes, missing: false, reason: `${ENDED_REASON}, so these files are its last backup` }
   } catch (error) {

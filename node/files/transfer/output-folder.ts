@@ -180,7 +180,9 @@ export async function unpackToNewFolder(
   firstNumber = 1,
   maxBytes = Infinity
 ): Promise<UnpackedFolder> {
-  return await fillNewFolder(parent, name, firstNumber, async (tempDir) => await unpackInto(archive, tempDir, maxBytes))
+  const unpack = async (tempDir: string) => await unpackInto(archive, tempDir, maxBytes)
+  const { folder, filled } = await fillNewFolder(parent, name, firstNumber, unpack)
+  return { ...filled, folder }
 }
 
 /** Copies an unpacked output to a new folder, named as in `unpackToNewFolder`. Resolves with its path. */
@@ -190,25 +192,24 @@ export async function copyToNewFolder(
   name: string,
   firstNumber: number
 ): Promise<string> {
-  const copy = async (tempDir: string): Promise<object> => {
+  const copy = async (tempDir: string): Promise<void> => {
     await cp(folder, tempDir, {
       recursive: true,
       verbatimSymlinks: true,
       preserveTimestamps: true,
       mode: constants.COPYFILE_FICLONE
     })
-    return {}
   }
   return (await fillNewFolder(parent, name, firstNumber, copy)).folder
 }
 
 /** Fills a temporary folder, then renames it to the first free name. */
-export async function fillNewFolder<T extends object>(
+export async function fillNewFolder<T>(
   parent: string,
   name: string,
   firstNumber: number,
   fill: (tempDir: string) => Promise<T>
-): Promise<T & { folder: string }> {
+): Promise<{ folder: string; filled: T }> {
   checkGranted(parent, 'write', '; if it was deleted, run `swarm job result JOB --output DIR`')
   const tempDir = join(parent, `.${name}.unpacking`)
   return await queues.run(tempDir, async () => {
@@ -219,7 +220,7 @@ export async function fillNewFolder<T extends object>(
     const filled = await fill(tempDir)
     // The move must be durable, because the providers delete their copies once the result is stored here.
     await moveIntoPlace(tempDir, folder)
-    return { ...filled, folder }
+    return { folder, filled }
   })
 }
 

@@ -1,6 +1,6 @@
 /** Compares the results of a job's members after a restart or a loss: which files are there twice, and which are lost. */
 import { posix } from 'node:path'
-import { resultPathOf } from '../../../files/storage/backup-list.ts'
+import { parseVersion, resultPathOf } from '../../../files/storage/backup-list.ts'
 import { RESTORED_NOTE } from '../../../files/transfer/output-folder.ts'
 import { isByProduct } from '../../../files/transfer/unshared/by-products.ts'
 import type { MissingFile, ResultFolder } from './folder.ts'
@@ -44,14 +44,14 @@ export function findAppended(folders: readonly ResultFolder[], surplus: readonly
     const removed = new Set(surplus[at])
     return [...paths]
       .filter((path) => isRayDataFile(path) && !removed.has(path))
-      .map((path) => ({ directory: `${posix.dirname(path)}/`, attempt: note?.unchanged[path]?.split('-')[0] }))
+      .map((path) => ({ directory: `${posix.dirname(path)}/`, version: note?.unchanged[path] }))
   })
   const directories = [...Map.groupBy(files, ({ directory }) => directory)].flatMap(([directory, all]) =>
-    new Set(all.map(({ attempt }) => attempt)).size > 1 ? directory : []
+    new Set(all.map(({ version }) => version && parseVersion(version).attempt)).size > 1 ? directory : []
   )
   const versions = folders.flatMap(({ notes }) => notes.flatMap(({ appended }) => appended))
   const forked = [...Map.groupBy(versions, String)].flatMap(([version, all]) =>
-    all.length > 1 ? resultPathOf(version.slice(version.indexOf(':') + 1)) : []
+    all.length > 1 ? resultPathOf(parseVersion(version).savedPath) : []
   )
   return [...directories, ...forked.filter((path) => !isByProduct(path))].sort().slice(0, MAX_NAMED)
 }

@@ -17,7 +17,8 @@ import {
   readObject,
   resultPathOf,
   type SavedFile,
-  totalBytes
+  totalBytes,
+  versionOf
 } from '../../../files/storage/backup-list.ts'
 import type { Provider } from '../../../files/transfer/output-folder.ts'
 import { mayHaveWorked, owesOutput } from '../../member-view.ts'
@@ -77,7 +78,7 @@ export async function readWorkerBackup(
   const own: Record<string, SavedFile> = {}
   const missing = Object.keys(leftOut)
   for (const [path, file] of Object.entries(files)) {
-    if (settled.has(`${file.by.join('-')}:${path}`)) continue
+    if (settled.has(versionOf(path, file))) continue
     if (!isStored(objects, file)) missing.push(path)
     else if (!(await hasCopy(folders, resultPathOf(path), totalBytes(objects, [file]), file.crc))) own[path] = file
   }

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { crc32 } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { scratch } from '../../../files/data/_sets.ts'
 import { emptyStore } from '../../../files/storage/_checkpoints.ts'
 import type { DiskStore } from '../../../files/storage/disk-store.ts'
@@ -18,6 +19,8 @@ interface Row {
   other?: Returned
   /** What a lost worker had saved, and where it was adding files. */
   lost?: { saved: string[]; active?: string[] }
+  /** The features of a lead that has no backup. */
+  withoutBackup?: string[]
   acceptsLoss?: true
   expected: { files?: string[]; isComplete: boolean; dropped?: string[]; appendedTo?: string[] }
 }
@@ -95,6 +98,18 @@ const ROWS: Record<string, Row> = {
     lead: { files: ['data/set'] },
     lost: { saved: ['work/data/set'], active: ['work/data/set', 'output/logs/worker.txt'] },
     expected: { files: ['lead/data/set'], isComplete: true, dropped: ['lost'] }
+  },
+  'the lead has deleted the backup of a lost worker': {
+    lead: { files: ['out/3'] },
+    lost: { saved: [] },
+    withoutBackup: [Feature.jointBackups],
+    expected: { isComplete: false, dropped: ['lost'] }
+  },
+  'an older lead has no backup of a job that wrote nothing': {
+    lead: {},
+    lost: { saved: [] },
+    withoutBackup: [],
+    expected: { isComplete: true, dropped: ['lost'] }
   }
 }
 
@@ -125,24 +140,29 @@ async function backupOf(t: ExecutionContext, { saved = [], active = [] }: Partia
   return store
 }
 
-for (const [title, { lead, other, lost, acceptsLoss, expected }] of Object.entries(ROWS))
+for (const [title, { lead, other, lost, withoutBackup, acceptsLoss, expected }] of Object.entries(ROWS))
   test(title, async (t) => {
     const output = await scratch(t)
     const store = await backupOf(t, lost)
     const unpacked = [...(other ? [unpack(output, 'other', other)] : []), unpack(output, 'lead', lead)]
     let record = { output, unpacked, acceptsLoss } as JobRecord
     const members = ['lead', 'other', 'lost'].map((peer) => ({ peer, name: peer }))
+    const commit = { members: [{ peer: 'lead', grant: { body: { versions: { features: withoutBackup } } } }] }
     const job = {
       attempt: 2,
       restarts: 1,
       spec: { needs: { minNodes: 1 } },
-      gangs: { 2: { driver: 'lead', head: 'lead', members, lost: lost && { lost: {} } } },
+      gangs: { 2: { driver: 'lead', head: 'lead', members, commit, lost: lost && { lost: {} } } },
       result: { outcome: { cause: 'succeeded' }, outputs: unpacked }
     }
     const reconciler = new Reconciler({
       self: 'lead',
       files: { get: () => record, save: (next: JobRecord) => (record = next), saveSurplus() {}, backupDir() {} },
-      saved: { stores: { withStore: (_: string, use: (store: DiskStore) => unknown) => use(store) } },
+      saved: {
+        stores: {
+          withStore: (_: string, use: (store: DiskStore) => unknown) => (withoutBackup ? undefined : use(store))
+        }
+      },
       jobOf: () => job,
       maxBytes: () => Infinity
     } as unknown as ReconcilerOptions)

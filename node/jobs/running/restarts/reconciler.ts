@@ -2,6 +2,7 @@
  * Completes the downloaded result of a job that has restarted or lost a worker: each file is there once, a lost worker's
  * backup is added, and a known loss makes the result incomplete.
  */
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { EndCause, type JobId, type PeerId } from '../../../../protocol/messages/messages.ts'
 import { gangOf, type Job } from '../../../../protocol/requester/job.ts'
 import { restartsOf } from '../../../../protocol/requester/losses.ts'
@@ -131,7 +132,7 @@ export class Reconciler {
       const sizeBytes = totalBytes(objects, backup.files.values())
       if (sizeBytes > maxBytes) throw new Error('it exceeds --max-result')
       const missing = backup.files.size === 0
-      const fill = async (partial: string): Promise<object> => await writeSavedFiles(objects, backup.files, partial)
+      const fill = async (partial: string): Promise<void> => await writeSavedFiles(objects, backup.files, partial)
       const name = outputFolderName(worker, [worker, ...record.unpacked])
       const { folder } = missing ? empty : await fillNewFolder(record.output, name, logNumberOf(record.logName), fill)
       const row = { ...empty, folder, sizeBytes, missing, reason: lossText(!missing, loss) }
@@ -155,7 +156,9 @@ export class Reconciler {
     }
     for (let tries = 1; ; tries++)
       try {
-        return (await withBackup(saved, address, unpack)) ?? failed(lossText(false), false)
+        const recovery = await withBackup(saved, address, unpack)
+        if (recovery === undefined && alwaysHasBackup(job)) throw new Error('the lead no longer has them')
+        return recovery ?? failed(lossText(false), false)
       } catch (error) {
         stopping.throwIfAborted()
         if (isTransient(error) && tries < MAX_TRIES) await pause(RETRY_MS, stopping)
@@ -166,6 +169,13 @@ export class Reconciler {
           )
       }
   }
+}
+
+/** An older lead has no backup of a job that wrote nothing. A newer one lacks it only if it has been deleted. */
+function alwaysHasBackup(job: Job): boolean {
+  const gang = gangOf(job)
+  const head = gang?.commit?.members.find(({ peer }) => peer === gang.head)
+  return head?.grant.body.versions.features?.includes(Feature.jointBackups) === true
 }
 
 function lossText(hasBackup: boolean, loss?: Loss): string {

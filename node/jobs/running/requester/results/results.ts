@@ -110,9 +110,8 @@ async function unpackCopy(
       const overwritingJob = hasArchive ? undefined : await replacedBy(history, job, [row.folder])
       const hasLocalCopy = row.folder !== '' && (hasArchive || (overwritingJob === undefined && existsSync(row.folder)))
       if (kept !== undefined && !hasLocalCopy) {
-        const fetch = async (partial: string): Promise<object> => {
+        const fetch = async (partial: string): Promise<void> => {
           await fetchResult(kept, bulk.keptSource(row.peer), partial, stopping.signal)
-          return {}
         }
         const leftBehind = [(kept.leftOut ?? []).map((note) => `the metadata of ${note}`), row.leftBehind ?? []]
           .flat()
