@@ -1,9 +1,10 @@
 import test from 'ava'
 import { EndCause } from '../../../protocol/messages/messages.ts'
+import type { JobResult } from '../../jobs/job.ts'
 import { judgeClocks } from '../../network/clocks.ts'
 import { jobOf, OTHER, statusOf } from '../http/_samples.ts'
 import { DONE } from '../cli/_ended-job.ts'
-import { printJobFailure } from './summary.ts'
+import { printJobFailure, resultNotices } from './summary.ts'
 
 test('a wrong clock is named after the ends that it can cause, and only after those', async (t) => {
   const printed = async (cause: EndCause, aheadMs: number): Promise<string> => {
@@ -21,4 +22,18 @@ test('a wrong clock is named after the ends that it can cause, and only after th
     t.notRegex(await printed(cause, 0), /clock/)
   }
   t.notRegex(await printed(EndCause.stopped, 7_200_000), /clock/)
+})
+
+test('a loss that makes the result incomplete is named once', (t) => {
+  const result = {
+    providers: [{ name: 'ben', reason: 'its newest files in out/ are lost; run the job again' }],
+    dropped: [
+      { name: 'ben', reason: 'its newest files in out/ are lost' },
+      { name: 'cleo', reason: 'its newest files in data/ are lost' }
+    ]
+  } as JobResult
+  t.deepEqual(resultNotices('train', result), [
+    'the result of train is incomplete: ben: its newest files in out/ are lost; run the job again',
+    'train lost the provider cleo: its newest files in data/ are lost'
+  ])
 })

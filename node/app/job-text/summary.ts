@@ -43,10 +43,15 @@ export function missingOutputs(result: JobResult | undefined): string[] {
 
 /**
  * One line for each provider that a successful job lost and continued without. The job allowed that, so it is not a
- * failure.
+ * failure. A loss that makes the result incomplete is named by `missingOutputs` instead.
  */
 function droppedLines(result: JobResult | undefined): string[] {
-  return (result?.dropped ?? []).map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
+  const { providers = [], dropped = [] } = result ?? {}
+  return dropped
+    .filter(
+      ({ name, reason }) => !providers.some((provider) => provider.name === name && provider.reason.includes(reason))
+    )
+    .map(({ name, reason }) => `${plain(name)}: ${plain(reason)}`)
 }
 
 /** Warnings for clients that read a result: missing files, lost providers and unshared directories. */
