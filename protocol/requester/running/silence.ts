@@ -89,7 +89,7 @@ function isLeadLost(transition: Transition, job: Job, gang: Gang, silence: Silen
   const { silentMs, missingMs, isOverdue, isMissed } = silence
   if (gang.maxSilenceMs === undefined) return isOverdue
   if (job.stopAsked) return isOverdue || silentMs > LOST_ALL_MS
-  if (job.spec.needs.minNodes > 0) return isOverdue && shouldRestart(transition, job, gang, silence)
+  if (isRestartableAndUnattended(job)) return isOverdue && shouldRestart(transition, job, gang, silence)
   if (job.spec.isRetried === true && watchAlternatives(transition, job, gang, silentMs) > RETRY_AFTER_MS) return true
   const { monoMs } = transition.at
   const live = transition.live(job.job)
