@@ -39,6 +39,12 @@ import type { Repository } from '../files/archive/upload-root.ts'
 
 export { JobPhase } from './phase.ts'
 
+/** Absolute paths without links. `project` is the directory that becomes `/work`. */
+export interface LocalPaths {
+  project: string
+  home: string
+}
+
 /** A job as a user submits it, with fields of `fields/table.ts`. The node fills in the sizes and digests in `needs`. */
 export interface JobSubmission extends PartOf<'job'> {
   /** Shown to providers. Default: the program's name. */
@@ -99,6 +105,8 @@ export interface JobSubmission extends PartOf<'job'> {
     | undefined
   /** Uploads the repository around the working directory. */
   repository?: Repository | undefined
+  /** Where the upload and the home directory lie on the user's machine, which with `--on` is not this node's. */
+  localPaths?: LocalPaths | undefined
   /** Folders of the working directory in which Python looks for modules, after those of the variable PYTHONPATH. */
   modulesIn?: string[] | undefined
   /**

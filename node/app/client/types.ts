@@ -230,6 +230,7 @@ export interface ProgramJob {
   doneBy?: number | undefined
   family?: string | undefined
   maxRestarts?: number | undefined
+  inPlace?: boolean | undefined
   acceptLoss?: boolean | undefined
   note?: string | undefined
   needs: JobNeeds

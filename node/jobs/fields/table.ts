@@ -225,6 +225,11 @@ export const PROGRAM_FIELDS = {
     topic: 'environment',
     isFlagOnly: true
   }),
+  gitHistory: field(
+    booleanFlag,
+    'with --repository: also send the old content of changed files, and the commits back to the nearest tag',
+    { topic: 'environment', isFlagOnly: true }
+  ),
   include: field(kinds.includedPaths, 'file, directory or pattern to upload although git ignores it', {
     topic: 'environment',
     to: 'job.include',
@@ -376,6 +381,12 @@ export const JOB_FIELDS = {
     'with --min-nodes: fail after this many consecutive restarts without progress (default: 10)',
     { topic: 'multiNode', to: 'job.maxRestarts', not: ['study', 'service', 'notebook'] }
   ),
+  inPlace: field(booleanFlag, "run at the project's local path with your $HOME, and apply the result afterwards", {
+    topic: 'results',
+    to: 'job.inPlace',
+    not: ['study', 'service', 'notebook'],
+    isFlagOnly: true
+  }),
   acceptLoss: field(
     booleanFlag,
     'with --min-nodes: count the result as complete even if files were lost with a provider',

@@ -52,6 +52,10 @@ export interface ResultFolders {
   home?: string | undefined
   /** Whether `ray_results` stays on the provider. */
   leavesRayResults?: boolean | undefined
+  /** The project's path on the user's machine, if the job has `/work` there too. */
+  projectPath?: string | undefined
+  /** Whether the files in the job's home directory and in `/tmp` are results too, as with `--in-place`. */
+  returnsOutside?: boolean | undefined
 }
 
 /** What a member packs. */
