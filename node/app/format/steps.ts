@@ -1,6 +1,6 @@
 /**
  * Prints the numbered steps of a run to stderr, with the time since submission. On a terminal, a spinner also shows the
- * current activity.
+ * current activity. A brief sink gets only the spinner and the notes.
  */
 import { cut } from './table.ts'
 import { elapsed } from './units.ts'
@@ -28,7 +28,7 @@ const FRAMES = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '
 
 /** @param sinceAt the submission time, on the same clock as `now` */
 export function createSteps(sink: Sink, sinceAt: number, now: () => number = Date.now): Steps {
-  const { colors } = sink
+  const { colors, isBrief = false } = sink
   let current = ''
   let ticker: NodeJS.Timeout | undefined
   let frame = 0
@@ -39,9 +39,9 @@ export function createSteps(sink: Sink, sinceAt: number, now: () => number = Dat
     isDrawn = false
   }
   const draw = (): void => {
-    const text = `${FRAMES[frame++ % FRAMES.length]} ${current}`
+    const text = colors.cyan(cut(`${FRAMES[frame++ % FRAMES.length]} ${current}`, Math.max(10, sink.width - 12)))
     clear()
-    sink.write(`${time()}  ${colors.cyan(cut(text, Math.max(10, sink.width - 12)))}`)
+    sink.write(isBrief ? `${text}${time()}` : `${time()}  ${text}`)
     isDrawn = true
   }
   const line = (text: string): void => {
@@ -62,9 +62,11 @@ export function createSteps(sink: Sink, sinceAt: number, now: () => number = Dat
       ticker ??= setInterval(draw, TICK_MS).unref()
       draw()
     },
-    done: (step, text, atMs) =>
-      line(`${time(atMs)}  ${colors.bold(`[${STEPS.indexOf(step) + 1}/${STEPS.length}]`)} ${text}`),
-    note: (text) => line(`${' '.repeat(8)}  ${text}`),
+    done(step, text, atMs) {
+      if (isBrief) return
+      line(`${time(atMs)}  ${colors.bold(`[${STEPS.indexOf(step) + 1}/${STEPS.length}]`)} ${text}`)
+    },
+    note: (text) => line(isBrief ? text : `${' '.repeat(8)}  ${text}`),
     clear,
     close
   }

@@ -21,8 +21,11 @@ const MAX_LINE_CHARS = 64 * 1024
 /** A progress bar rewrites its line without ending it. If nothing else is printed, its state is shown at this interval. */
 const BAR_INTERVAL_MS = 10_000
 
-/** Lines with or without a provider prefix, the raw bytes, or each `LabelledLine` as JSON. */
-export type LogForm = 'labelled' | 'unlabelled' | 'raw' | 'json'
+/**
+ * Lines with or without a provider prefix, the raw bytes, or each `LabelledLine` as JSON. `brief` has the prefix only if
+ * there are several providers.
+ */
+export type LogForm = 'labelled' | 'unlabelled' | 'brief' | 'raw' | 'json'
 
 /** Prints a log as it streams in. */
 export interface LogPrinter {
@@ -78,7 +81,7 @@ export function logPrinter(
     const currentMembers = members()
     const { provider, text } = labelLine(line, currentMembers)
     if (form === 'json') return sink.line(JSON.stringify({ provider, text }))
-    if (form === 'unlabelled') return sink.line(coloured(text))
+    if (form === 'unlabelled' || (form === 'brief' && currentMembers.length <= 1)) return sink.line(coloured(text))
     const width = Math.max(0, ...currentMembers.map(({ name }) => plain(name).length))
     const memberIndex = currentMembers.findIndex(({ name }) => name === provider)
     sink.line(

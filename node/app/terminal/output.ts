@@ -13,6 +13,8 @@ export interface Sink {
   isTerminal: boolean
   /** Width in characters: 80 if it is not a terminal. */
   width: number
+  /** Set while a job is followed in a terminal without `--verbose`. Routine steps are then left out. */
+  isBrief?: boolean
 }
 
 /** Both outputs. With `json`, stdout has nothing but JSON. */
@@ -57,9 +59,23 @@ function sink(stream: NodeJS.WriteStream, env: NodeJS.ProcessEnv): Sink {
   }
 }
 
-/** Prints an indented detail line under the previous progress step. */
-export function printDetail({ line, colors }: Sink, text: string): void {
-  line(colors.dim(`          ${text}`))
+/** The output for following a job. It is brief in a terminal, unless it is JSON or a flag asks for the details. */
+export function briefInTerminal(output: Output, flags: { verbose?: true; dryRun?: true; detach?: true }): Output {
+  const { err, json } = output
+  if (!err.isTerminal || json || flags.verbose || flags.dryRun || flags.detach) return output
+  const brief = {
+    ...err,
+    isBrief: true,
+    get width() {
+      return err.width
+    }
+  }
+  return { ...output, err: brief }
+}
+
+/** Prints a detail line, indented under the previous progress step if steps are shown. */
+export function printDetail({ line, colors, isBrief }: Sink, text: string): void {
+  line(colors.dim(isBrief === true ? text : `          ${text}`))
 }
 
 /** A sink for output that is not a terminal. */

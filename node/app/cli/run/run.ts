@@ -9,7 +9,15 @@ import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { bytes, count } from '../../format/units.ts'
 import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrupt.ts'
-import { type Output, printDetail, printJson, processOutput, type Sink, warn } from '../../terminal/output.ts'
+import {
+  briefInTerminal,
+  type Output,
+  printDetail,
+  printJson,
+  processOutput,
+  type Sink,
+  warn
+} from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printDryRun } from './dry-run.ts'
@@ -105,7 +113,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
         )
     )
   }
-  const { flags, args, output, env } = invocation
+  const { flags, args, env } = invocation
+  const output = briefInTerminal(invocation.output, flags)
   const shouldConfirm = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const { draft, settle } = await offerShell(invocation, async (amend) => {
     const amended = options.hasOwnProgram === true ? flags : amend({ ...options, fields: flags, command: args })
@@ -177,7 +186,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     printJobDetached(err, job)
     return ExitCode.ok
   }
-  err.line(`job ${err.colors.bold(job)}`)
+  if (err.isBrief !== true) err.line(`job ${err.colors.bold(job)}`)
   if (needs.perNode === true && needs.nodes === 1 && needs.sync === undefined && options.isConverted !== true)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
   const { submittedAt } = await responseJson(client.jobs[':job'].$get({ param: { job } }))

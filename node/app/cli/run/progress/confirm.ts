@@ -1,4 +1,7 @@
-/** Prompts the user to confirm a job's plan. Later attempts are accepted without a prompt if they cost no more. */
+/**
+ * Prompts the user to confirm a job's plan if it costs something, involves strangers or has a weak sandbox. After a yes,
+ * later attempts are accepted without a prompt if they cost no more.
+ */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { responseJson, type ApiClient } from '../../../http/client.ts'
 import type { JobView } from '../../../../jobs/job.ts'
@@ -6,6 +9,7 @@ import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
+import { hasWeakSandbox, isFreeAndTrusted } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
 
@@ -34,6 +38,7 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   let mayStart: boolean | undefined
   /** Whether the node confirms plans by itself, so that the job starts even if this command has exited. */
   let isAutoConfirmed = false
+  let isFirstPlan = true
   const param = { job }
   const askInAdvance = async (question: string, signal: AbortSignal, isConsent: boolean): Promise<void> => {
     mayStart = await ask(sink, question, true, signal, isConsent)
@@ -55,14 +60,21 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     if (isAutoConfirmed) return
     // If the user was slow to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
-    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(needsConfirmation)
+    const plan = (event['plan'] ?? []) as PlanRow[]
+    const rows = plan.filter(needsConfirmation)
+    // The user may be away at a restart, so it does not wait for an answer about a sandbox or a free spare.
+    const isHarmless = isFirstPlan ? isFreeAndTrusted(plan) && !hasWeakSandbox(plan) : isFreeAndTrusted(rows)
+    // She was promised the question if she did not let the job start after its wait.
+    const needsNoQuestion = isHarmless && !(isFirstPlan && mayStart === false)
     const accept =
+      needsNoQuestion ||
       mayStart === true ||
       (accepted !== undefined && costsNoMore(rows, accepted)) ||
       (await ask(sink, 'Run the job with this plan?', true, signal))
     if (signal.aborted) return
     if (accept) {
-      accepted = [...(accepted ?? []), ...rows]
+      if (!needsNoQuestion) accepted = [...(accepted ?? []), ...rows]
+      isFirstPlan = false
       // The plan may have expired. The node would then apply the answer to a newer plan that the user has not seen.
       const { attempt } = await responseJson(client.jobs[':job'].$get({ param }))
       if (attempt !== event.attempt) return sink.line(BIDS_EXPIRED_TEXT)

@@ -1,6 +1,6 @@
 /**
  * Renders a job's events as numbered progress steps. Times come from the events, and provider details from the job's
- * current state.
+ * current state. A brief sink hides the steps, and gets one line that names the job and its providers.
  */
 import { EndCause } from '../../../../../protocol/messages/messages.ts'
 import { refusalLabel } from '../../../../../protocol/market/refusal-words.ts'
@@ -20,6 +20,7 @@ import { plain } from '../../../format/text.ts'
 import { idleText } from '../../../format/usage.ts'
 import { bytes, count, duration, listed, metricsText } from '../../../format/units.ts'
 import type { Sink } from '../../../terminal/output.ts'
+import { briefPlanLines } from './brief-plan.ts'
 import { heldLines } from './held.ts'
 import { outcomeText } from '../../../job-text/outcome.ts'
 import { relaxedText } from '../../../submit/job/packages.ts'
@@ -70,6 +71,8 @@ interface EventContext extends ProgressContext {
   plan: readonly PlanRow[]
   /** The relay used by each pair of providers, or '' for a direct connection. */
   relayed: ReadonlyMap<string, string>
+  /** The brief lines of the latest plan. They are printed again only if a later plan adds to them. */
+  planLines: Set<string>
 }
 
 /** Returns a function that displays each event in turn. Its `view` argument is the job's current state. */
@@ -84,6 +87,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
   /** Keys of the waiting messages (topics) already printed for the current wait. They exclude times, which change. */
   const printedWaitTopics = new Set<string>()
   const relayed = new Map<string, string>()
+  const planLines = new Set<string>()
   return (event, view) => {
     showScalars(event)
     if (event.event === 'job:progress') return report(event)
@@ -111,7 +115,7 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     const eventToShow = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
     if (event.event === 'job:waiting' || event.event === 'job:queue-moved')
-      return showWaiting(context, printedWaitTopics, event)
+      return showWaiting(context, printedWaitTopics, event, view)
     if (event.event === 'job:offered' && printedWaitTopics.size > 0) {
       // A queued job repeats its offer. Report that only if no provider is busy any more.
       if (view.waiting === undefined) context.steps.now('looking for a provider')
@@ -123,14 +127,19 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
     const isElastic = context.isElastic === true && plan.length === 0
     if (event.event === 'job:planned') plan = (event['plan'] ?? []) as PlanRow[]
     showEvent(
-      { ...context, plan, relayed, isElastic, showPlan: context.showPlan && planKey(plan) !== lastKey },
+      { ...context, plan, relayed, planLines, isElastic, showPlan: context.showPlan && planKey(plan) !== lastKey },
       eventToShow,
       view
     )
   }
 }
 
-function showWaiting({ steps, sink, asks }: ProgressContext, printedTopics: Set<string>, event: LogEvent): void {
+function showWaiting(
+  { steps, sink, asks }: ProgressContext,
+  printedTopics: Set<string>,
+  event: LogEvent,
+  { job }: JobView
+): void {
   const waiting = event as unknown as WaitingForBusy & { untilAt?: number }
   const text = waitingText(waiting, event.t)
   // The topic includes this job's queue position but not the queue's length, so jobs that queue behind it cause no new
@@ -147,7 +156,9 @@ function showWaiting({ steps, sink, asks }: ProgressContext, printedTopics: Set<
   const isNote = isNewTopic && (isAsking || !sink.isTerminal || hasPoolCause(waiting))
   const brief = isPoolStarting(waiting) ? 'waiting for the pool' : 'waiting for a provider'
   steps.now(isAsking ? '' : hasPoolCause(waiting) ? brief : text)
-  if (isNote) steps.note(text)
+  // The user may leave before the job starts, so she needs its ID now.
+  if (isFirst && sink.isBrief === true) steps.note(`job ${job}: ${text}`)
+  else if (isNote) steps.note(text)
 }
 
 function hasPoolCause({ pools = [] }: WaitingForBusy): boolean {
@@ -207,9 +218,46 @@ function planKey(plan: readonly PlanRow[]): string {
   return plan.map((row) => `${row.peer} ${row.role} ${row.priceMicroPerGpuHour} ${row.payment?.currency}`).join('\n')
 }
 
+/** Shows an event on the way to the start without bids and leases. Returns false for any other event. */
+function showBriefly(context: EventContext, event: LogEvent, view: JobView): boolean {
+  const { steps, sink, relayed, planLines, isElastic = false, asks = false } = context
+  switch (event.event) {
+    case 'job:offered':
+      if (event['isSplit'] === true) return false
+      steps.now(view.nodes === 1 ? 'looking for a provider' : `looking for ${view.nodes} providers`)
+      return true
+    case 'job:planned': {
+      const lines = briefPlanLines(event, { isElastic, asks })
+      steps.now('')
+      if (lines.some((line) => !planLines.has(line))) for (const line of lines) steps.note(line)
+      planLines.clear()
+      for (const line of lines) planLines.add(line)
+      return true
+    }
+    case 'job:awarded':
+    case 'job:granted':
+    case 'job:committed':
+      steps.now(`starting on ${memberNamesText(view)}`)
+      return true
+    case 'job:started': {
+      const providers = listed(view.members.map((member) => withRelation(plain(member.name), member)))
+      const isRelayed = [...relayed.values()].some((relay) => relay !== '')
+      const attempt = event.attempt === 1 ? '' : ` (attempt ${event.attempt})`
+      steps.now('')
+      steps.note(
+        sink.colors.dim(`job ${view.job} runs on ${providers}${isRelayed ? connectionText(relayed) : ''}${attempt}`)
+      )
+      return true
+    }
+    default:
+      return false
+  }
+}
+
 function showEvent(context: EventContext, event: LogEvent, view: JobView): void {
   const { steps, sink, plan, relayed } = context
   const warn = (text: string): void => steps.note(sink.colors.yellow(text))
+  if (sink.isBrief === true && showBriefly(context, event, view)) return
   switch (event.event) {
     case 'job:offered':
       if (event['isSplit'] === true) return steps.now('no single provider fits; asking your machines and friends')
