@@ -264,7 +264,7 @@ const ISOLATED_REACH_KINDS: readonly ReachKind[] = [ReachKind.unknown, ReachKind
  * @param localAdvice advice from inspecting local files, which replaces the general advice about the program's error
  */
 export function failureLines(
-  { colors }: Pick<Sink, 'colors'>,
+  { colors, isBrief }: Pick<Sink, 'colors' | 'isBrief'>,
   view: JobView,
   requesterPeer: string,
   alternativeAdvice = '',
@@ -293,8 +293,11 @@ export function failureLines(
   }
   // The exit code does not show this cause, and the last progress line may have named another provider.
   const wasCutShort = outcome.cause === EndCause.unpaid && view.startedAt !== undefined
-  if (outcome.cause === EndCause.outOfMemory || wasCutShort) lines.push(colors.red(outcomeText(view, outcome)))
-  if (outcome.lastLines.length > 0) {
+  if (isBrief !== true && (outcome.cause === EndCause.outOfMemory || wasCutShort))
+    lines.push(colors.red(outcomeText(view, outcome)))
+  // A terminal has just shown them, unless the lines of other providers came in between.
+  const areOnScreen = isBrief === true && outcome.cause === EndCause.failed && view.members.length === 1
+  if (outcome.lastLines.length > 0 && !areOnScreen) {
     lines.push(colors.dim('last lines:'), ...outcome.lastLines.map((line) => `  ${plain(line)}`))
   }
   // Package builds run in isolated environments, so advice about their missing modules would not help. Only missing

@@ -1,7 +1,7 @@
 /** `swarm job` with its subcommands. */
 import { Argument, type Command, Option } from 'commander'
 import { subcommandAdder, HELP_COMMAND } from '../../command/command.ts'
-import { addRunFlags } from '../../submit/job/flags.ts'
+import { addRunFlags, VERBOSE_HELP } from '../../submit/job/flags.ts'
 
 const JOB_ARGUMENT = new Argument('<job>', 'job ID, ID prefix, or name')
 const RANK_OPTION = new Option('--rank <N>', 'use the provider with this rank (default: the one that runs the program)')
@@ -63,6 +63,7 @@ export function addJobCommands(program: Command): void {
   add('wait', 'wait for a job, showing its progress, log and result')
     .runs(loadManage, 'waitForJob')
     .addArgument(JOB_ARGUMENT)
+    .option('--verbose', VERBOSE_HELP)
   add('result', 'show where the result of a job is stored')
     .runs(loadManage, 'showResult')
     .addArgument(JOB_ARGUMENT)

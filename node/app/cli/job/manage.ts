@@ -5,7 +5,7 @@ import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { canAsk } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
-import { printJson, warn } from '../../terminal/output.ts'
+import { briefInTerminal, printJson, warn } from '../../terminal/output.ts'
 import { urlForOutput } from '../../connection/page-address.ts'
 import { exitCodeOf, outcomeText } from '../../job-text/outcome.ts'
 import {
@@ -55,8 +55,8 @@ export async function replaceProvider(invocation: Invocation<{ now?: true }>): P
  * Watches a job until it ends, and resolves with the same exit code as `swarm run`. Ctrl+C aborts the `left` signal,
  * which stops watching. The name of a map means the whole map.
  */
-export async function waitForJob(invocation: Invocation<object>): Promise<number> {
-  const { output } = invocation
+export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Promise<number> {
+  const output = briefInTerminal(invocation.output, invocation.flags)
   const connection = await connectToOneJob(invocation).catch((error: unknown) => {
     if (error instanceof NotAJobError && error.workload.kind === 'map') return undefined
     throw error

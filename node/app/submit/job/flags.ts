@@ -66,6 +66,8 @@ export function withPrivacyQuestion<C extends Command>(command: C): C {
   return command.option('-y, --yes', 'warn instead of asking if strangers may receive variables or data')
 }
 
+export const VERBOSE_HELP = 'in a terminal, also show each step: bids, the plan, leases and receipts'
+
 /** Adds all flags of `swarm run` to a command. */
 export function addRunFlags<C extends Command>(run: C): C {
   const { command: _, ...fields } = JOB_FIELDS
@@ -79,6 +81,7 @@ export function addRunFlags<C extends Command>(run: C): C {
     .option('--dry-run', 'show the plan without running anything')
     .option('-d, --detach', 'print the job ID and return without waiting')
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
+    .option('--verbose', VERBOSE_HELP)
     .option('-y, --yes', 'run without asking to confirm the plan, or who may see the job')
 }
 

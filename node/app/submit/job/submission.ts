@@ -34,6 +34,7 @@ export interface RunFlags extends FieldFlags, UnsetFlag {
   detach?: true
   yes?: true
   quiet?: true
+  verbose?: true
 }
 
 /** The body of the request that submits a job. */
