@@ -20,6 +20,24 @@ export const UnsharedField = z
   .optional()
   .describe('set if providers used a directory as if they shared it')
 
+/** With `--in-place`, the folders of a result and the areas of a backup that have the job's home and its `/tmp`. */
+export const OUTSIDE_FOLDERS: readonly string[] = ['swarm-home', 'swarm-tmp']
+
+export const WrittenOutsideSchema = z
+  .array(
+    z.object({
+      path: z.string().max(2048).describe('a top-level file or directory, such as `~/logs` or `/tmp/model.pt`'),
+      files: Count,
+      sizeBytes: Count
+    })
+  )
+  .min(1)
+  .max(50)
+export type WrittenOutside = z.infer<typeof WrittenOutsideSchema>
+
+/** For a provider's answer. A malformed list is dropped, since the result matters more. */
+export const ReportedOutside = WrittenOutsideSchema.optional().catch(undefined)
+
 export const ResultUploadSchema = z.object({
   url: z.string(),
   endpoint: z.string().optional(),

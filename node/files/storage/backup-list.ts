@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import * as z from 'zod'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { pathProblem } from '../archive/names.ts'
+import { OUTSIDE_FOLDERS } from '../output-schema.ts'
 import type { DiskStore } from './disk-store.ts'
 
 /** In a backup, the numbers of workers that joined a running attempt start here. The other members have their rank. */
@@ -74,7 +75,7 @@ export function resultPathOf(savedPath: string): string {
 /** The regular files outside of `~/ray_results`, by their paths in a result. */
 export function byResultPath(files: Record<string, SavedFile>): Map<string, SavedFile> {
   const found = new Map<string, SavedFile>()
-  for (const area of [...MERGED_AREAS, 'repository'])
+  for (const area of [...MERGED_AREAS, 'repository', ...OUTSIDE_FOLDERS])
     for (const [savedPath, file] of Object.entries(files)) {
       let path = resultPathOf(savedPath)
       if (!savedPath.startsWith(`${area}/`) || !isWritable(path, file)) continue

@@ -17,7 +17,7 @@ const real = missing === '' ? test : test.skip
 const HARNESS = `
 import hashlib, json, os, subprocess, sys, tarfile
 base, package, packer = sys.argv[1:]
-folders = {name: os.path.join(base, name) for name in ("output", "work", "sent", "layer")}
+folders = {name: os.path.join(base, name) for name in ("output", "work", "sent", "layer", "tmp")}
 for folder in folders.values(): os.mkdir(folder)
 model = folders["output"] + "/model.bin"
 block = os.urandom(1 << 20)

@@ -48,7 +48,7 @@ export interface ResultFolders {
   workdir?: string | undefined
   /** The directory below `/work` to which result paths are relative. */
   subdir?: string | undefined
-  /** Where `ray_results` lies, if the job or its image has another home directory than the sandbox. */
+  /** The job's home directory, if the job or its image has another one than the sandbox. */
   home?: string | undefined
   /** Whether `ray_results` stays on the provider. */
   leavesRayResults?: boolean | undefined
@@ -89,10 +89,13 @@ export function packerSpec(python: string, options: Omit<PackOutputOptions, 'fil
     work,
     sent,
     layer,
+    tmp: `${root}/tmp`,
     workdir,
     home,
     subdir: options.subdir,
     leavesRayResults: options.leavesRayResults,
+    projectPath: options.projectPath,
+    returnsOutside: options.returnsOutside,
     withoutWork,
     keepsFiles: options.keepsFiles,
     maxBytes,

@@ -3,7 +3,7 @@
 First comes the folder `$SWARM_OUTPUT`, then what the job made or changed in its working directory, under the same names.
 A name that both have is that of the first, and the other file goes below `work/`. Last comes what it wrote in the WORKDIR of
 its image, in the same way, with `image/`, and in Ray's copies of a `working_dir`, with `ray/`. `~/ray_results` gets the room
-that is left.
+that is left, and after it with `--in-place` the home and `/tmp`. Without that flag, the archive's trailer names what is there.
 The argument is JSON, see `packerSpec`.
 
 A link that stays in the folder is sent as a link. One that leads out of it is replaced by what it leads to, after
@@ -18,10 +18,11 @@ import sys
 
 given = json.loads(sys.argv[1])
 sys.path.insert(0, given["package"])
-from _swarm_files import changes, image, ray_copies, ray_results, strays, volumes  # noqa: E402
+from _swarm_files import changes, image, outside, prepared, ray_copies, ray_results, result_notes, strays, volumes  # noqa: E402
+from _swarm_files.aliases import Aliases, is_within  # noqa: E402
 from _swarm_files.digging import Digger  # noqa: E402
 from _swarm_files.restored import Restored  # noqa: E402
-from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, RESTORED, Notes, own_name, shown  # noqa: E402
+from _swarm_files.result_notes import DELETED, LEFT_BEHIND, LOST, RESTORED, Notes, shown  # noqa: E402
 from _swarm_files.result_tar import BLOCK, CHUNK, ResultTar, TooMuch  # noqa: E402
 
 ROOT, WORK = os.path.realpath(given["output"]), given["work"]
@@ -29,15 +30,28 @@ ROOT, WORK = os.path.realpath(given["output"]), given["work"]
 WORKDIR = given.get("workdir", "")
 # With `--repository`, the program starts below WORK. What it writes elsewhere in WORK goes into the folder ABOVE.
 SUBDIR, ABOVE = given.get("subdir", ""), "repository"
+HOME, RETURNS_OUTSIDE = given.get("home", ""), given.get("returnsOutside", False)
 # Nobody misses these, so no note names them.
 UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
 notes = Notes()
 restored = Restored(os.path.dirname(given["output"]))
 # Names in the archive of the folders that were sent, by path.
 sent_folders = {ROOT: ""}
+# What was sent in place of a link.
+sent_targets = set()
 # Links that lead out of the folder that they are in, as (path, name, target).
 outward = []
 VOLUMES = volumes.mount_points()
+aliases = Aliases(given["output"], WORK, WORKDIR, HOME, given.get("projectPath", ""))
+prepared.add_names(aliases.resolve)
+# This can fail, as for a home that is a loop of links, so it is called where errors are caught.
+find_outside = functools.partial(outside.Outside, given["output"], WORK, given["tmp"], WORKDIR, HOME, aliases)
+
+
+def own_name(name):
+    """A folder of the program must not pass for its home or for /tmp."""
+    is_taken = RETURNS_OUTSIDE and name.partition("/")[0] in outside.LABELS
+    return f"program-{name}" if is_taken else result_notes.own_name(name)
 
 
 def volume_of(path):
@@ -46,6 +60,10 @@ def volume_of(path):
 
 def real_path(path):
     real = image.real_path(path, (ROOT, WORK)) if WORKDIR else os.path.realpath(path)
+    resolved = aliases.resolve(real)
+    # What is mounted below an alias, such as a volume in the home, may be only there.
+    if not volume_of(real) and (os.path.lexists(resolved) or not os.path.lexists(real)):
+        real = resolved
     # Only the image's /work has the volumes mounted.
     return image.ROOT + real if volume_of(image.ROOT + real) else real
 
@@ -108,10 +126,11 @@ def pack_target(out, path, name, target):
     if real in VOLUMES:
         return notes.leave_out(name, f"a link to {shown(target)}, which is a volume")
     # A link to the provider's programs, or to the whole sandbox, would fill the result.
-    if os.path.isdir(real) and (f"{ROOT}/".startswith(real.rstrip("/") + "/") or not is_written(real)):
+    if os.path.isdir(real) and (any(is_within(inner, real) for inner in (ROOT, *aliases.folders)) or not is_written(real)):
         return notes.leave_out(name, f"a link to {shown(target)}, a folder that the program did not write")
     if os.path.isdir(real):
         sent_folders[real] = name
+    sent_targets.add(real)
     pack(out, real, name, real)
 
 
@@ -221,14 +240,21 @@ def find_in_ray_copies():
 
 
 def find_ray_results() -> "str | None":
-    return ray_results.folder(ROOT, WORK, WORKDIR, given.get("home", ""))
+    return ray_results.folder(ROOT, WORK, WORKDIR, HOME, aliases)
+
+
+def find_elsewhere_in_image(*known):
+    """What the program wrote in its image outside of the WORKDIR, `~/ray_results` and the `known` folders."""
+    folders = [folder for folder in (image.ROOT + WORKDIR, find_ray_results(), *known) if folder]
+    found = image.changed(WORKDIR, "/")
+    return [(path, info) for path, info in found if not any(is_within(f"{image.ROOT}/{path}", each) for each in folders)]
 
 
 def find_in_image():
     folder, prefix = os.path.normpath(image.ROOT + WORKDIR), WORKDIR.rstrip("/") + "/"
-    returned = (image.ROOT + prefix, f"{find_ray_results()}/")
-    outside = {path.split("/")[0] for path, _ in image.changed(WORKDIR, "/") if not f"{image.ROOT}/{path}".startswith(returned)}
-    for top in sorted(outside):
+    # Older requesters read only this note.
+    elsewhere = find_elsewhere_in_image(*(find_outside().folders.values() if RETURNS_OUTSIDE else ()))
+    for top in sorted({path.split("/")[0] for path, _ in elsewhere}):
         notes.leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LEFT_BEHIND)
 
     def is_wanted(path):
@@ -241,6 +267,20 @@ def find_in_image():
     return folder, "image", find_changes(folder, lambda **handlers: image.changed(WORKDIR, **handlers), is_wanted)
 
 
+def find_outside_results():
+    """Like `find_work`, for the home and /tmp."""
+    if given["withoutWork"]:
+        return [], given["withoutWork"]
+    try:
+        places = find_outside()
+        return [
+            (folder, area, find_changes(folder, lambda onerror, onskip, area=area: places.written(area, onerror)))
+            for area, folder in sorted(places.folders.items())
+        ], ""
+    except Exception as error:
+        return [], str(error) or repr(error)
+
+
 def free_name(wanted: str, *taken: dict) -> str:
     numbered = (f"{wanted}{number}" for number in ["", *range(2, 9999)])
     return next(name for name in numbered if not any(name in names for names in taken))
@@ -251,7 +291,8 @@ def pack_work(out, folder, aside, tops):
 
     So a data set that the program has fetched cannot take the place of its model.
     """
-    aside = free_name(aside, tops, out.names)
+    label = f"{outside.LABELS[aside]}/" if aside in outside.LABELS else ""
+    aside = aside if label else free_name(aside, tops, out.names)
     taken, real_folder = dict(out.names), os.path.realpath(folder)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
         left = Left()
@@ -267,7 +308,7 @@ def pack_work(out, folder, aside, tops):
         if left.files:
             files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
-            notes.leave_out(top, what + left.reason, LEFT_BEHIND)
+            notes.leave_out(label + top, what + left.reason, LEFT_BEHIND)
 
 
 def changes_meaning(folder, path, taken):
@@ -287,13 +328,13 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
     is_folder = stat.S_ISDIR(info.st_mode)
     parents = [path[:at] for at, letter in enumerate(path + "/" * is_folder) if letter == "/"]
     name, folders = own_name(path), {own_name(parent): parent for parent in parents}
-    is_above = SUBDIR and folder == WORK
-    if is_above or (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders):
+    is_above, is_outside = SUBDIR and folder == WORK, aside in outside.LABELS
+    if is_above or is_outside or (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders):
         name, folders = f"{aside}/{path}", {aside: "", **{f"{aside}/{parent}": parent for parent in parents}}
     for parent, place in folders.items():
         if parent not in out.names:
             out.add_folder(parent, os.lstat(os.path.join(folder, place)))
-    if stat.S_ISLNK(info.st_mode) and (name != own_name(path) or changes_meaning(folder, path, taken)):
+    if stat.S_ISLNK(info.st_mode) and not is_outside and (name != own_name(path) or changes_meaning(folder, path, taken)):
         outward.append((source, name, os.readlink(source)))
     elif not is_folder:
         pack(out, source, name, real_folder, info)
@@ -312,31 +353,48 @@ def pack_ray_results(out: ResultTar) -> None:
     pack_outward(out)
 
 
+def pack_areas(out, areas, problem, what):
+    try:
+        if problem:
+            raise TooMuch(problem)
+        for area in areas:
+            pack_work(out, *area)
+        pack_outward(out)
+    except BrokenPipeError:
+        raise
+    except Exception as error:
+        # Whatever a program has left there, its output comes back.
+        notes.leave_out(what, str(error) or repr(error), LOST)
+
+
+def describe_outside() -> bytes:
+    """Names what the program wrote that is no result. Empty if there is nothing."""
+    try:
+        places = find_outside()
+        tops = [] if RETURNS_OUTSIDE else [top for area in places.folders for top in places.measure(area, sent_targets)]
+        if WORKDIR:
+            tops += outside.by_top("", find_elsewhere_in_image(*places.folders.values()))
+    except (OSError, ValueError):
+        return b""
+    return json.dumps({"writtenOutside": outside.largest(tops)}).encode() if tops else b""
+
+
 # A path of 1024 bytes, the longest that a requester takes, can have 512 folders.
 sys.setrecursionlimit(5000)
 # If this takes so long that this process is killed, no file has been dug away yet.
 work, work_problem = find_work()
+outside_results, outside_problem = find_outside_results() if RETURNS_OUTSIDE else ([], "")
 with os.fdopen(1, "wb", CHUNK) as stdout:
     archive = ResultTar(stdout, given["maxBytes"], given["maxEntries"], Digger(ROOT, given.get("keepsFiles", False)), notes)
     pack_safely(archive, ROOT, "", ROOT)
     pack_outward(archive)
-    if os.path.isdir(given["sent"]):
-        notes.is_work = True
-        try:
-            if work_problem:
-                raise TooMuch(work_problem)
-            for area in work:
-                pack_work(archive, *area)
-            pack_outward(archive)
-        except BrokenPipeError:
-            raise
-        except Exception as error:
-            # Whatever a program has left there, its output comes back.
-            notes.leave_out("/work", str(error) or repr(error), LOST)
     notes.is_work = True
+    if os.path.isdir(given["sent"]):
+        pack_areas(archive, work, work_problem, "/work")
     try:
         pack_ray_results(archive)
     except (TooMuch, OSError) as error:
         notes.leave_out(f"~/{ray_results.NAME}", str(error))
+    pack_areas(archive, outside_results, outside_problem, "~ and /tmp")
     notes.put(RESTORED, restored.note())
-    archive.finish()
+    archive.finish(b"" if given["withoutWork"] else describe_outside())

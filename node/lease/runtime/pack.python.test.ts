@@ -32,8 +32,8 @@ write(sent + "/train.py", "x = 1"); shutil.copytree(sent, work)
 os.chdir(out)
 `
   execFileSync('python3', ['-c', prelude + script])
-  const [output, work, sent, layer] = ['output', 'work', 'sent', 'layer'].map((name) => join(base, name))
-  const given = { package: PACKAGE, output, work, sent, layer, withoutWork, maxBytes, maxEntries: 1000, ...more }
+  const [output, work, sent, layer, tmp] = ['output', 'work', 'sent', 'layer', 'tmp'].map((name) => join(base, name))
+  const given = { package: PACKAGE, output, work, sent, layer, tmp, withoutWork, maxBytes, maxEntries: 1000, ...more }
   const tar = execFileSync('python3', ['-I', '-B', '-c', programSource('pack.py'), JSON.stringify(given)], {
     maxBuffer: 1e9,
     env: { LANG: 'C.UTF-8' }

@@ -20,12 +20,12 @@ CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
 
 
-def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
+def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None):
     """Yields the path below `work` and the `lstat` of each file and link that was made or written to.
 
     It leaves out mounts, caches, build products, sockets and deletions, folders, and files that have only got another mode.
     `onerror` gets the `OSError` of each folder that cannot be read. `onskip` gets the path and `lstat` of the rest
-    of what differs from `sent`, except for deletions.
+    of what differs from `sent`, except for deletions. Paths for which `is_skipped` is true are not looked at.
     """
     is_layer = _has_layer(layer)
     mounted = volumes.mount_points()
@@ -44,7 +44,7 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None):
             continue
         for entry in entries:
             path = folder + entry.name
-            if mounted and os.path.join(work, path) in mounted:
+            if (mounted and os.path.join(work, path) in mounted) or (is_skipped is not None and is_skipped(path)):
                 continue
             try:
                 info = entry.stat(follow_symlinks=False)

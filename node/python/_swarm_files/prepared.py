@@ -9,6 +9,10 @@ import stat
 
 from _swarm_root import ROOT
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Callable
+
 # Every image shares this directory with the sandbox.
 _LIST = f"{ROOT}/dev/shm/.swarm-prepared"
 _WORK, _IMAGE = f"{ROOT}/work", "/image"
@@ -17,17 +21,25 @@ _WORK, _IMAGE = f"{ROOT}/work", "/image"
 def record(changed: dict[str, tuple[int, ...]], deleted: list[str]) -> int:
     """Takes marks that begin with mode, size, mtime and ctime. Returns the number of files in the working directory."""
     marks = {**dict.fromkeys(deleted, ()), **changed}
-    listed = {path: mark[:4] for path, mark in marks.items() if path.startswith((f"{_WORK}/", f"{_IMAGE}/"))}
+    # Environments have many files, and are never results.
+    environments = (os.path.realpath(f"{ROOT}/env") + "/", f"{ROOT}/ray/conda/")
+    listed = {path: mark[:4] for path, mark in marks.items() if not path.startswith(environments)}
     earlier = _marks()
     with open(_LIST, "w") as file:
         json.dump({**earlier, **listed}, file)
-    return sum(path.startswith(_WORK) and len(mark) > 1 and "/__pycache__/" not in path for path, mark in listed.items())
+    return sum(path.startswith(f"{_WORK}/") and len(mark) > 1 and "/__pycache__/" not in path for path, mark in listed.items())
 
 
 def mark_of(path: str) -> list[int] | None:
     """Empty if the script deleted the path, and None if it left it alone. Paths can be those inside the job's image."""
     marks = _marks()
     return marks.get(path, marks.get(_IMAGE + path))
+
+
+def add_names(other_name: Callable[[str], str]) -> None:
+    """Lets this process find each mark by another name of its file too."""
+    marks = _marks()
+    marks.update({other_name(path): mark for path, mark in marks.items()})
 
 
 def is_unchanged(path: str, info: os.stat_result) -> bool:

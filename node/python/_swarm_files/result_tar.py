@@ -60,13 +60,13 @@ class ResultTar:
         finally:
             os.close(fd)
 
-    def finish(self) -> None:
-        """Writes the notes and the end of the archive."""
+    def finish(self, trailer: bytes = b"") -> None:
+        """Writes the notes and the end of the archive. Older requesters ignore a trailer, but would keep another note."""
         for name, content in self._notes.files():
             entry = tarfile.TarInfo(name)
             entry.size = len(content)
             self._out.write(entry.tobuf(tarfile.PAX_FORMAT) + content + bytes(-len(content) % BLOCK))
-        self._out.write(bytes(2 * BLOCK))
+        self._out.write(bytes(2 * BLOCK) + trailer)
 
     def _add_open_file(self, name: str, path: str, fd: int) -> None:
         info = os.fstat(fd)

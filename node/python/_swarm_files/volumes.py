@@ -17,6 +17,10 @@ def shared_points() -> frozenset[str]:
     return _shared(_mounts())
 
 
+def all_mount_points() -> frozenset[str]:
+    return frozenset(_unescaped(row[4]) for row in _mounts())
+
+
 def _shared(rows: list[list[str]]) -> frozenset[str]:
     places = [_unescaped(row[4]) for row in rows if row[-3] == "fuse.swarm-shared"]
     # Outside of an image, /work shows the files that the mount hides.

@@ -8,7 +8,9 @@ import stat
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from _swarm_files import changes, image, ray_results, volumes
+from _swarm_files import changes, image, outside, prepared, ray_results, volumes
+from _swarm_files.aliases import Aliases
+from _swarm_root import ROOT
 
 
 class Mark(NamedTuple):
@@ -42,6 +44,9 @@ class Places:
         home: str = "",
         subdir: str = "",
         has_ray_results: bool = True,
+        project_path: str = "",
+        returns_outside: bool = False,
+        tmp: str = f"{ROOT}/tmp",
     ) -> None:
         """`workdir` is the WORKDIR of the job's image. With a `subdir`, that is `work`, and the rest is `repository`."""
         output = output or os.environ["SWARM_OUTPUT"]
@@ -53,13 +58,18 @@ class Places:
             self._areas.update(work=os.path.join(work, subdir), repository=work)
         if workdir:
             self._areas["image"] = os.path.normpath(image.ROOT + workdir)
-        if has_ray_results and (experiments := ray_results.folder(output, work, workdir, home)):
+        self._aliases = Aliases(output, work, workdir, home, project_path)
+        prepared.add_names(self._aliases.resolve)
+        if has_ray_results and (experiments := ray_results.folder(output, work, workdir, home, self._aliases)):
             self._areas[ray_results.NAME] = experiments
+        self._outside = outside.Outside(output, work, tmp, workdir, home, self._aliases) if returns_outside else None
+        if self._outside:
+            self._areas.update(self._outside.folders)
         # Links in /proc name the files of programs in an image by their paths in the sandbox.
         roots = ("", image.ROOT) if workdir else ("",)
-        self._prefixes = {
-            f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots
-        }
+        prefixes = {f"{root}{os.path.realpath(place)}/": area for area, place in self._areas.items() for root in roots}
+        # The longest comes first, since an area may lie in another.
+        self._prefixes = dict(sorted(prefixes.items(), key=lambda item: -len(item[0])))
         # Volumes and shared directories are mounted before the saver starts.
         self._mounted = tuple(f"{place}/" for place in volumes.mount_points())
 
@@ -68,6 +78,7 @@ class Places:
         return os.path.join(self._areas[area], rest)
 
     def path_of(self, place: str) -> str | None:
+        place = self._aliases.resolve(place)
         found = (
             f"{area}/{place[len(prefix) :]}" for prefix, area in self._prefixes.items() if place.startswith(prefix)
         )
@@ -98,8 +109,13 @@ class Places:
         for name, info in changes.changed(self._work, self._sent, self._layer):
             yield self._in_work(name), info
         for area in self._areas.keys() - {"work", "repository"}:
-            for name, info in image.changed(self._workdir) if area == "image" else _all_below(self._areas[area]):
+            for name, info in self._written_in(area):
                 yield f"{area}/{name}", info
+
+    def _written_in(self, area: str) -> Iterator[tuple[str, os.stat_result]]:
+        if self._outside and area in self._outside.folders:
+            return self._outside.written(area)
+        return image.changed(self._workdir) if area == "image" else _all_below(self._areas[area])
 
 
 def _all_below(root: str) -> Iterator[tuple[str, os.stat_result]]:
@@ -118,4 +134,6 @@ def shown(path: str) -> str:
     """A path as the program knows it: `out/model.pt` or `$SWARM_OUTPUT/model.pt`."""
     path = os.fsencode(path).decode(errors="backslashreplace")
     area, _, rest = path.partition("/")
+    if area in outside.LABELS:
+        return f"{outside.LABELS[area]}/{rest}"
     return {"output": f"$SWARM_OUTPUT/{rest}", ray_results.NAME: f"~/{path}", "repository": path}.get(area, rest)

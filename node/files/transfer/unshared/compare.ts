@@ -4,6 +4,7 @@ import { constants, open } from 'node:fs/promises'
 import { posix } from 'node:path'
 import { RAY_RESULTS, type UnsharedFiles } from '../../../core/text/unshared.ts'
 import { pathIn } from '../../archive/byte-names.ts'
+import { OUTSIDE_FOLDERS } from '../../output-schema.ts'
 import { isByProduct } from './by-products.ts'
 import type { ListedFile } from './listing.ts'
 
@@ -50,7 +51,8 @@ async function splitDirectories(members: readonly MemberFiles[]): Promise<string
   const writers = new Map<string, Set<MemberFiles>>()
   let samplesLeft = MAX_SAMPLED_FILES
   for (const [path, copies] of Map.groupBy(all, (file) => file.path)) {
-    if (isByProduct(path)) continue
+    // No flag shares the home or `/tmp`.
+    if (isByProduct(path) || OUTSIDE_FOLDERS.some((folder) => path.startsWith(`${folder}/`))) continue
     if (copies.length > 1 && new Set(copies.map(({ sizeBytes }) => sizeBytes)).size === 1) {
       if (samplesLeft-- <= 0) continue
       const samples = copies.map(async (copy) => await sampleOf(copy.member.folder, copy))

@@ -188,7 +188,7 @@ export class LeaseSaving {
     const { members = [], driver, sync, hasLeadFiles, addedIndex, isPerNode, packsBackups } = info() ?? {}
     const saver = await ray.startSaver()
     saver.stdin.on('error', () => {})
-    const { leavesRayResults, ...folders } = resultFolders() ?? {}
+    const { leavesRayResults, projectPath, returnsOutside, ...folders } = resultFolders() ?? {}
     const member = {
       attempt,
       number: addedIndex === undefined ? members.indexOf(self) : FIRST_ADDED + addedIndex,
@@ -203,6 +203,8 @@ export class LeaseSaving {
     // Members without `leadFiles` would not take back the room of experiments when they need it.
     const places = {
       ...folders,
+      project_path: projectPath,
+      returns_outside: returnsOutside,
       has_ray_results: member.is_lead && leavesRayResults !== true && hasLeadFiles !== false
     }
     saver.stdin.write(`${JSON.stringify({ member, places })}\n`)

@@ -1,0 +1,147 @@
+"""Finds what a program has written to its home directory and to `/tmp`.
+
+With `--in-place` these files are results, and are backed up. Otherwise the result only names them.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+import time
+
+from _swarm_files import changes, image, prepared, ray_results, volumes
+from _swarm_files.aliases import Aliases, is_within
+from _swarm_files.result_notes import shown
+from _swarm_root import ROOT
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator
+    from typing import Any, Callable
+
+# The names of both in a result and in a backup, and as the program knows them.
+HOME, TMP = "swarm-home", "swarm-tmp"
+LABELS = {HOME: "~", TMP: "/tmp"}
+
+# Most tools keep compiled code and downloads in `~/.cache`, which `changes.is_cache` knows. These do not.
+_CACHES = {
+    HOME: r"\.(nv|triton|cupy|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models)|local/share/uv)"
+    r"|nltk_data|scikit_learn_data",
+    TMP: r"torchinductor_.*|tmp\w{8}/_remote_module_non_scriptable\.py|__autograph_generated_.*|matplotlib-\w{8}"
+    r"|data-gym-cache|node-compile-cache",
+}
+# What Swarm, Ray and other launchers need while they run.
+_RUNTIME_FILES = {
+    HOME: r"\.swarm-.*|\.ray",
+    TMP: r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|slurm-\w{8}|\.graphviz-plugins"
+    r"|ray|torchelastic_.*|ompi\..*|pymp-.*|hsperfdata_.*|uv-.*\.lock",
+}
+# The default home is `/ray`, which has more of them.
+_OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part)-.*"
+# Tools write their settings unasked, so nobody misses these: hidden files at the top of the home, and a few folders.
+_SETTINGS = r"\.[^/]+|\.(config|ssh|keras|ipython|jupyter|local/(bin|lib|state|share/jupyter))/.*"
+
+_MAX_NAMED = 50
+# Measuring a download of millions of files must not hold up the result.
+_MEASURE_S = 2
+
+
+class Outside:
+    def __init__(self, output: str, work: str, tmp: str, workdir: str, home: str, aliases: Aliases) -> None:
+        """`workdir` is the WORKDIR of the job's image. An empty `home` is the sandbox's own."""
+        scratch = os.path.dirname(output)
+        self._aliases, self._scratch = aliases, os.path.realpath(scratch)
+        self._mounts = volumes.all_mount_points()
+        # What returns under other names, or never.
+        self._others = {os.path.realpath(output), os.path.realpath(work), *volumes.mount_points()}
+        # Each area's folder, by its name.
+        self.folders: dict[str, str] = {}
+        for area, path in ((TMP, tmp), (HOME, home or scratch)):
+            folder = aliases.resolve(image.real_path(path, (output, work)) if workdir else os.path.realpath(path))
+            is_returned = any(is_within(folder, other) for other in self._others) or _is_in_workdir(folder, workdir)
+            # Without a mount namespace, anything outside of the sandbox's root is the host's.
+            is_own = is_within(folder, os.path.realpath(os.path.dirname(tmp))) and folder not in ("/", image.ROOT)
+            if is_own and not is_returned and folder not in self.folders.values() and os.access(folder, os.W_OK):
+                self.folders[area] = folder
+        self._others |= {*self._mounts, *aliases.folders, *self.folders.values()}
+        if workdir:
+            self._others.add(os.path.normpath(image.ROOT + workdir))
+        if experiments := ray_results.folder(output, work, workdir, home, aliases):
+            self._others.add(experiments)
+
+    def written(
+        self, area: str, onerror: Any = None, is_skipped: Callable[[str], bool] = lambda path: False
+    ) -> Iterator[tuple[str, os.stat_result]]:
+        """Like `changes.changed`. It leaves out all folders, so also those that only lead to a mount."""
+        folder, layer = self.folders[area], ""
+        if self._is_in_image(folder):
+            layer = image.LAYER + folder[len(image.ROOT) :]
+            if not (os.path.isdir(layer) and os.listdir(layer)):
+                return
+        names = [folder, *(alias for alias, target in self._aliases.folders.items() if target == folder)]
+        others = {other[len(name) + 1 :] for name in names for other in self._others if is_within(other, name)}
+        own = [_OWN_IN_RAY] if folder == self._scratch else []
+        ignored = re.compile("|".join([_CACHES[area], _RUNTIME_FILES[area], *own]))
+
+        def is_no_result(path: str) -> bool:
+            return path in others or ignored.fullmatch(path) is not None or is_skipped(path)
+
+        yield from changes.changed(folder, "", layer, onerror, is_skipped=is_no_result)
+
+    def measure(self, area: str, returned: Collection[str] = ()) -> list[dict[str, Any]]:
+        """What a user could miss in an area, see `by_top`. `returned` has the paths that links have put into the result."""
+        deadline, tops = time.monotonic() + _MEASURE_S, set()
+
+        def is_skipped(path: str) -> bool:
+            is_late = path.partition("/")[0] in tops and time.monotonic() > deadline
+            return is_late or f"{self.folders[area]}/{path}" in returned
+
+        def files() -> Iterator[tuple[str, os.stat_result]]:
+            for path, info in self.written(area, is_skipped=is_skipped):
+                is_setting = area == HOME and re.fullmatch(_SETTINGS, path)
+                # Locks and links have no content.
+                if stat.S_ISREG(info.st_mode) and info.st_size > 0 and not is_setting:
+                    tops.add(path.partition("/")[0])
+                    yield path, info
+
+        return [] if self.folders[area] in returned else by_top(LABELS[area], files())
+
+    def _is_in_image(self, folder: str) -> bool:
+        mounts = (mount for mount in self._mounts if mount.startswith(f"{image.ROOT}/"))
+        return is_within(folder, image.ROOT) and not any(is_within(folder, mount) for mount in mounts)
+
+
+def _is_in_workdir(folder: str, workdir: str) -> bool:
+    path = folder[len(image.ROOT) :]
+    is_below = bool(workdir) and is_within(folder, image.ROOT + workdir)
+    return is_below and image.is_result(f"{path}/", workdir)
+
+
+def by_top(label: str, files: Iterable[tuple[str, os.stat_result]]) -> list[dict[str, Any]]:
+    """The top-level names of these files, as `WrittenOutside` in `node/files/output-schema.ts`."""
+    tops: dict[str, dict[str, Any]] = {}
+    for path, info in files:
+        name = path.partition("/")[0]
+        top = tops.setdefault(name, {"path": f"{label}/{name}", "files": 0, "sizeBytes": 0})
+        top["files"] += 1
+        top["sizeBytes"] += info.st_size
+    return [{**top, "path": shown(top["path"])} for top in tops.values()]
+
+
+def largest(tops: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    return sorted(tops, key=lambda top: (-top["sizeBytes"], top["path"]))[:_MAX_NAMED]
+
+
+def of_this_job() -> Outside:
+    """For a process that has the program's variables, in a job without an image."""
+    output, home = f"{ROOT}/ray/output", os.environ.get("HOME", "")
+    return Outside(output, changes.WORK, f"{ROOT}/tmp", "", home, Aliases(output, changes.WORK, "", home))
+
+
+def mark_prepared() -> None:
+    """Marks all files so far as the preparation's. One that the program writes again counts as its own."""
+    outside = of_this_job()
+    files = [(f"{folder}/{path}", info) for area, folder in outside.folders.items() for path, info in outside.written(area)]
+    if files:
+        prepared.record({path: prepared.mark(info) for path, info in files}, [])
