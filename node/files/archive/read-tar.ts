@@ -21,26 +21,29 @@ const END_BYTES = 2 * BLOCK_BYTES
 /** Chunks are large, because passing one through a Node stream costs as much as unpacking 64 KiB. */
 const CHUNK_BYTES = 1024 * 1024
 
+const MAX_TRAILER_BYTES = 256 * 1024
+
 /** One entry of an archive. Any unread content is skipped. */
 export interface TarEntry extends TarHeader {
   content: () => AsyncGenerator<Buffer>
 }
 
 /**
- * Reads an archive to its end, calling `onEntry` for each entry in order.
+ * Reads an archive to its end, calling `onEntry` for each entry in order. Resolves with its trailer: the first bytes
+ * after the end of the tar stream.
  * @throws ArchiveError tooLarge, damaged, or any error from `onEntry`
  */
 export async function readTar(
   file: string,
   { maxUnpackedBytes, signal }: { maxUnpackedBytes: number; signal?: AbortSignal | undefined },
   onEntry: (entry: TarEntry) => Promise<void> | void
-): Promise<void> {
+): Promise<Buffer> {
   const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX }
   const zstd = decompressZstd({ params, chunkSize: CHUNK_BYTES })
-  const read = async (source: AsyncIterable<Buffer>): Promise<void> =>
+  const read = async (source: AsyncIterable<Buffer>): Promise<Buffer> =>
     await readEntries(source, maxUnpackedBytes, onEntry)
   try {
-    await pipeline(createReadStream(file, { highWaterMark: CHUNK_BYTES }), zstd, read, { signal })
+    return await pipeline(createReadStream(file, { highWaterMark: CHUNK_BYTES }), zstd, read, { signal })
   } catch (cause) {
     if (cause instanceof ArchiveError || signal?.aborted === true) throw cause
     throw invalidArchiveError((cause as Error).message, cause)
@@ -52,10 +55,11 @@ export async function readEntries(
   source: AsyncIterable<Buffer>,
   maxUnpackedBytes: number,
   onEntry: (entry: TarEntry) => Promise<void> | void
-): Promise<void> {
+): Promise<Buffer> {
   await using bytes = limitBytes(source, maxUnpackedBytes)
   const stream = new TarStream(bytes)
   for (let entry = await stream.next(); entry !== undefined; entry = await stream.next()) await onEntry(entry)
+  return await stream.trailer()
 }
 
 /** The error for a file that is not an archive, or incomplete. */
@@ -93,7 +97,7 @@ class TarStream {
     this.#source = source
   }
 
-  /** The next entry, or undefined when the whole stream was read. */
+  /** The next entry, or undefined after the last one. */
   async next(): Promise<TarEntry | undefined> {
     const overrides: TarOverrides = {}
     for (let zeroBlocks = 0; zeroBlocks < 2; ) {
@@ -116,9 +120,18 @@ class TarStream {
       this.#begin(entry.sizeBytes)
       return Object.assign(entry, { content: () => this.#content() })
     }
-    // Drain the rest, so that the size limit covers it and truncation is detected.
-    while (await this.#readUpTo(Number.MAX_SAFE_INTEGER));
     return undefined
+  }
+
+  /** Call it after the last entry. */
+  async trailer(): Promise<Buffer> {
+    let kept: Buffer = Buffer.alloc(0)
+    // Drain the rest, so that the size limit covers it and truncation is detected.
+    for (;;) {
+      const part = await this.#readUpTo(Number.MAX_SAFE_INTEGER)
+      if (part === undefined) return kept
+      if (kept.length < MAX_TRAILER_BYTES) kept = Buffer.concat([kept, part]).subarray(0, MAX_TRAILER_BYTES)
+    }
   }
 
   /** Reads an extended header, which applies to the next entry. */

@@ -22,6 +22,8 @@ export interface UnpackOptions extends InspectOptions {
   maxDataBytes?: number
   /** Whether to keep the archive's modes, minus write permission for group and others. @default false */
   keepsModes?: boolean
+  /** Called with the bytes that follow the end of the tar stream. */
+  onTrailer?: (trailer: Buffer) => void
 }
 
 /**
@@ -51,7 +53,7 @@ export async function unpackArchive(
     await chmod(dest, 0o755).catch((error: unknown) => {
       if (unsafe !== 'leaveOut') throw error
     })
-    await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
+    const trailer = await readTar(file, { maxUnpackedBytes, signal }, async (entry) => {
       scan.add(entry)
       const mode = (entry.mode & 0o755) | 0o400
       if (!contents.positions.has(position++)) return
@@ -59,6 +61,7 @@ export async function unpackArchive(
       if (entry.mtime !== undefined) mtimeByPath.set(trimPath(entry.path), entry.mtime)
       if (writer.dataBytes > maxDataBytes) throw tooMuchDataError(maxDataBytes)
     })
+    options.onTrailer?.(trailer)
     // Set times last, because adding an entry changes the mtime of its folder.
     for (const [path, time] of mtimeByPath) await writer.setTime(path, time)
   } catch (error) {

@@ -17,7 +17,7 @@ import { LiveLog } from '../logs/live-log.ts'
 import { LogWriter, openSegments, segmentsOf } from '../logs/log-segments.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
-import type { LogPartSchema, ResultUploadSchema } from '../output-schema.ts'
+import type { LogPartSchema, ResultUploadSchema, WrittenOutside } from '../output-schema.ts'
 import type { CachedModel } from '../../core/text/cached-model.ts'
 import type { UnsharedFiles } from '../../core/text/unshared.ts'
 import type { ListedFile } from './unshared/listing.ts'
@@ -68,6 +68,7 @@ export interface UnpackedOutput {
   kept?: KeptResult
   /** Describes the files of the working directory that did not fit in the result. Absent if there are none. */
   leftBehind?: string
+  writtenOutside?: WrittenOutside | undefined
 }
 
 /** The part of a job's log that one attempt wrote. */
