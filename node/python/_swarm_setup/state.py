@@ -62,7 +62,7 @@ def mark_of(info: os.stat_result) -> Mark:
 def _mounts() -> dict[str, bool]:
     if ROOT:
         # The mounts are the host's. No snapshot is made here, so only what could become a result matters.
-        return {f"{ROOT}/work": True}
+        return {f"{ROOT}/{name}": True for name in ("work", "ray", "tmp")}
     with open("/proc/self/mountinfo", errors="surrogateescape") as file:
         rows = [line.split(" ") for line in file]
     return {re.sub(r"\\(\d{3})", lambda code: chr(int(code[1], 8)), row[4]): row[5].startswith("rw") for row in rows}

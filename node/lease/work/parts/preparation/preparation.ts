@@ -22,13 +22,16 @@ export type PreparationStage = (typeof STAGES)[number]
 /** Expires before the attempt's own deadline, whose error would not name the command. */
 const TIMEOUT_MS = MAX_PHASE_TIMEOUT_MS - 120_000
 
-/** The command that excludes build artifacts in the working directory from the job's results. */
-const markBuiltCommand = (root: string): string[] => [
+/** Statements that exclude from the job's results what is in the working directory by now, or in the home and `/tmp`. */
+const MARK_BUILT = 'from _swarm_files import changes; changes.mark_built()'
+const MARK_OUTSIDE = 'from _swarm_files import outside; outside.mark_prepared()'
+
+const markCommand = (root: string, statements: string): string[] => [
   root + RUNTIME_PYTHON,
   '-I',
   '-S',
   '-c',
-  `import sys; sys.path.append('${root}${SandboxPaths.swarm}'); from _swarm_files import changes; changes.mark_built()`
+  `import sys; sys.path.append('${root}${SandboxPaths.swarm}'); ${statements}`
 ]
 
 type Variables = Readonly<Record<string, string>>
@@ -95,8 +98,9 @@ export class LeasePreparation {
       signal.throwIfAborted()
       await timeStep(stage, async () => await withProgress(reportProgress, async () => await step.run(env)))
       if (step.hasBuiltInWork?.() === true)
-        await this.tryRun({ doing: this.#progressLine, argv: markBuiltCommand(root) })
+        await this.tryRun({ doing: this.#progressLine, argv: markCommand(root, MARK_BUILT) })
     }
+    await this.tryRun({ argv: markCommand(root, MARK_OUTSIDE) })
   }
 
   /**
