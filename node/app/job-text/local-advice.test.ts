@@ -1,4 +1,6 @@
 import { execFileSync } from 'node:child_process'
+import { symlinkSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { projectFolder } from '../../lease/environment/project/_project.ts'
@@ -37,6 +39,15 @@ test('an ignored file is included with its siblings, unless .swarmignore names i
     t.is(await advice(error, { included: ['data'] }), '')
     t.regex(await desk(t, { ...files, 'p/.swarmignore': '*.bin' }).advice(error), /\.swarmignore excludes it: remove/)
   }
+})
+
+test('a link that leads out is included, and no advice names a directory that contains a home', async (t) => {
+  const { root, dir, advice } = desk(t, { 'disk/train.bin': '' })
+  symlinkSync(join(root, 'disk'), join(dir, 'data'))
+  symlinkSync(homedir(), join(dir, 'home'))
+  t.regex(await advice(notFound('data/train.bin')), /^data is a link .* add `--include data`$/)
+  for (const path of ['/', '/home', homedir(), 'home'])
+    t.is(await advice(`OSError: [Errno 30] Read-only file system: '${path}'`), '', path)
 })
 
 test('files, modules and variables above the working directory need --repository', async (t) => {

@@ -5,7 +5,8 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { isCredentialFile } from '../../files/archive/credential-files.ts'
 import { TrackedFiles } from '../../files/archive/git-repository.ts'
 import { readRules, ruleText } from '../../files/archive/ignore-files.ts'
-import { projectRoot } from '../../files/archive/upload-root.ts'
+import { linkEscapes } from '../../files/archive/include/links.ts'
+import { containsHome, projectRoot } from '../../files/archive/upload-root.ts'
 import { SandboxPaths } from '../../lease/sandbox/spec.ts'
 import { pathBelow } from '../../lease/sandbox/variable-paths.ts'
 import { shellWord } from '../format/text.ts'
@@ -51,7 +52,7 @@ async function adviceFor(errorPath: string, local: LocalFiles): Promise<string |
   const path = localPath(errorPath.replace(SANDBOX_ROOT, ''), dir, hasRepository === true ? root : dir)
   const relativePath = relative(dir, path)
   if (pathBelow(root, path) === undefined)
-    return existsSync(path) && !SYSTEM_PATH.test(path)
+    return isDatasetCandidate(path)
       ? `${path} is outside the working directory, so it was not uploaded: ${datasetAdvice(path)}`
       : undefined
   if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
@@ -71,12 +72,18 @@ function localPath(errorPath: string, dir: string, uploaded: string): string {
   return resolve(dir, errorPath)
 }
 
+/** A program that cannot create a directory names the first parent that it lacks, such as `/home`. */
+function isDatasetCandidate(path: string): boolean {
+  return existsSync(path) && !SYSTEM_PATH.test(path) && !containsHome(realpathSync(path), process.env)
+}
+
 function datasetAdvice(path: string): string {
   return `add \`--data ${shellWord(`input=${path}`)}\`, and read it from \`$SWARM_DATA/input\``
 }
 
 async function unsentFileAdvice(path: string, root: string, local: LocalFiles): Promise<string | undefined> {
   const { dir, hasRepository = false, included = [] } = local
+  if (containsHome(realpathSync(path), process.env)) return undefined
   const shown = relative(dir, path)
   const isAbove = pathBelow(dir, path) === undefined
   const uploaded = hasRepository || isAbove ? root : dir
@@ -87,6 +94,8 @@ async function unsentFileAdvice(path: string, root: string, local: LocalFiles): 
   if (inner.split('/').includes('.git')) return hasRepository ? undefined : 'the job has no `.git`: add `--repository`'
   const exclusion = await exclusionOf(uploaded, inner, isFile)
   const needsRepository = isAbove && !hasRepository
+  if (exclusion === undefined && pathBelow(realpathSync(uploaded), realpathSync(path)) === undefined)
+    return await outerLinkAdvice(uploaded, inner, local, needsRepository)
   if (exclusion === undefined)
     return needsRepository
       ? `${shown} is above the working directory, so it was not uploaded: add \`--repository\``
@@ -98,6 +107,25 @@ async function unsentFileAdvice(path: string, root: string, local: LocalFiles): 
   // missing.
   const wanted = isFile && pathBelow(dirname(path), dir) === undefined ? dirname(shown) : shown
   return `${reason}: add \`${needsRepository ? '--repository ' : ''}--include ${shellWord(wanted)}\``
+}
+
+/** Names the link through which a path leaves the upload. */
+async function outerLinkAdvice(
+  uploaded: string,
+  inner: string,
+  { dir, included = [] }: LocalFiles,
+  needsRepository: boolean
+): Promise<string | undefined> {
+  let link = ''
+  for (const name of inner.split('/')) {
+    link = join(link, name)
+    if (await linkEscapes(uploaded, link)) break
+  }
+  const path = join(uploaded, link)
+  const isIncluded = included.some((each) => pathBelow(resolve(dir, each), path) !== undefined)
+  if (isIncluded || containsHome(realpathSync(path), process.env)) return undefined
+  const shown = relative(dir, path)
+  return `${shown} is a link that leads out of the upload: add \`${needsRepository ? '--repository ' : ''}--include ${shellWord(shown)}\``
 }
 
 /** Undefined if the path is uploaded. Without `gitRule`, .swarmignore excludes it. */

@@ -199,15 +199,40 @@ test('an empty folder can be packed and unpacked', async (t) => {
   t.deepEqual(readdirSync(dest), [])
 })
 
-test('links that point outside are refused by name, and sockets are left out and reported', async (t) => {
-  for (const target of ['/etc/passwd', '../x', 'sub/../../x', 'sub/../a']) {
-    const dir = folder(t, { a: '', 'sub/b': '', link: `→${target}` })
-    await t.throwsAsync(
-      packDirectory(dir, { into: folder(t) }),
-      { code: ArchiveErrorCode.unsafe, message: /^'link' cannot be packed: .*\.swarmignore$/ },
-      target
-    )
-  }
+test('links that lead out are left out with one note, which names those that --include would send', async (t) => {
+  const outside = folder(t, { 'core.log': '', '.netrc': '' })
+  const dir = folder(t, {
+    a: '',
+    dangling: '→sub/../../missing',
+    homes: '→/home',
+    login: `→${outside}/.netrc`,
+    'sub/log': `→${outside}/core.log`
+  })
+  const { file, leftOut } = await packDirectory(dir, { into: folder(t) })
+  t.deepEqual(
+    (await inspectArchive(file)).entries.map((entry) => entry.path),
+    ['a', 'sub']
+  )
+  t.deepEqual(leftOut, [
+    'dangling, homes, login, sub/log: links that lead out of the upload; if the program needs sub/log, use --include NAME'
+  ])
+})
+
+test('an absolute or indirect link into the folder becomes relative', async (t) => {
+  const dir = folder(t, { a: 'a', 'sub/b': 'b', indirect: '→sub/../a' })
+  symlinkSync(join(dir, 'a'), join(dir, 'sub/absolute'))
+  symlinkSync(join(dir, 'not/yet'), join(dir, 'later'))
+  const { file, leftOut } = await packDirectory(dir, { into: folder(t) })
+  const dest = join(folder(t), 'work')
+  await unpackArchive(file, dest)
+  t.deepEqual(leftOut, [])
+  t.deepEqual(
+    ['indirect', 'sub/absolute', 'later'].map((link) => readlinkSync(join(dest, link))),
+    ['a', '../a', 'not/yet']
+  )
+})
+
+test('sockets are left out and reported', async (t) => {
   const dir = folder(t, { a: '' })
   const server = createServer().listen(join(dir, 'sock'))
   await once(server, 'listening')

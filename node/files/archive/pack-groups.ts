@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readlinkSync, readSync, type Stats } from 'node:fs'
 import { crc32 } from 'node:zlib'
 import { pacer } from '../../core/disk/file-calls.ts'
-import { nameOf, pathIn, shownName } from './byte-names.ts'
+import { bytesOf, nameOf, pathIn, shownName } from './byte-names.ts'
 import { ArchiveError } from './errors.ts'
 import { type CachedArchive, type GroupFile, type PackedGroup, createSettledCheck, stampOf } from './pack-cache.ts'
 import { compressEntries, compressLongEntries, FRAME_START } from './segments.ts'
@@ -25,7 +25,7 @@ const CHUNK_BYTES = 1 << 20
 /** The maximum number of attempts to read a small file that is being written to. */
 const MAX_READS = 20
 
-interface GroupEntry extends Pick<SelectedEntry, 'path' | 'type'> {
+interface GroupEntry extends Pick<SelectedEntry, 'path' | 'type' | 'target'> {
   info: Stats
 }
 
@@ -56,7 +56,7 @@ export class GroupPacker {
   /** Each buffer is valid only until the next one. @throws ArchiveError source */
   async *pack(dir: string, entries: readonly SelectedEntry[]): AsyncGenerator<Buffer> {
     for (const groupEntries of this.#groupsOf(dir, entries)) {
-      const key = groupEntries.map(({ path, info }) => `${path}\0${stampOf(info)}`).join('\0')
+      const key = groupEntries.map(({ path, info, target = '' }) => `${path}\0${stampOf(info)}${target}`).join('\0')
       const cachedGroup = this.#cachedArchive?.groups.get(key)
       const isSettled =
         cachedGroup?.isSettled === true ||
@@ -88,14 +88,14 @@ export class GroupPacker {
   *#groupsOf(dir: string, entries: readonly SelectedEntry[]): Generator<GroupEntry[]> {
     let groupEntries: GroupEntry[] = []
     let bytes = 0
-    for (const { path, type, info: selected } of entries) {
+    for (const { path, type, target, info: selected } of entries) {
       const info = selected ?? this.#skipIfDeleted(dir, path, () => lstatSync(pathIn(dir, path)))
       if (info === undefined) continue
       const isSameType = type === 'file' ? info.isFile() : type === 'link' ? info.isSymbolicLink() : info.isDirectory()
       if (!isSameType) throw new ChangedError(path)
       const size = type === 'file' ? info.size : 0
       if (size > CHUNK_BYTES && groupEntries.length > 0) yield groupEntries.splice(0)
-      groupEntries.push({ path, type, info })
+      groupEntries.push({ path, type, target, info })
       bytes += size
       if (size < OWN_SEGMENT_BYTES && bytes < MAX_GROUP_BYTES && crc32(path) % MEAN_GROUP_ENTRIES !== 0) continue
       yield groupEntries
@@ -146,8 +146,9 @@ export class GroupPacker {
   }
 
   #read(dir: string, entry: GroupEntry): LoadedEntry {
-    const { path, type } = entry
+    const { path, type, target } = entry
     if (type === 'folder') return { ...entry, bytes: Buffer.alloc(0) }
+    if (target !== undefined) return { ...entry, bytes: bytesOf(target) }
     if (type === 'link') return { ...entry, bytes: readlinkSync(pathIn(dir, path), 'buffer') }
     for (let reads = 1; reads <= MAX_READS; reads++) {
       using file = new SourceFile(dir, path)

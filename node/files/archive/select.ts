@@ -1,6 +1,6 @@
 /** Selects the entries of a folder to pack, in an order that depends only on their names. */
 import { type Dirent, lstatSync, type Stats } from 'node:fs'
-import { readdir, readlink, realpath, stat } from 'node:fs/promises'
+import { readdir, realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { Inclusion } from './include/inclusion.ts'
@@ -14,7 +14,8 @@ import { GitIgnored } from './git-ignored.ts'
 import { TrackedFiles } from './git-repository.ts'
 import { readRules } from './ignore-files.ts'
 import { VENV_MARKER_FILE, type GitRule, type IgnoreRules } from './ignore-rules.ts'
-import { pathProblem, targetProblem } from './names.ts'
+import { linkEscapes, outerLinkNotes, relativeTarget } from './include/links.ts'
+import { pathProblem } from './names.ts'
 import { isNodeFolder, KEY_FILE, NODE_FOLDER_SKIP_REASON, nodeFolderProblem } from './node-folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
 import type { Repository } from './upload-root.ts'
@@ -25,7 +26,7 @@ const LOCAL_VENV = 'a virtual environment only works on this machine'
 export interface Selection {
   entries: SelectedEntry[]
   leftOut: string[]
-  /** Warnings about git rules that were not applied. */
+  /** Warnings about git rules that were not applied, and about included tokens. */
   warnings: string[]
 }
 
@@ -36,6 +37,8 @@ export interface SelectedEntry {
   sizeBytes: number
   /** The stats at selection time. Set only for files. */
   info?: Stats | undefined
+  /** Set for a link that is packed with this relative target instead of its own. */
+  target?: string | undefined
 }
 
 export interface SelectOptions {
@@ -49,7 +52,7 @@ export interface SelectOptions {
    */
   isOwn?: boolean | undefined
   signal?: AbortSignal | undefined
-  /** Skips links that leave the folder, because packing decides about them. */
+  /** Skips every virtual environment, and not only those that cannot be packed. */
   isListing?: boolean | undefined
   /** Selects only the files whose path matches. The others are not examined, which speeds up a search. */
   filePattern?: RegExp | undefined
@@ -59,8 +62,8 @@ export interface SelectOptions {
 
 /**
  * Selects the entries of a folder.
- * @throws ArchiveError source (missing, unreadable, or part of a node's data directory), unsafe (a link that escapes
- * the folder), tooLarge (too many entries)
+ * @throws ArchiveError source (missing, unreadable, or part of a node's data directory), unsafe (a name that is
+ * too long), tooLarge (too many entries)
  */
 export async function selectEntries(
   dir: string,
@@ -97,6 +100,7 @@ export async function selectEntries(
   const unwanted = without.filter((path) => !included.large.includes(path))
   const excludedPaths = new Set(await Promise.all(unwanted.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
+  const outerLinks: string[] = []
   const ignored = new GitIgnored(rootDir, excludedPaths)
   const subdir = repository?.subdir ?? ''
   const isAbove = (path: string): boolean => subdir !== '' && !path.startsWith(`${subdir}/`)
@@ -120,6 +124,12 @@ export async function selectEntries(
       // Remove the entry for the folder itself, which was added last.
       selection.entries.pop()
       selection.leftOut.push(`${shownName(path)}: ${NODE_FOLDER_SKIP_REASON}`)
+      return
+    }
+    const isVenv = path !== '' && children.some(({ name, isFolder }) => name === VENV_MARKER_FILE && !isFolder)
+    if (isVenv && (isListing === true || isAbove(path) || (await linksToLocalPython(dir, path)))) {
+      selection.entries.pop()
+      selection.leftOut.push(`${shownName(path)}: ${LOCAL_VENV}`)
       return
     }
     // Tools, including Swarm, mark their generated folders with a `.gitignore` that ignores even itself. But users mark
@@ -147,35 +157,30 @@ export async function selectEntries(
         credentials.push(name)
         continue
       }
-      const flaw = isListing === true || isAbove(name) ? await whyOnlyLocal(dir, name, child) : undefined
-      if (flaw !== undefined) {
-        selection.leftOut.push(`${shownName(name)}: ${flaw}`)
+      const escapes = child.entry.isSymbolicLink() && (await linkEscapes(dir, name))
+      const target = escapes ? relativeTarget(rootDir, name) : undefined
+      if (escapes && target === undefined) {
+        outerLinks.push(name)
         continue
       }
       const previousCount = selection.entries.length
-      const wasAdded = await addEntry(dir, name, child.entry, selection)
+      const wasAdded = addEntry(dir, { path: name, target }, child.entry, selection)
       if (selection.entries.length > maxEntries) throw tooManyEntriesError(dir, maxEntries, selection)
       if (!wasAdded || !child.isFolder) continue
-      try {
-        await walk(name, await readRules(join(dir, name), { rules, name: child.name }, isOwn), rule)
-        // Drop a folder such as `.ssh` entirely, unless a file in it was explicitly included.
-        if (isCredentialPath(`${name}/`) && selection.entries.length === previousCount + 1) selection.entries.pop()
-      } catch (error) {
-        if (!isUnsafe(error) || !(await isVirtualEnvironment(join(dir, name)))) throw error
-        // A virtual environment has links to this machine's Python.
-        selection.entries.length = previousCount
-        selection.leftOut.push(`${shownName(name)}: ${LOCAL_VENV}`)
-      }
+      await walk(name, await readRules(join(dir, name), { rules, name: child.name }, isOwn), rule)
+      // Drop a folder such as `.ssh` entirely, unless a file in it was explicitly included.
+      if (isCredentialPath(`${name}/`) && selection.entries.length === previousCount + 1) selection.entries.pop()
     }
   }
-  await walk('', await readRules(dir, undefined, isOwn))
+  const rootRules = await readRules(dir, undefined, isOwn)
+  await walk('', rootRules)
   if (subdir !== '' && !selection.entries.some(({ path }) => path === subdir))
     throw new ArchiveError(
       ArchiveErrorCode.source,
       `the working directory ${shownName(subdir)} is ignored in the repository '${dir}', or is the --output; remove --repository, or add !${shownName(subdir)} to the repository's .swarmignore`
     )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
-  selection.leftOut.push(...inclusion.notes())
+  selection.leftOut.push(...inclusion.notes(), ...(await outerLinkNotes(rootDir, outerLinks, rootRules, subdir)))
   if (tracked.unchecked.length > 0)
     selection.leftOut.push(
       `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`
@@ -203,12 +208,12 @@ async function listChildren(dir: string, path: string, { leftOut }: Selection): 
   }
 }
 
-async function addEntry(
+function addEntry(
   dir: string,
-  path: string,
+  { path, target }: Pick<SelectedEntry, 'path' | 'target'>,
   child: Dirent<Buffer>,
   { entries, leftOut }: Selection
-): Promise<boolean> {
+): boolean {
   const problem = pathProblem(path)
   if (problem !== undefined) throw unsafeError(path, problem)
   if (!child.isFile() && !child.isDirectory() && !child.isSymbolicLink()) {
@@ -217,14 +222,10 @@ async function addEntry(
   }
   const type = child.isFile() ? 'file' : child.isDirectory() ? 'folder' : 'link'
   try {
-    const target = type === 'link' ? nameOf(await readlink(pathIn(dir, path), { encoding: 'buffer' })) : undefined
-    const linkProblem = target === undefined ? undefined : targetProblem(path, target)
-    if (linkProblem !== undefined) throw unsafeError(path, linkProblem, await linkAdvice(dir, path))
     const info = type === 'file' ? lstatSync(pathIn(dir, path)) : undefined
-    entries.push({ path, type, sizeBytes: info?.size ?? 0, info })
+    entries.push({ path, type, sizeBytes: info?.size ?? 0, info, ...(target !== undefined && { target }) })
     return true
   } catch (cause) {
-    if (cause instanceof ArchiveError) throw cause
     if (!isGone(cause)) throw unreadableFileError(dir, path, cause)
     leftOut.push(deletedFileMessage(path))
     return false
@@ -249,37 +250,18 @@ export function unreadableFileError(dir: string, path: string, cause: unknown): 
   )
 }
 
-/** Outside the working directory, such an entry is no reason to refuse the job. */
-async function whyOnlyLocal(dir: string, path: string, { entry }: Child): Promise<string | undefined> {
-  if (entry.isSymbolicLink() && (await linkEscapes(dir, path))) return 'a link that leads out of the repository'
-  return entry.isDirectory() && (await isVirtualEnvironment(join(dir, path))) ? LOCAL_VENV : undefined
+/** Whether the programs of a virtual environment are links to this machine's Python. */
+async function linksToLocalPython(dir: string, venv: string): Promise<boolean> {
+  for (const name of await readdir(pathIn(dir, `${venv}/bin`)).catch((): string[] => []))
+    if (await linkEscapes(dir, `${venv}/bin/${name}`)) return true
+  return false
 }
 
-async function linkEscapes(dir: string, link: string): Promise<boolean> {
-  const target = await readlink(pathIn(dir, link), { encoding: 'buffer' }).catch(() => undefined)
-  return target !== undefined && targetProblem(link, nameOf(target)) !== undefined
-}
-
-async function isVirtualEnvironment(dir: string): Promise<boolean> {
-  return (await stat(join(dir, VENV_MARKER_FILE)).catch(() => undefined))?.isFile() === true
-}
-
-function isUnsafe(error: unknown): boolean {
-  return error instanceof ArchiveError && error.code === ArchiveErrorCode.unsafe
-}
-
-async function linkAdvice(dir: string, link: string): Promise<string | undefined> {
-  const target = await realpath(pathIn(dir, link)).catch(() => undefined)
-  if (target === undefined) return undefined
-  if (`${target}/`.startsWith(`${await realpath(dir)}/`))
-    return 'make it a direct, relative link, or list it in .swarmignore'
-  const value = `input=${shownName(target)}`
-  const shellArgument = /^[\w=/.-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
-  return `send its target with \`--data ${shellArgument}\`, read that from $SWARM_DATA/input, and list the link in .swarmignore`
-}
-
-function unsafeError(path: string, problem: string, advice = 'replace it, or list it in .swarmignore'): ArchiveError {
-  return new ArchiveError(ArchiveErrorCode.unsafe, `'${shownName(path)}' cannot be packed: ${problem}; ${advice}`)
+function unsafeError(path: string, problem: string): ArchiveError {
+  return new ArchiveError(
+    ArchiveErrorCode.unsafe,
+    `'${shownName(path)}' cannot be packed: ${problem}; replace it, or list it in .swarmignore`
+  )
 }
 
 /** The error names the top-level folders with the most entries, which are probably the ones to exclude. */

@@ -28,7 +28,7 @@ export function projectRoot(dir: string, env: NodeJS.ProcessEnv = process.env): 
 export function containsHome(root: string, env: NodeJS.ProcessEnv): boolean {
   if (USUAL_HOMES.test(root)) return true
   const homes = [env['HOME'] ?? '', env['SUDO_HOME'] ?? '', homedir()].filter((home) => existsSync(home))
-  return homes.some((home) => `${realpathSync(home)}/`.startsWith(`${root}/`))
+  return homes.some((home) => `${realpathSync(home)}/`.startsWith(join(root, '/')))
 }
 
 /** The directory that becomes `/work`, for a job with this working directory. */

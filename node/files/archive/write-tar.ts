@@ -91,7 +91,7 @@ async function linkHeader(dir: string, path: string): Promise<Buffer> {
 }
 
 /** The header blocks that precede an entry's content. */
-export function entryHeader(entry: SelectedEntry & { target?: string }, info: Stats, keepsModes = false): Buffer {
+export function entryHeader(entry: SelectedEntry, info: Stats, keepsModes = false): Buffer {
   const { path, type, sizeBytes: size, target: linkpath = '' } = entry
   if (type === 'link') return encodeHeaders({ path, type: 'SymbolicLink', mode: 0o777, size, linkpath }, info)
   const mode = keepsModes ? info.mode & 0o777 : type === 'file' && (info.mode & 0o100) === 0 ? 0o644 : 0o755

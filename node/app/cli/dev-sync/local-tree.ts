@@ -175,15 +175,17 @@ export class LocalTree {
       this.entries.delete(path)
       if (version === DIRECTORY_VERSION) this.#unwatch(path)
     }
-    for (const path of selected) {
-      await this.#read(path)
+    for (const { path, target } of entries) {
+      if (!selected.has(path)) continue
+      await this.#read(path, target)
       // Files may have appeared between the listing and the start of the watcher.
       if (!IS_RECURSIVE && this.version(path) === DIRECTORY_VERSION && this.#watch(path)) this.needsScan = true
     }
     if (this.needsScan) this.#onChange()
   }
 
-  async #read(path: string): Promise<void> {
+  /** @param target what the session gets instead of a link's own target */
+  async #read(path: string, target?: string): Promise<void> {
     const file = pathIn(this.dir, path)
     const info = lstatIfExists(file)
     if (info === undefined) return void this.entries.delete(path)
@@ -191,9 +193,10 @@ export class LocalTree {
     const stamp = [info.ino, info.mode, info.size, info.mtimeNs, info.ctimeNs].join()
     if (this.entries.get(path)?.stamp === stamp) return
     const isSettled = Date.now() - Number(info.ctimeMs) > TIMESTAMP_RESOLUTION_MS
-    const version = await versionOf(file, info).catch((cause: unknown) => {
+    const ownVersion = await versionOf(file, info).catch((cause: unknown) => {
       throw unreadableFileError(this.dir, path, cause)
     })
+    const version = target === undefined ? ownVersion : `l${target}`
     const sizeBytes = info.isFile() ? Number(info.size) : 0
     if (version !== this.version(path)) this.#changed.set(path, { path, sizeBytes })
     this.entries.set(path, { version, stamp: isSettled ? stamp : '', sizeBytes })

@@ -139,8 +139,8 @@ test('a new provider with an outdated backup catches up, and keeps remote change
 
 test('a sync that fails rejects, and the next one catches up', async (t) => {
   const { edit, here, there, sides, differences } = await setUp(t, 'touch a')
-  await t.throwsAsync(edit('ln -s ../outside link; echo 1 > a'), { message: /'link' cannot be packed/ })
-  await here('rm link')
+  await t.throwsAsync(edit("printf 'a\\0' > .swarmignore; echo 1 > a"), { message: /\.swarmignore/ })
+  await here('rm .swarmignore')
   const admit = async (): Promise<void> => await Promise.reject(new Error('restricted'))
   await t.throwsAsync(push({ ...sides, admit }), { message: 'restricted' })
   t.is(await there('cat a'), '')

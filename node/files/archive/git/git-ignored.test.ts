@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, utimesSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -275,12 +275,6 @@ test('passwords in URLs and join tokens are found by content, and never printed'
     'YOUR_TOKEN'
   ]
   t.is(await notes({ Makefile: `${placeholders.map(url).join('')}["http://a:80","b@c"] ssh://git@a/b` }), '')
-})
-
-test('the refusal of a link to another directory advises --data', async (t) => {
-  const root = folder(t, empty('p/a disk/table'))
-  symlinkSync(join(root, 'disk'), join(root, 'p/data'))
-  await t.throwsAsync(selectEntries(join(root, 'p'), { maxEntries: 9 }), { message: /--data input=\/.*\/disk`/ })
 })
 
 const asRoot = canSwitchUser() ? test.serial : test.serial.skip
