@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { pastedPatterns } from '../../core/text/pasted.ts'
 import { someNames } from '../../core/text/some-names.ts'
+import { hasToken } from '../../core/text/token-formats.ts'
 import { pathIn, shownName } from './byte-names.ts'
 import { isCredentialFile } from './credential-files.ts'
 import { anyOf, LITERAL_LOGIN, IncludedCredentials } from './credentials.ts'
@@ -30,7 +31,6 @@ const MAX_OTHER_BYTES = 64 << 10
 const MAX_FILES = 2000
 const MAX_NAMES = 20
 
-const JOIN_TOKEN = /swarm-token-[A-Za-z0-9]{64}/
 /**
  * Matches non-passwords: shell, make and template variables, masked values, and text that merely follows a URL with a
  * port.
@@ -125,7 +125,7 @@ function textOf(file: string | Buffer): string {
 }
 
 function secretIn(text: string, checksUrls: boolean): string | undefined {
-  if (JOIN_TOKEN.test(text)) return 'a join token'
+  if (hasToken(text, ['joinToken'])) return 'a join token'
   const logins = checksUrls ? (text.match(new RegExp(LITERAL_LOGIN, 'g')) ?? []) : []
   const isReal = (login: string): boolean => {
     const [user = '', ...rest] = login.slice('://'.length, -1).split(':')

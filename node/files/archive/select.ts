@@ -181,6 +181,7 @@ export async function selectEntries(
     )
   selection.leftOut.unshift(...credentialNotes([...credentials, ...ignored.credentials]), ...ignored.notes())
   selection.leftOut.push(...inclusion.notes(), ...(await outerLinkNotes(rootDir, outerLinks, rootRules, subdir)))
+  selection.warnings.push(...inclusion.warnings())
   if (tracked.unchecked.length > 0)
     selection.leftOut.push(
       `${someNames(tracked.unchecked.map(shownName), 10)}: tracked but ignored, in a repository that a confined node could have changed; if the program needs one, add !NAME to .swarmignore`

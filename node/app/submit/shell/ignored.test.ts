@@ -17,6 +17,7 @@ import { describeMap } from '../map.ts'
 import { findMissing } from './find.ts'
 import { missingPaths } from './ignored.ts'
 import { type IncludeFields, withIncluded } from './include.ts'
+import { sensitiveKindOf } from './variable-rules.ts'
 
 type Files = Record<string, string>
 
@@ -84,6 +85,29 @@ test('a path in an ignored directory is sent alone, and a guessed secret only by
   t.deepEqual((await sent(dir, 'd/a/')).files, ['d/a/x'])
   t.deepEqual((await sent(dir, 'd/*.txt')).files, ['d/b.txt'])
   t.deepEqual((await sent(dir, 'd/token.txt')).files, ['d/token.txt'])
+})
+
+const TOKENS = {
+  aws: `AKIA${'Q7'.repeat(8)}`,
+  google: `AIza${'x'.repeat(35)}`,
+  gitLab: `glpat-${'x'.repeat(20)}`,
+  gitHubFineGrained: `github_pat_${'x'.repeat(22)}_${'y'.repeat(59)}`,
+  gitHubApp: `gho_${'x'.repeat(36)}`,
+  slack: `xoxb-1234-${'x'.repeat(24)}`
+}
+
+test('a token is not offered in a file or a variable, and --include sends it with a warning', async (t) => {
+  for (const [name, token] of Object.entries(TOKENS)) {
+    t.is(sensitiveKindOf(token), 'secret', name)
+    const dir = project(t, { '.gitignore': '*.txt\n', 'a.txt': `use ${token}\n`, 'd/b.txt': token })
+    t.deepEqual(await offered(dir), [], name)
+    const { job, files } = await sent(dir, '*.txt', 'd')
+    t.deepEqual(files, ['a.txt', 'd/b.txt'], name)
+    const { warnings } = await selectEntries(dir, { maxEntries: 1000, included: includedOf(dir, job) })
+    t.regex(warnings.join(), /access token in a\.txt, d\/b\.txt;/, name)
+  }
+  const data = project(t, { '.gitignore': '*.txt\n', 'peptides.txt': 'AKIA AKIAGLLVAKIAGLLVAKIAGLLV AIza gho_st' })
+  t.deepEqual(await offered(data), [{ include: ['peptides.txt'] }])
 })
 
 test('what cannot be included is refused, and no symlink leads to a home directory', async (t) => {

@@ -5,7 +5,7 @@ import { MAX_DATASETS } from '../../../../protocol/messages/shape.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
-import { looksSecret } from '../../../files/archive/include/included.ts'
+import { secrecyOf } from '../../../files/archive/include/included.ts'
 import { survey } from '../../../files/archive/include/survey.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { UsageError } from '../../command/errors.ts'
@@ -102,7 +102,7 @@ function pathsOf(word: string, dir: string): string[] {
   const matches = globSync(word, { cwd: dir }).map((path) => resolve(dir, path))
   if (matches.length === 0)
     throw new UsageError(`--include ${word}: it does not exist in ${dir}`, 'give a path relative to that directory')
-  return matches.filter((path) => !looksSecret(path, lstatSync(path).isDirectory(), true))
+  return matches.filter((path) => secrecyOf(path, lstatSync(path).isDirectory(), true) !== 'withhold')
 }
 
 function checkPlace(name: string, path: string, root: string): void {
@@ -113,7 +113,7 @@ function checkPlace(name: string, path: string, root: string): void {
       'add --repository for a path in the git repository, or else use --data NAME=PATH'
     )
   if (relative(root, path).split('/').includes('.git'))
-    throw new UsageError(`--include ${name}: .git is never uploaded`, '--repository gives the job the commit')
+    throw new UsageError(`--include ${name}: .git is never uploaded`, '--repository gives the job a .git of its own')
   if (realpathSync(dirname(path)) !== join(realpathSync(root), relative(root, dirname(path))))
     throw new UsageError(`--include ${name}: it is behind a symlink`, 'include the symlink itself')
 }

@@ -1,4 +1,5 @@
 /** Which of the shell's variables are never offered to a job, and which package a variable configures. */
+import { hasToken } from '../../../core/text/token-formats.ts'
 
 /** The first words of the variables of shells, desktops, editors, package managers, CI, clusters and drivers. */
 const MACHINE_PREFIXES = `
@@ -22,9 +23,9 @@ const MACHINE = new RegExp(`^(?:(?:${alternatives(MACHINE_PREFIXES)})(?:_.*)?|${
 
 const SECRET_NAME =
   /SECRET|PASSW|PASSPHRASE|CREDENTIAL|PRIVATE|COOKIE|WEBHOOK|(?:KEYS?|TOKEN|AUTH|PASS|PWD)(?![A-Z])|(?:^|_)(?:PW|PAT|PIN|DSN|JWT|SALT|CREDS?|BEARER|SESSION|LOGIN|LICENSE|AUTHORIZATION)(?![A-Z])/i
-/** Well-known tokens, a secret among options, several lines, or a long random word. */
+/** A secret among options or headers, several lines, or a long random word. */
 const SECRET_VALUES = [
-  /\b(?:(?:sk|hf|gh[opsu]|github_pat|glpat|xox\w)[-_][\w-]{12}|AKIA|AIza|eyJ|Bearer )/,
+  /\bBearer /,
   /(?:key|token|secret|password|pwd)["']?[=: ]|\n|[\da-f]{8}(?:-[\da-f]{4}){3}/i,
   /(?=[a-z]*\d)(?=\d*[a-z])[a-z\d]{16}|[a-z\d+]{28}|[a-z\d+/]{20}=+$/i
 ]
@@ -52,7 +53,7 @@ export function isPortableName(name: string): boolean {
 
 export function sensitiveKindOf(value: string): 'url' | 'secret' | undefined {
   if (ADDRESS.test(value)) return 'url'
-  return SECRET_VALUES.some((pattern) => pattern.test(value)) ? 'secret' : undefined
+  return hasToken(value) || SECRET_VALUES.some((pattern) => pattern.test(value)) ? 'secret' : undefined
 }
 
 /** @param packages lowercase names of packages and modules, with underscores */

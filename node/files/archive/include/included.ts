@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
+import { hasToken, type TokenFormat } from '../../../core/text/token-formats.ts'
 import { RESULT_MARK } from '../git-ignored.ts'
 import { VENV_MARKER_FILE } from '../ignore-rules.ts'
 
@@ -55,8 +56,8 @@ const SETTINGS_NAME = /\.(ya?ml|toml|ini|cfg|conf|properties|sh|py)$|(config|set
 const SECRET_TEXT =
   /(?:(?:api|access|secret|private|wandb)[_-]?key|(?:api|access|auth|hf|hub|bot|github|\b)[_-]?token|secret|passw(?:or)?d)["']? {0,8}[:=] {0,8}(?:["'][\w/+][^\s"']{5,999}["']|[\w/+][\w/+=!@#%-]{5,999}\r?$)/im
 const TEXT_NAME = /\.(txt|json|md|ipynb)$|^[^.]+$/i
-/** Unmistakable even in data. */
-const KEY_TEXT = /\b(?:hf_|ghp_|sk-(?:\w+-){0,2})[A-Za-z0-9]{20}|PRIVATE KEY-----/
+/** `--include` leaves out files with these. For the other formats it only warns, because jobs rely on getting the files. */
+const WITHHELD_TOKENS: TokenFormat[] = ['huggingFace', 'openAi', 'gitHubClassic', 'privateKey']
 const MAX_SECRET_BYTES = 64 << 10
 
 /**
@@ -64,13 +65,19 @@ const MAX_SECRET_BYTES = 64 << 10
  * @param readsAny whether to read any small file, and not only settings. Data may quote a password
  */
 export function looksSecret(path: string, isFolder: boolean, readsAny = false): boolean {
+  return secrecyOf(path, isFolder, readsAny) !== undefined
+}
+
+/** What `--include` does with a path that looks secret, in a directory or among the matches of a pattern. */
+export function secrecyOf(path: string, isFolder: boolean, readsAny = false): 'withhold' | 'warn' | undefined {
   const name = basename(path)
-  if (isFolder) return /^\.?(secrets|credentials)$/i.test(name)
+  if (isFolder) return /^\.?(secrets|credentials)$/i.test(name) ? 'withhold' : undefined
   const isNamed = SECRET_NAME.test(name)
   const isSettings = readsAny || SETTINGS_NAME.test(name)
-  if (!isNamed && !isSettings && !TEXT_NAME.test(name)) return false
+  if (!isNamed && !isSettings && !TEXT_NAME.test(name)) return undefined
   const info = existsSync(path) ? statSync(path) : undefined
-  if (info?.isFile() !== true || info.size > MAX_SECRET_BYTES) return false
+  if (info?.isFile() !== true || info.size > MAX_SECRET_BYTES) return undefined
   const text = peekText(path)
-  return isNamed || KEY_TEXT.test(text) || (isSettings && SECRET_TEXT.test(text))
+  if (isNamed || hasToken(text, WITHHELD_TOKENS) || (isSettings && SECRET_TEXT.test(text))) return 'withhold'
+  return hasToken(text) ? 'warn' : undefined
 }

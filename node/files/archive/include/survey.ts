@@ -1,4 +1,4 @@
-/** Lists what `--include` would send of a path. It blocks, so only commands use it. */
+/** Lists what `--include` would send of a path. It blocks, so the node gives it no budget. */
 import { type Dirent, existsSync, lstatSync, opendirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
@@ -9,7 +9,7 @@ import type { IgnoreRules } from '../ignore-rules.ts'
 import { targetProblem } from '../names.ts'
 import { isNodeFolder, KEY_FILE } from '../node-folder.ts'
 import { containsHome } from '../upload-root.ts'
-import { isGenerated, looksSecret } from './included.ts'
+import { isGenerated, secrecyOf } from './included.ts'
 
 export interface SurveyOptions {
   /** The root of the upload. */
@@ -66,7 +66,8 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
     const hasKeys = isFolder
       ? isCredentialPath(`${path}/`) || (existsSync(join(path, KEY_FILE)) && (await isNodeFolder(path)))
       : await isCredentialFile(path)
-    return hasKeys || (path !== top && looksSecret(path, isFolder)) ? 'it may contain secrets' : undefined
+    const isWithheld = hasKeys || (path !== top && secrecyOf(path, isFolder) === 'withhold')
+    return isWithheld ? 'it may contain secrets' : undefined
   }
   const linkProblem = async (real: string, isFolder: boolean, above: string[]): Promise<string | undefined> => {
     if (containsHome(real, env)) return 'it is a symlink to a home directory'
