@@ -7,6 +7,7 @@ import type { EgressLink, EgressUsage } from './egress/egress.ts'
 import { PrivilegedError } from './error.ts'
 import { type Ability, levelHas, type LevelName, type LEVELS } from './isolation.ts'
 import type { FileGate, GateEvents } from './mounts/gate.ts'
+import type { LocalMounts } from './mounts/local-paths.ts'
 import type { JobName } from './names.ts'
 import type {
   ImageSpec,
@@ -98,7 +99,13 @@ interface Mounts {
    * `FUSE_SOCKET` gets its descriptor, and has to serve it. Rejects with `attach-failed`.
    */
   attachShared(name: JobName, path: string): Promise<void>
-  /** Speeds up reads from those mounts, if the host allows it. Call it once they are served, which resets the value. */
+  /**
+   * Mounts `/work` a second time at `project`, and `/ray/home` at `home`, in the sandbox or its image. Call it after
+   * `attachWork` and `attachImage`. Later mounts below either path of the project appear below both. Nothing is hidden,
+   * except an image's files if there is a `home`. Rejects like `attachVolume`.
+   */
+  attachLocalPaths(name: JobName, mounts: LocalMounts): Promise<void>
+  /** Speeds up reads from shared directories, if the host allows it. Call it once they are served, which resets the value. */
   raiseReadahead(name: JobName): Promise<void>
 }
 

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
-import { ATTACHABLE, type Attacher, IMAGE_ROOT } from './mounts/attach.ts'
+import { ATTACHABLE, type Attacher, IMAGE_ROOT, JOB_HOME } from './mounts/attach.ts'
 import type { ProcessGroups } from './cgroup.ts'
 import { runUnchecked } from './host/command.ts'
 import { Connector } from './network/connect.ts'
@@ -19,6 +19,7 @@ import { execIn } from './sandbox/exec.ts'
 import { driverManifests, highestFirst, UID_PLACEHOLDER, sharedMounts } from './image.ts'
 import { FUSE_SOCKET, raiseReadahead } from './mounts/fuse.ts'
 import { type FileGate, type GateEvents, makeGate } from './mounts/gate.ts'
+import { type LocalMounts, localMountsProblem } from './mounts/local-paths.ts'
 import { JobTunnel } from './network/job-tunnel.ts'
 import { nsenterRootArgs, HOST_NETWORK, type Names } from './names.ts'
 import { type JobActivity, readActivity } from './host/activity.ts'
@@ -33,6 +34,7 @@ import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
 import { isAlive } from './host/process-table.ts'
+import { isWithin } from './host/within.ts'
 import { until } from './host/wait.ts'
 
 /** How long a killed sandbox gets to end before all other processes of its job are killed too. */
@@ -272,12 +274,35 @@ export class Job {
     const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
     using openPaths = this.#openPaths()
     const source = openPaths.directory('volume', hostDir)
-    await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, source, root, path, this.record.uid)
+    const args = [source, root, path, this.#hostPaths(), this.record.uid]
+    await this.#host.attacher.call('attach_volume', this.#requireSandbox().init, ...args)
   }
 
   async attachShared(path: string): Promise<void> {
     const { init } = this.#requireSandbox()
     await this.#host.attacher.call('attach_shared', init, this.names.folder, FUSE_SOCKET, path, this.record.uid)
+  }
+
+  async attachLocalPaths(mounts: LocalMounts): Promise<void> {
+    const problem = localMountsProblem(mounts)
+    if (problem !== undefined) throw new PrivilegedError('bad-argument', problem)
+    const { project, home = '' } = mounts
+    this.#requireSandbox()
+    if (!this.#attached.has('/work'))
+      throw new PrivilegedError('bad-argument', `job ${this.names.name} needs its files before its local paths`)
+    const root = this.#attached.has(IMAGE_ROOT) ? IMAGE_ROOT : '/'
+    await this.#attachOnce(JOB_HOME, async ({ init }) => {
+      const args = [root, project, home, this.#hostPaths(), this.record.uid]
+      await this.#host.attacher.call('attach_local_paths', init, ...args)
+    })
+  }
+
+  /** The host's directories that the job's programs see at the same path, such as Python. */
+  #hostPaths(): string[] {
+    if (this.#attached.has(IMAGE_ROOT)) return []
+    const { readOnly, writable = [] } = this.#requireSandbox().spec
+    const paths = [...new Set([...readOnly, ...writable])]
+    return paths.filter((path) => !paths.some((other) => other !== path && isWithin(path, other)))
   }
 
   raiseReadahead(): void {

@@ -118,6 +118,7 @@ export function createPrivileged(options: PrivilegedOptions): PrivilegedAt<'full
     attachImage: (name, image) => jobs.enqueue(name, (job) => job.attachImage(image)),
     attachVolume: (name, hostDir, path) => jobs.enqueue(name, (job) => job.attachVolume(hostDir, path)),
     attachShared: (name, path) => jobs.enqueue(name, (job) => job.attachShared(path)),
+    attachLocalPaths: (name, mounts) => jobs.enqueue(name, (job) => job.attachLocalPaths(mounts)),
     raiseReadahead: async (name) => jobs.get(name).raiseReadahead(),
     attachPackages: (name, packages) => jobs.enqueue(name, (job) => job.attachPackages(packages)),
     build: (spec) => jobs.build(spec),

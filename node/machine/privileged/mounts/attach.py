@@ -6,7 +6,7 @@ empty one.
 
 A mount is made here, and then moved into the sandbox's mount namespace. A pidfd holds on to the sandbox's first process,
 so that a reused pid is noticed. The program runs, reads and follows nothing that belongs to the job or to an image: a folder
-inside has to belong to root, except for a volume's or a shared one, and none on the way to it may be a link.
+inside has to belong to root, except for a volume's, a shared one or a local path, and none on the way to it may be a link.
 
 As root it gets the node's folders as /proc/PID/fd/N, and follows no link in them either. The kernel clones only mounts of the
 caller's namespace, so they are cloned before this process leaves the host's.
@@ -30,7 +30,7 @@ OPEN_TREE_CLONE, MOVE_FROM_FD, MOVE_TO_FD = 1, 0x4, 0x40
 CLOSE_ON_EXEC, SET_FLAG, SET_STRING, CREATE = 1, 0, 1, 6
 READ_ONLY, NO_SUID, NO_DEVICES, MAPPED_IDS, NO_LINKS = 1, 2, 4, 0x100000, 0x200000
 CLONE_NEWNS, CLONE_NEWUSER = 0x20000, 0x10000000
-PRIVATE = 1 << 18
+PRIVATE, SHARED = 1 << 18, 1 << 20
 END_WITH_PARENT = 1
 
 # With `metacopy`, a file whose mode was changed would have no content in the upper folder. Without `redirect_dir`, renaming
@@ -47,6 +47,11 @@ MAX_OPTION_BYTES = 4095
 
 # Where `unpack_packages.py` puts what packages have in /etc.
 SETTINGS = "usr/lib/swarm/etc"
+
+# As in `attach.ts`.
+JOB_HOME = "/ray/home"
+# An empty folder of root in each sandbox that has no image.
+STAGE = "/image"
 
 # Owns the files of volumes on disk. No process runs as this user, the first after those of jobs.
 VOLUME_UID = 0x78000000
@@ -74,13 +79,17 @@ def call(what, number, *args):
     return check(what, libc.syscall(ctypes.c_long(number), *wide))
 
 
-def set_attributes(at, path, flags, attributes=0, users=0, cleared=0):
-    attr = MountAttr(attributes, cleared, PRIVATE, users)
+def set_attributes(at, path, flags, attributes=0, users=0, cleared=0, propagation=PRIVATE):
+    attr = MountAttr(attributes, cleared, propagation, users)
     call("mount_setattr", MOUNT_SETATTR, at, path, flags, ctypes.byref(attr), ctypes.sizeof(attr))
 
 
 def clone(source, more=0):
     return call("open_tree", OPEN_TREE, AT_FDCWD, os.fsencode(source), OPEN_TREE_CLONE | os.O_CLOEXEC | more)
+
+
+def clone_opened(place: int, more: int = 0) -> int:
+    return call("open_tree", OPEN_TREE, place, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH | more)
 
 
 def clone_read_only(source, more=0, users=0):
@@ -216,8 +225,7 @@ def make_work_over_image(layers, uid, sent, folders):
     mount_layers("root-original", layers)
     trees = [sent]
     for path in folders:
-        place = open_below("root-original", path)
-        trees.append(call("open_tree", OPEN_TREE, place, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH))
+        trees.append(clone_opened(open_below("root-original", path)))
     names = [f"over-{number}" for number in range(len(trees))]
     for name, tree in zip(names, trees):
         os.makedirs(name, 0o755, exist_ok=True)
@@ -260,7 +268,7 @@ def writable(folder):
     """An open folder, through which this process can write even if it is on the sandbox's read-only root."""
     if IS_ROOT or os.fstat(folder).st_dev != os.stat("/").st_dev:
         return folder
-    tree = call("open_tree", OPEN_TREE, folder, b"", OPEN_TREE_CLONE | os.O_CLOEXEC | AT_EMPTY_PATH)
+    tree = clone_opened(folder)
     set_attributes(tree, b"", AT_EMPTY_PATH, cleared=READ_ONLY)
     return tree
 
@@ -388,7 +396,7 @@ def attach_image(sandbox, folder, store, layers, uid, shared, files, sent, below
         move_mount(clone(source, AT_RECURSIVE), open_below("/image", target))
 
 
-def attach_volume(sandbox, source, root, path, uid):
+def attach_volume(sandbox, source, root, path, host_paths, uid):
     """Shows a host folder at `path`, writable. Its files belong to one user on disk, and to each job's own user inside."""
     os.umask(0o022)
     give(source, VOLUME_UID)
@@ -396,15 +404,79 @@ def attach_volume(sandbox, source, root, path, uid):
     mapped, users = (MAPPED_IDS, root_as(uid, (VOLUME_UID, VOLUME_UID))) if IS_ROOT else (0, 0)
     set_attributes(tree, b"", AT_EMPTY_PATH, NO_SUID | NO_DEVICES | mapped, users)
     move_into(sandbox, {})
+    place = make_mount_point(root, path, uid)
+    if has_other_files(place, path, host_paths):
+        raise ValueError("bad mount point: it already has files, which a volume would hide")
+    cover(place, path, tree, host_paths, uid)
+
+
+def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_paths: list, uid: int) -> None:
+    """Shows /work at `project` too, and the job's home directory at `home`, unless that is empty."""
+    os.umask(0o022)
+    move_into(sandbox, {})
+    if home:
+        if any(is_within(home, path) for path in host_paths):
+            raise ValueError("bad mount point: the provider's Python is at the path of the home directory")
+        tree = clone_opened(make_folder_below("/", JOB_HOME, uid))
+        cover(make_mount_point(root, home, uid, is_closed=True), home, tree, host_paths, uid)
+    place = make_mount_point(root, project, uid, is_closed=True)
+    may_hide_image = home and root != "/"
+    if not may_hide_image and (os.listdir(place) or any(is_within(project, path) for path in host_paths)):
+        raise ValueError("bad mount point: the provider has other files at the path of the project")
+    work = open_below(root, "/work")
+    # Makes the two mounts peers, so that both get the volumes and shared directories that are mounted later.
+    set_attributes(work, b"", AT_EMPTY_PATH, propagation=SHARED)
+    move_mount(clone_opened(work, AT_RECURSIVE), place)
+
+
+def cover(place: int, path: str, tree: int, host_paths: list, uid: int) -> None:
+    """Mounts a tree at the open folder `path`. The sandbox's mounts of `host_paths` below it stay visible."""
+    below = [each for each in host_paths if each.startswith(f"{path}/")]
+    kept = {each[len(path) :]: clone_opened(open_below("/", each), AT_RECURSIVE) for each in below}
+    if kept:
+        # Python may be running, so its files must never be missing. The tree is completed elsewhere, and then moved.
+        move_mount(tree, open_below("/", STAGE))
+        for inner, mount in kept.items():
+            move_mount(mount, make_folder_as(uid, STAGE, inner))
+    move_mount(tree, place)
+
+
+def make_folder_as(uid: int, root: str, path: str) -> int:
+    """Root cannot create anything in a volume, which maps only the job's user."""
+    user = uid if IS_ROOT else 0
+    os.setegid(user)
+    os.seteuid(user)
     try:
-        place = make_folder_below(root, path, uid)
+        return make_mount_point(root, path, uid)
+    finally:
+        os.seteuid(0)
+        os.setegid(0)
+
+
+def has_other_files(folder: int, path: str, host_paths: list) -> bool:
+    """Whether the open folder `path` has anything but the mounts of `host_paths` below it."""
+    for name in os.listdir(folder):
+        inner = f"{path}/{name}"
+        if inner in host_paths:
+            continue
+        if not any(is_within(each, inner) for each in host_paths):
+            return True
+        if has_other_files(os.open(name, os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC, dir_fd=folder), inner, host_paths):
+            return True
+    return False
+
+
+def is_within(path: str, folder: str) -> bool:
+    return f"{path}/".startswith(f"{folder}/")
+
+
+def make_mount_point(root: str, path: str, uid: int, is_closed: bool = False) -> int:
+    try:
+        return make_folder_below(root, path, uid, is_closed)
     except OSError as error:
         if error.errno not in BAD_PLACES:
             raise
         raise ValueError(f"bad mount point: {BAD_PLACES[error.errno]}") from error
-    if os.listdir(place):
-        raise ValueError("bad mount point: it already has files, which a volume would hide")
-    move_mount(tree, place)
 
 
 def make_fuse(user: int) -> "tuple[int, int]":
@@ -432,17 +504,22 @@ def attach_shared(sandbox: list, folder: str, receiver: str, path: str, uid: int
     sender.sendmsg([b"%d" % user], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, bytes(ctypes.c_int(device)))])
 
 
-def make_folder_below(root, path, uid):
-    """Opens a folder, and makes what is missing of its path for the user. No part of the path may be a link."""
+def make_folder_below(root, path, uid, is_closed=False):
+    """Opens a folder, and makes what is missing of its path for the user. No part of the path may be a link.
+
+    With `is_closed` the user gets only folders that it could have made itself. What it wrote to others would be lost.
+    """
     flags = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
     place = os.open(root, flags)
     for name in path.strip("/").split("/"):
         try:
             place = os.open(name, flags, dir_fd=place)
         except FileNotFoundError:
+            parent = os.fstat(place)
             os.mkdir(name, 0o755, dir_fd=writable(place))
             place = os.open(name, flags, dir_fd=place)
-            give(place, uid)
+            if not is_closed or parent.st_uid == uid or parent.st_mode & stat.S_IWOTH:
+                give(place, uid)
     return place
 
 
@@ -524,7 +601,7 @@ def wait_for_helper():
 
 VERBS = (attach, attach_work, attach_venv, attach_linked_venv, attach_image, attach_packages, attach_library_cache)
 TRIALS = (try_attach, try_overlay, try_image, try_packages, try_fuse)
-REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, attach_shared, *TRIALS)}
+REQUESTS = {each.__name__: each for each in (*VERBS, attach_volume, attach_shared, attach_local_paths, *TRIALS)}
 
 
 def answer(line):

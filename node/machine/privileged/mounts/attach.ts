@@ -35,6 +35,7 @@ type AttachFunction =
   | 'attach_image'
   | 'attach_volume'
   | 'attach_shared'
+  | 'attach_local_paths'
   | 'attach_packages'
   | 'attach_library_cache'
 
@@ -42,6 +43,8 @@ type AttachFunction =
 export const IMAGE_ROOT = '/image'
 /** The job's changes to `IMAGE_ROOT`, read-only: the upper layer of its overlay. */
 export const IMAGE_CHANGES = '/image-changes'
+/** Holds the files of the home directory of a job that runs in place. */
+export const JOB_HOME = '/ray/home'
 
 /**
  * Mounts folders into all of a node's sandboxes through one long-running helper. Starting Python for each folder would

@@ -125,6 +125,7 @@ export function createUserNamespaceSandboxes({ owner, stateDir }: PrivilegedOpti
     attachImage: (name, image) => enqueue(name, (job) => job.attachImage(image)),
     attachVolume: (name, ...rest) => enqueue(name, ({ job }) => job.attachVolume(...rest)),
     attachShared: (name, path) => enqueue(name, ({ job }) => job.attachShared(path)),
+    attachLocalPaths: (name, mounts) => enqueue(name, ({ job }) => job.attachLocalPaths(mounts)),
     raiseReadahead: async () => {},
     attachPackages: (name, packages) => enqueue(name, ({ job }) => job.attachPackages(packages)),
     // A build's output already belongs to the node's user.

@@ -21,7 +21,7 @@ const DATA_ONLY_VERBS = [
   ...(['egressMissing', 'openEgress', 'forbidAddresses', 'egressUsage'] as const),
   ...(['prepareGpu', 'powerProblem', 'limitPower', 'oomKills', 'usage', 'activity', 'diskUsageMib'] as const),
   ...(['attach', 'attachVenv', 'attachWork', 'attachImage', 'attachVolume', 'attachPackages'] as const),
-  ...(['attachShared', 'raiseReadahead'] as const)
+  ...(['attachShared', 'attachLocalPaths', 'raiseReadahead'] as const)
 ]
 
 /** This many paths of maximum length fit into one request. */
