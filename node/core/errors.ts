@@ -17,6 +17,7 @@ export const NodeErrorCode = {
   logGone: 'ERR_LOG_GONE',
   notConfirmable: 'ERR_NOT_CONFIRMABLE',
   notReplaceable: 'ERR_NOT_REPLACEABLE',
+  inPlaceRefused: 'ERR_IN_PLACE_REFUSED',
   limitRefused: 'ERR_LIMIT_REFUSED',
   rangeRefused: 'ERR_RANGE_REFUSED',
   reclaimRefused: 'ERR_RECLAIM_REFUSED',

@@ -9,6 +9,7 @@ import { VERSION_HEADER } from './version.ts'
 interface Submitted {
   shared?: string | string[]
   maxNodes?: number
+  inPlace?: boolean
   repository?: object
   include?: string | string[]
   needs?: Submitted
@@ -17,6 +18,7 @@ interface Submitted {
 }
 
 const NEWER_FIELDS = [
+  { key: 'inPlace', since: '0.8', code: 'ERR_IN_PLACE_REFUSED', label: '--in-place' },
   { key: 'include', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--include' },
   { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
   { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },

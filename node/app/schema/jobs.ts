@@ -18,6 +18,7 @@ import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 import { isUrl, MAX_URL_CHARS } from '../../files/buckets/address.ts'
 import { all, Count } from '../../core/schema.ts'
 import { Port, Rank } from './forward.ts'
+import { IN_PLACE_ONLY_IN_JOBS } from '../../jobs/fields/in-place.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 import { pathProblem } from '../../files/archive/names.ts'
 
@@ -168,6 +169,10 @@ const SubmitFields = z.object({
     })
     .optional()
     .describe('upload the git repository of which the working directory is `subdir`, with this commit object'),
+  localPaths: z
+    .object(all(AbsolutePath, 'project', 'home'))
+    .optional()
+    .describe("the real paths of the upload and of the home directory on the user's machine"),
   modulesIn: z
     .array(z.string().regex(/^\w[\w./-]*$/, 'must be a directory inside the working directory'))
     .max(16)
@@ -227,6 +232,7 @@ export const ProgramJobSchema = SubmitFields.omit(
 )
   .refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
   .refine(({ needs }) => needs.maxNodes === undefined, { path: ['needs', 'maxNodes'], error: RANGE_ONLY_IN_JOBS })
+  .refine(({ inPlace }) => inPlace !== true, { path: ['inPlace'], error: IN_PLACE_ONLY_IN_JOBS })
 
 /** The job of a pipeline step. The step supplies its name, working directory and output. */
 export const StepJobSchema = SubmitFields.omit({
@@ -239,7 +245,7 @@ export const StepJobSchema = SubmitFields.omit({
   confirm: true,
   recipe: true,
   after: true
-})
+}).refine(({ inPlace }) => inPlace !== true, { path: ['inPlace'], error: IN_PLACE_ONLY_IN_JOBS })
 
 const NamedDigest = z.object(all(z.string(), 'name', 'sha256'))
 

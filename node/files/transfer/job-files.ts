@@ -153,6 +153,10 @@ export interface JobRecord {
   dropped?: Array<Pick<UnpackedOutput, 'peer' | 'name' | 'reason'>>
   /** Set if lost files do not make the result incomplete. */
   acceptsLoss?: true
+  /** Set for `--in-place`. */
+  inPlace?: true
+  /** Where the upload and the home directory lie on the user's machine. */
+  localPaths?: { project: string; home: string }
   /** Where rows of an earlier attempt may repeat: Ray Data's directories, which end in `/`, and files. */
   appendedTo?: string[]
   /**

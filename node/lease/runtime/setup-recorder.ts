@@ -40,6 +40,8 @@ export class SetupRecorder {
     script: string
     inputs: string[]
     subdir?: string
+    /** The job's local paths. Their files are recorded only at Swarm's paths, which every job has. */
+    secondMounts?: string[]
   }): Promise<{ digest: string; missing: string[] }> {
     return await this.#request(setup, z.object({ digest: z.string(), missing: z.array(z.string()) }))
   }

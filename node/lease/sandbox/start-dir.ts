@@ -1,4 +1,7 @@
-/** Where a job's processes start. With `--repository`, `/work` is the root of the repository, and they start below it. */
+/**
+ * Where a job's processes start. With `--repository`, `/work` is the root of the repository, and they start below it.
+ * With `--in-place`, they start in the second mount of `/work`.
+ */
 import { posix } from 'node:path'
 import { pathProblem } from '../../files/archive/names.ts'
 import { SandboxPaths } from './spec.ts'
@@ -6,6 +9,8 @@ import { SandboxPaths } from './spec.ts'
 type Variables = Readonly<Record<string, string>>
 
 export const SUBDIR_VARIABLE = 'SWARM_SUBDIR'
+/** The local path of `/work`. The provider sets it for a job that runs in place. */
+export const PROJECT_VARIABLE = 'SWARM_PROJECT_DIR'
 
 export function subdirOf(env: Variables): string {
   const path = env[SUBDIR_VARIABLE] ?? ''
@@ -15,5 +20,12 @@ export function subdirOf(env: Variables): string {
 /** @param folder where they start without a subdirectory, which an image can change */
 export function startDir(env: Variables, folder: string = SandboxPaths.work): string {
   const subdir = subdirOf(env)
-  return subdir === '' ? folder : posix.join(SandboxPaths.work, subdir)
+  const project = env[PROJECT_VARIABLE]
+  return subdir === '' ? (project ?? folder) : posix.join(project ?? SandboxPaths.work, subdir)
+}
+
+/** The requester turns a command's paths into the upload into `/work/…`. A job that runs in place gets them back. */
+export function withProjectPaths(command: readonly string[], env: Variables): string[] {
+  const project = env[PROJECT_VARIABLE] ?? SandboxPaths.work
+  return command.map((word) => word.replace(/^\/work(?=\/|$)/, () => project))
 }

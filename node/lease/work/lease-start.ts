@@ -3,6 +3,7 @@
  * before Ray is up where that is safe. `parts` holds the lease's components, and the mesh is the job's private network.
  */
 import type { Effect } from '../../../protocol/effects.ts'
+import { PROJECT_VARIABLE } from '../sandbox/start-dir.ts'
 import { preparingCause } from './parts/environment.ts'
 import type { LeaseWorkOptions } from './parts/parts.ts'
 import type { ConnectedParts } from './wiring.ts'
@@ -64,9 +65,10 @@ export class LeaseStart {
     const startParallelSteps = (): Array<Promise<void>> => {
       const jobApi = this.#openJobApi(token)
       const image = parts.image.settings().then(() => {})
-      parts.sources.openAfter([steps.work, jobApi, parts.image.packages()])
       // Wait for the image too: it may replace /work, and checkpoints may be restored into its WORKDIR.
-      const files = Promise.all([steps.work, jobApi, image, parts.environment.ready])
+      const work = Promise.all([steps.work, image]).then(async () => await this.#mountLocalPaths())
+      parts.sources.openAfter([work, jobApi, parts.image.packages()])
+      const files = Promise.all([work, jobApi, parts.environment.ready])
       const inputs = [files.then(() => {}), parts.image.packages(), this.#dataReady()]
       const prepared = files
         .then(async () => await this.#prepare(env, inputs))
@@ -89,8 +91,10 @@ export class LeaseStart {
       void Promise.allSettled(all).then(() => (waitsOnlyForRay = true))
       return all
     }
-    // A prestarted Ray worker would miss packages that a shell script installs before it runs the program.
+    // A prestarted Ray worker would miss packages that a shell script installs before it runs the program. In place,
+    // its directory would not exist yet.
     const workerAhead =
+      !(PROJECT_VARIABLE in env) &&
       !parts.setup.isWanted &&
       !this.#mayInstallPackages &&
       !parts.environment.mayReplaceRayPackages &&
@@ -151,6 +155,14 @@ export class LeaseStart {
     if (failure === undefined) return
     reports.fail(preparingCause(failure), failure)
     throw failure
+  }
+
+  async #mountLocalPaths(): Promise<void> {
+    const { localPaths, reports } = this.#options.parts
+    await localPaths.mount().catch((error: Error) => {
+      reports.fail(preparingCause(error), error)
+      throw error
+    })
   }
 
   async #mountDirectories(): Promise<void> {

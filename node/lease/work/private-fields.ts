@@ -4,6 +4,8 @@
  */
 import * as z from 'zod'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
+import { omitUndefined } from '../../core/given.ts'
+import { type LocalMounts, localMountsProblem } from '../../machine/privileged/mounts/local-paths.ts'
 import { tryParseJson } from '../../core/text/json.ts'
 import { EnvironmentAliases } from '../environment/aliases.ts'
 import { type Declarations, decodeDeclarations, encodeDeclarations } from '../environment/check/declarations.ts'
@@ -11,7 +13,7 @@ import { CondaSpec } from '../environment/conda/spec.ts'
 import { WORK_PATHS } from '../sandbox/variable-paths.ts'
 import { MAX_SHARED_DIRS } from '../shared/spec.ts'
 import { MAX_JOB_VOLUMES, VOLUME_NAME } from '../volumes/spec.ts'
-import { SUBDIR_VARIABLE, subdirOf } from '../sandbox/start-dir.ts'
+import { PROJECT_VARIABLE, SUBDIR_VARIABLE, subdirOf } from '../sandbox/start-dir.ts'
 
 type Variables = Readonly<Record<string, string>>
 
@@ -32,6 +34,8 @@ export interface PrivateFields {
   pathVariables: string[]
   /** The directory below `/work` in which the job's processes start, or ''. Its Python modules read it too. */
   subdir: string
+  /** The user's paths, which the job gets too. Undefined if absent or invalid. Providers up to 0.7.0 ignore it. */
+  localMounts: LocalMounts | undefined
   /** Undefined if absent or invalid. */
   conda: CondaSpec | undefined
   /** Providers up to version 0.6.0 ignore it. */
@@ -57,6 +61,7 @@ export const Reserved = {
   shared: 'SWARM_SHARED_PATHS',
   pathVariables: 'SWARM_PATH_VARIABLES',
   subdir: SUBDIR_VARIABLE,
+  localMounts: 'SWARM_LOCAL_PATHS',
   conda: 'SWARM_CONDA',
   aliases: 'SWARM_ENV_ALIASES',
   project: 'SWARM_INSTALL_PROJECT',
@@ -70,7 +75,8 @@ export const NODE_ONLY: readonly string[] = [
   Reserved.setup,
   Reserved.setupInputs,
   Reserved.volumes,
-  Reserved.declared
+  Reserved.declared,
+  Reserved.localMounts
 ]
 
 const Volumes = z
@@ -90,6 +96,7 @@ export function encodeFields(fields: { [K in keyof PrivateFields]?: PrivateField
     ...(project && { [Reserved.project]: project.version }),
     ...(marksStderr === true && { [Reserved.marksStderr]: readsLogGaps === true ? '2' : '1' }),
     ...(fields.subdir && { [Reserved.subdir]: fields.subdir }),
+    ...(fields.localMounts && { [Reserved.localMounts]: encodeLocalMounts(fields.localMounts) }),
     ...((fields.placed ?? []).length > 0 && { [Reserved.placed]: JSON.stringify(fields.placed) }),
     ...(conda && { [Reserved.conda]: JSON.stringify(conda) }),
     ...(fields.aliases && { [Reserved.aliases]: JSON.stringify(fields.aliases) }),
@@ -116,6 +123,9 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
       return SharedDirs.parse(JSON.parse(env[Reserved.shared] ?? '[]'))
     },
     subdir: subdirOf(env),
+    get localMounts() {
+      return decodeLocalMounts(env[Reserved.localMounts] ?? '')
+    },
     get conda() {
       return CondaSpec.safeParse(tryParseJson(env[Reserved.conda] ?? '')).data
     },
@@ -130,6 +140,34 @@ export function decodeFields(env: Variables): Readonly<PrivateFields> {
     marksStderr: Reserved.marksStderr in env,
     readsLogGaps: env[Reserved.marksStderr] === '2'
   }
+}
+
+/** Slashes are escaped, because older providers cache no builds if a variable has a path like `/home/ann/work`. */
+function encodeLocalMounts({ project, home }: LocalMounts): string {
+  return String(new URLSearchParams({ project, ...omitUndefined({ home }) }))
+}
+
+function decodeLocalMounts(text: string): LocalMounts | undefined {
+  const { project = '', home } = Object.fromEntries(new URLSearchParams(text))
+  const mounts = { project, ...omitUndefined({ home }) }
+  return localMountsProblem(mounts) === undefined ? mounts : undefined
+}
+
+/** Removes the project's path, which names a user and a directory, unless the user asked to run the job in place. */
+export function withoutOptionalPaths(env: Variables): Variables {
+  return decodeFields(env).localMounts?.home === undefined ? withoutVariables(env, [Reserved.localMounts]) : env
+}
+
+/** Gives a job that runs in place its directories, and turns the paths that the requester translated back. */
+export function withLocalPaths(env: Variables): Variables {
+  const { localMounts, pathVariables } = decodeFields(env)
+  if (localMounts?.home === undefined) return withoutVariables(env, [PROJECT_VARIABLE])
+  const { project, home } = localMounts
+  const translated = [...pathVariables, 'PYTHONPATH']
+  const entries = Object.entries(env).map(
+    ([name, value]) => [name, translated.includes(name) ? value.replaceAll(WORK_PATHS, () => project) : value] as const
+  )
+  return { ...Object.fromEntries(entries), HOME: home, [PROJECT_VARIABLE]: project }
 }
 
 /** @param root the prefix of paths in a sandbox without a mount namespace */

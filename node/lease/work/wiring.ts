@@ -24,6 +24,7 @@ import { LeaseEgress } from './parts/egress.ts'
 import { LeaseEnvironment } from './parts/environment.ts'
 import { LeaseFiles } from './parts/files.ts'
 import { addHub } from './parts/hub.ts'
+import { LeaseLocalPaths } from './parts/preparation/local-paths.ts'
 import { LeaseVolumes } from './parts/preparation/volumes.ts'
 import { LeaseImage } from './parts/image.ts'
 import { LeaseMpi } from '../mpi/launch.ts'
@@ -54,6 +55,7 @@ import { syncRoute } from '../../files/job-api/sync.ts'
 export interface ConnectedParts extends LeaseParts {
   preparation: LeasePreparation
   setup: LeaseSetup
+  localPaths: LeaseLocalPaths
   volumes: LeaseVolumes
   shared: LeaseShared
   project: LeaseProject
@@ -97,6 +99,8 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const resultFolders = (): ResultFolders => ({
     workdir: image.workdir,
     home: program.home ?? image.home,
+    ...(localPaths.mounted && { projectPath: localPaths.mounted.project }),
+    ...(localPaths.mounted?.home !== undefined && { returnsOutside: true }),
     leavesRayResults: program.leavesRayResults,
     ...(program.subdir !== '' && { subdir: program.subdir })
   })
@@ -130,6 +134,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     onExit: async () => await volumes.reportEvicted(),
     onLastLines: (peer, lastLines) => reports.send({ type: 'rankSaid', peer, lastLines })
   })
+  const localPaths: LeaseLocalPaths = new LeaseLocalPaths({ ...context, program, image, files })
   const volumes: LeaseVolumes = new LeaseVolumes({ ...context, program, files })
   const preparation = new LeasePreparation({ ...context, program, files })
   const meter = options.hostPolicy?.meterFor({ job, attempt, requester })
@@ -205,6 +210,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     saving,
     reports,
     lock,
+    localPaths,
     volumes,
     shared,
     check
@@ -235,6 +241,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     scaling,
     rayDemand,
     setup,
+    localPaths,
     volumes,
     shared,
     project,

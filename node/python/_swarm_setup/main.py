@@ -19,7 +19,8 @@ def answer(**fields: object) -> None:
 def main() -> None:
     orders = sys.stdin.buffer
     setup = json.loads(orders.readline())
-    before, orphans, drivers = state.scan(), state.orphans(), state.ray_drivers()
+    second_mounts = setup.get("secondMounts", [])
+    before, orphans, drivers = state.scan(second_mounts), state.orphans(), state.ray_drivers()
     subdir = setup.get("subdir", "")
     missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern, subdir)]
     answer(digest=inputs.digest(setup["script"], setup["inputs"], before, subdir), missing=missing)
@@ -28,7 +29,7 @@ def main() -> None:
 
     # Before the scan, since a process could write after it and then end.
     is_running = bool(state.orphans() - orphans)
-    after = state.scan()
+    after = state.scan(second_mounts)
     changed = state.changed(before, after)
     deleted = [path for path in before if path not in after]
     answer(files=prepared.record(changed, deleted))

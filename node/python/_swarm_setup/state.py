@@ -7,6 +7,7 @@ import glob
 import os
 import re
 import stat
+from collections.abc import Iterable
 
 from _swarm_files import image, volumes
 from _swarm_root import ROOT
@@ -19,9 +20,9 @@ VENV_LAYER = f"{ROOT}/env-changes"
 Mark = tuple[int, ...]
 
 
-def scan() -> dict[str, Mark]:
+def scan(second_mounts: Iterable[str] = ()) -> dict[str, Mark]:
     """Looks at every writable mount, so it needs no overlay and misses no place."""
-    mounts = {**_mounts(), **dict.fromkeys(volumes.mount_points(), False)}
+    mounts = {**_mounts(), **dict.fromkeys([*volumes.mount_points(), *second_mounts], False)}
     # The image has the sandbox's mounts a second time.
     ignored = ("/proc/", "/sys/", "/dev/", "/etc/", f"{image.ROOT}/")
     folders = [

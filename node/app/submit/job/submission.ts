@@ -24,8 +24,10 @@ import { toProviderCommand } from './typed-command.ts'
 import type { UnsetFlag } from './unset.ts'
 import { readAs } from './values.ts'
 import { syncProblem } from '../../../jobs/fields/sync.ts'
+import { inPlaceProblem } from '../../../jobs/fields/in-place.ts'
 import { rangeProblem } from '../../../jobs/fields/range.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
+import { localPathsOf } from '../local-paths.ts'
 import { readRepository, withRelativeScripts } from '../repository.ts'
 
 /** The flags as commander returns them. */
@@ -120,7 +122,9 @@ export function readSubmission(
   const passed = readEnvironment(flags.env ?? [], flags.envFile ?? [], env)
   const programEnv = { ...variables, ...readShellEnv(flags, dir, { ...variables, ...env, ...passed }), ...passed }
   const volume = readAs(JOB_FIELDS.volume.kind, label('volume'), flags.volume ?? [])
+  const localPaths = localPathsOf(dir, { repository }, env)
   const problem =
+    inPlaceProblem({ inPlace: flags.inPlace, localPaths, env: programEnv }) ??
     rangeProblem({ needs, command, env: programEnv, image }) ??
     syncProblem({ needs, command, env: programEnv, image }) ??
     volumesProblem(parseVolumes(volume)) ??
@@ -137,6 +141,7 @@ export function readSubmission(
     dryRun: flags.dryRun === true,
     confirm: needsConfirmation,
     ...(repository && { repository }),
+    ...(localPaths && { localPaths }),
     ...(split && { split }),
     ...(trustsMembers === true && { trustsMembers }),
     ...(flags.after === undefined ? {} : { after: [flags.after].flat() }),

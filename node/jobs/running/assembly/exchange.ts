@@ -20,7 +20,7 @@ import { ResultHolder } from '../../../files/transfer/result-holder.ts'
 import { DirectUploads } from '../../../files/transfer/direct-upload/provider.ts'
 import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
-import { withVolumes } from '../../../lease/work/private-fields.ts'
+import { withoutOptionalPaths, withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
 import { logWriters } from '../../member-view.ts'
 import { LiveLog } from '../../../files/logs/live-log.ts'
@@ -69,7 +69,10 @@ export function openExchange(
   const local: LocalResources = {
     ...localParts(parts, stateOf, work),
     uploader,
-    env: async (job, member) => withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member)),
+    async env(job, member) {
+      const env = withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member))
+      return hasStranger(stateOf(), job, member) ? withoutOptionalPaths(env) : env
+    },
     async keep(request) {
       // A pool's provider stores no results for later jobs: that would tie up the cluster's GPUs for days. The
       // requester downloads the result instead.
@@ -219,6 +222,12 @@ export function openExchange(
 }
 
 export type Exchange = ReturnType<typeof openExchange>
+
+/** Members can run code in each other's sandboxes, so a stranger among them could learn what any of them knows. */
+function hasStranger({ requester: { contacts, jobs } }: PeerState, job: JobId, member: PeerId): boolean {
+  const members = [member, ...(gangOf(jobs[job])?.members ?? []).map(({ peer }) => peer)]
+  return contacts.isPrivate !== true && members.some((peer) => relationOf(contacts, peer) === 'stranger')
+}
 
 function localParts(
   { blobs }: Pick<Records, 'blobs'>,

@@ -103,6 +103,7 @@ export function hostSettings(
         Feature.sync,
         Feature.urls,
         Feature.include,
+        ...(levelHas(isolation.sandbox, 'mounts') && host.attachMissing === undefined ? [Feature.inPlace] : []),
         ...(meshModeOf(config, host).streams === 'never' ? [] : [Feature.streams]),
         ...(config.volumeMib > 0 && canMount(host) ? [Feature.volumes] : []),
         ...(config.sharedDirs !== 'off' && canShare ? [Feature.shared] : []),

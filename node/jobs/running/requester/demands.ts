@@ -193,6 +193,11 @@ function withSubdir(needs: JobSubmission['needs'], { repository }: JobSubmission
   return repository?.subdir ? withFeature(needs, Feature.subdir) : needs
 }
 
+/** An older provider would start the program in `/work`, and return nothing of the home directory. */
+function withInPlace(needs: JobSubmission['needs'], { inPlace }: JobSubmission): JobSubmission['needs'] {
+  return inPlace === true ? withFeature(needs, Feature.inPlace) : needs
+}
+
 function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {
   return data.some(({ placeIn }) => placeIn !== undefined) ? withFeature(needs, Feature.include) : needs
 }
@@ -253,10 +258,8 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needs = withShared(
-    withVolumeFeature(withUrls(withSubdir(withPlaced(withMpi(submission), submission), submission), data), submission),
-    submission
-  )
+  const needsForUpload = withInPlace(withSubdir(withPlaced(withMpi(submission), submission), submission), submission)
+  const needs = withShared(withVolumeFeature(withUrls(needsForUpload, data), submission), submission)
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
     ...needs,

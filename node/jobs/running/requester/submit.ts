@@ -45,6 +45,7 @@ import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf, pathVariablesOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
+import { inPlaceProblem, localMountsOf } from '../../fields/in-place.ts'
 import { rangeProblem, withRange } from '../../fields/range.ts'
 
 /** A job that is stored locally and not yet offered. */
@@ -86,6 +87,8 @@ export async function packJob(
   if (problem !== undefined) throw new NodeError(NodeErrorCode.syncRefused, problem.join(': '))
   const unshareable = sharedProblem(submission)
   if (unshareable !== undefined) throw new NodeError(NodeErrorCode.sharedRefused, unshareable.join(': '))
+  const misplaced = inPlaceProblem(submission)
+  if (misplaced !== undefined) throw new NodeError(NodeErrorCode.inPlaceRefused, misplaced.join(': '))
   try {
     const complete = withStrict(withRange({ ...submission, needs: withSync(submission.needs) }))
     return await packAndStore(complete, options, signal)
@@ -187,6 +190,8 @@ async function packAndStore(
       ...extraFields,
       ...marks,
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
+      ...(submission.inPlace === true ? { inPlace: true as const } : {}),
+      ...omitUndefined({ localPaths: submission.localPaths }),
       ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
@@ -275,6 +280,7 @@ function envOf(submission: JobSubmission): Record<string, string> {
       declared: image === undefined ? declarationsOf(submission) : undefined,
       shared: sharedDirs(submission.shared),
       subdir,
+      localMounts: localMountsOf(submission),
       marksStderr,
       pathVariables: pathVariablesOf(submission),
       readsLogGaps: true

@@ -43,7 +43,7 @@ import types
 ROOT = os.environ.get("SWARM_ROOT", "")
 PREFIX = "swarm-launcher "
 # Starts a worker in the job's folder, so that a relative path means the same in the driver and in every actor.
-IN_WORK = ["/bin/sh", "-c", f'cd {ROOT}/work/"$SWARM_SUBDIR" && exec "$@"', "sh"]
+IN_WORK = ["/bin/sh", "-c", f'cd "${{SWARM_PROJECT_DIR:-{ROOT}/work}}/$SWARM_SUBDIR" && exec "$@"', "sh"]
 # How often the launcher tries to connect to a port, and how long a try may take. A peer that is not up yet drops the
 # first packet.
 CONNECT_EVERY_S = 0.02

@@ -5,6 +5,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Feature } from '../../../../protocol/fit/features.ts'
 import { type Dataset, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { fileContentKey } from '../../../files/blob/cached-blob.ts'
@@ -14,6 +15,7 @@ import type { Privileged } from '../../../machine/privileged/verbs.ts'
 import { CALL_FOLDER, pythonShimEntrypoint, isWrapper } from '../../image/calls.ts'
 import { compatFolder } from '../../image/cuda-compat.ts'
 import { ImageUseError, ImageUseErrorCode } from '../../image/errors.ts'
+import { namesInLayer } from '../../image/layer-files.ts'
 import type { LayerStore, StoredImage } from '../../image/layer-store.ts'
 import { isMapWorker, WORKER_PYTHONS } from '../../image/map-worker.ts'
 import { shadowedFileWarnings, planImageLayout } from '../../image/own-files.ts'
@@ -52,6 +54,7 @@ export class LeaseImage {
   #packages: Promise<void> | undefined
   #workdir: string | undefined
   #home: string | undefined
+  #layerDirs: readonly string[] = []
   #download: ArrivingSet | undefined
   /** The progress line shown to the user. */
   #progressLine = 'unpacking system packages'
@@ -67,6 +70,11 @@ export class LeaseImage {
 
   get home(): string | undefined {
     return this.#home
+  }
+
+  /** Whether a directory of the image has entries, once the image is mounted. */
+  hasFilesIn(path: string): boolean {
+    return this.#layerDirs.some((layer) => namesInLayer(layer, path.slice(1)).length > 0)
   }
 
   /**
@@ -114,7 +122,7 @@ export class LeaseImage {
     signal.throwIfAborted()
     // As with Docker, a job that uploads no files starts in the image's WORKDIR.
     const names = await readdir(workDir)
-    const hasFiles = names.length > 0
+    const hasFiles = names.length > 0 || info()?.features?.includes(Feature.inPlace) === true
     const bypassesEntrypoint = names.includes(CALL_FOLDER) && !isWrapper(imageSettings, layerDirs)
     if (bypassesEntrypoint && imageSettings.entrypoint.length > 0)
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")
@@ -131,6 +139,7 @@ export class LeaseImage {
     if (SandboxPaths.data in mounts.kept) await this.#options.dataReady?.()
     return await timeStep('image root', async () => {
       await privileged.attachImage(name, { store: layers.folder, layers: stored.layers, files, ...mounts })
+      this.#layerDirs = layerDirs
       this.#workdir = workdir
       this.#home = layoutSettings.variables['HOME'] ?? layoutSettings.user.home
       const settings = bypassesEntrypoint ? await this.#settingsForFunctionCall(layoutSettings) : layoutSettings

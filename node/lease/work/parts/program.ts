@@ -19,6 +19,7 @@ import { STDOUT_MARK } from '../../../files/logs/log-marks.ts'
 import { HEAD_ADDRESS } from '../../../network/wireguard/mesh.ts'
 import type { JobVolume } from '../../../../protocol/market/volumes.ts'
 import { withHub } from '../../sandbox/hub-variables.ts'
+import { withProjectPaths } from '../../sandbox/start-dir.ts'
 import { withDirectHosts } from '../direct-hosts.ts'
 import type { LeaseContext } from './context.ts'
 import type { LeaseFiles } from './files.ts'
@@ -32,6 +33,7 @@ import {
   type PrivateFields,
   Reserved,
   type Setup,
+  withLocalPaths,
   withoutVariables,
   withRootedPaths
 } from '../private-fields.ts'
@@ -122,7 +124,7 @@ export class LeaseProgram {
 
   /** Fetches the program's variables, which stay in memory. */
   async fetchEnv(): Promise<Record<string, string>> {
-    return withoutVariables(withRootedPaths(await this.#fetchAll(), this.#options.root), NODE_ONLY)
+    return withoutVariables(withRootedPaths(withLocalPaths(await this.#fetchAll()), this.#options.root), NODE_ONLY)
   }
 
   async volumes(): Promise<JobVolume[]> {
@@ -279,7 +281,7 @@ export class LeaseProgram {
     return await ray.startDriver({
       held,
       waitsForRay: this.#options.isAheadOfRay(),
-      argv: this.#options.mpi?.command(command) ?? command,
+      argv: withProjectPaths(this.#options.mpi?.command(command) ?? command, surroundings.env),
       logFile,
       ...(marksStderr ? { stderrFile: `${logFile}.stderr` } : {}),
       ...(this.#options.mpi?.withVariables(surroundings) ?? surroundings)

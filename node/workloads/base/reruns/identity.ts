@@ -20,7 +20,7 @@ export interface Contents {
 /** These fields only control when and where a job runs and who is notified. They do not affect results. */
 const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times', 'prices']
 /** These fields are left out, because `Contents` or the digests of the code and inputs already cover them. */
-const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared', 'local']
+const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared', 'local', 'localPaths']
 
 function contentsOf({ requirementsText = '', data = [] }: ProgramJob): Contents {
   return { requirements: requirementsText, data: data.map(({ name, path = '', listing }) => [name, listing ?? path]) }

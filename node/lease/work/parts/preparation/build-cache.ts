@@ -11,6 +11,7 @@ import type { SandboxProcess } from '../../../../machine/privileged/verbs.ts'
 import { Reserved } from '../../private-fields.ts'
 import { type SetupResults, setupKey } from '../../../environment/layers/setup-results.ts'
 import type { Resolution, ResolutionCache, WheelCache } from '../../../environment/packages/source-builder.ts'
+import { PROJECT_VARIABLE } from '../../../sandbox/start-dir.ts'
 import { SandboxPaths } from '../../../sandbox/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
@@ -22,7 +23,7 @@ const MAX_SIZE_DIGITS = 20
  * Variables left out of the cache key. Builds run without PYTHONPATH, and the project's version can change with each
  * commit.
  */
-const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project]
+const IGNORED_VARIABLES = [...PER_JOB_VARIABLES, 'SWARM_TRIAL', 'PYTHONPATH', Reserved.project, PROJECT_VARIABLE]
 /** With a variable such as `CFLAGS=-I/work/include`, a build reads files that the key does not cover. */
 const JOB_FILE_PATH = /\/(work|data|sent)\b/
 /** `prune --ci` keeps the wheels that uv built, and drops their sources and build requirements. */
@@ -102,7 +103,10 @@ export class BuildCache implements ResolutionCache, WheelCache {
     if (layers === undefined || root !== '' || info()?.forgets === true) return undefined
     try {
       const variables = Object.entries(await program.fetchEnv()).filter(([name]) => !IGNORED_VARIABLES.includes(name))
-      if (variables.some(([, value]) => JOB_FILE_PATH.test(value))) return undefined
+      const project = (await program.fields()).localMounts?.project
+      const namesJobFiles = (value: string): boolean =>
+        JOB_FILE_PATH.test(value) || (project !== undefined && value.includes(project))
+      if (variables.some(([, value]) => namesJobFiles(value))) return undefined
       // A resolution depends on which packages the program needs.
       const packages = what === 'resolution' ? undefined : this.#projectDigest
       const inputs = await buildInputs(this.#options, Object.fromEntries(variables), packages)

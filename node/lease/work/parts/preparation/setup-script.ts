@@ -11,6 +11,7 @@ import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 import type { Setup } from '../../private-fields.ts'
 import { buildInputs, PER_JOB_VARIABLES } from './build-inputs.ts'
+import type { LeaseLocalPaths } from './local-paths.ts'
 import { startDir, subdirOf } from '../../../sandbox/start-dir.ts'
 
 /**
@@ -39,6 +40,7 @@ export interface SetupScriptOptions
   extends Pick<LeaseContext, 'self' | 'requester' | 'name' | 'root' | 'info' | 'effect' | 'signal' | 'emit'>,
     Pick<LeaseWorkOptions, 'ray' | 'privileged' | 'layers'>,
     Pick<LeaseParts, 'program' | 'network' | 'jobApi'> {
+  localPaths: Pick<LeaseLocalPaths, 'mounted'>
   /** Resolves with the lock file of the job's Python environment. */
   lock: () => Promise<string>
   /** Whether the requester has opened a shell here. */
@@ -57,11 +59,12 @@ export class SetupScript {
 
   /** Resolves with the script's failure, if any. Rejects on a host problem, or if the lease stops. */
   async run(): Promise<SetupFailure | undefined> {
-    const { privileged, name, root, signal, jobApi, emit } = this.#options
+    const { privileged, name, root, signal, jobApi, localPaths, emit } = this.#options
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
     const command = await this.#command()
-    const { digest, missing } = await recorder.begin({ ...this.#setup, subdir: subdirOf(command.env) })
+    const secondMounts = Object.values(localPaths.mounted ?? {})
+    const { digest, missing } = await recorder.begin({ ...this.#setup, subdir: subdirOf(command.env), secondMounts })
     if (missing.length > 0) {
       const summary = `no uploaded file matches --setup-inputs ${missing.join(', ')}; check the path and .gitignore`
       return { code: 1, summary, lastLines: [], oomKilled: false }

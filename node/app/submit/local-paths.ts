@@ -1,0 +1,25 @@
+/** Reads where a job's upload and the user's home directory lie on this machine. */
+import { existsSync, realpathSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { resolve } from 'node:path'
+import { CODE_FOLDER } from '../../core/installation.ts'
+import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
+import type { LocalPaths } from '../../jobs/job.ts'
+
+/**
+ * Links are resolved, since `getcwd` resolves them too. Undefined if the job uploads no directory of the user's.
+ * @param dir the working directory, or ''
+ */
+export function localPathsOf(
+  dir: string,
+  job: { repository?: Repository | undefined },
+  env: NodeJS.ProcessEnv
+): LocalPaths | undefined {
+  // Engines and fine-tunings run one of Swarm's own directories.
+  if (dir === '' || dir.startsWith(`${CODE_FOLDER}/node/`)) return undefined
+  return { project: uploadRoot(realPath(dir), job), home: realPath(env['HOME'] || homedir()) }
+}
+
+function realPath(path: string): string {
+  return existsSync(path) ? realpathSync(path) : resolve(path)
+}

@@ -1,0 +1,60 @@
+/**
+ * Gives a job its user's paths. Programs store absolute paths in databases, pickles and links, so the upload is also
+ * mounted where it lies on the user's machine. A job that runs in place gets the user's home directory too.
+ */
+import { NOTE } from '../../../../files/transfer/log-notes.ts'
+import { hasAbility } from '../../../../machine/privileged/abilities.ts'
+import type { LocalMounts } from '../../../../machine/privileged/mounts/local-paths.ts'
+import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
+import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
+import { mountPath, pathsOverlap } from '../../../volumes/spec.ts'
+import type { LeaseContext } from '../context.ts'
+import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
+
+export interface LeaseLocalPathsOptions
+  extends Pick<LeaseContext, 'name' | 'signal' | 'emit'>,
+    Pick<LeaseWorkOptions, 'privileged'>,
+    Pick<LeaseParts, 'program' | 'image' | 'files'> {}
+
+export class LeaseLocalPaths {
+  /** The paths that this member has, once `mount` has resolved. */
+  mounted: LocalMounts | undefined
+  readonly #options: LeaseLocalPathsOptions
+
+  constructor(options: LeaseLocalPathsOptions) {
+    this.#options = options
+  }
+
+  /** Call it once `/work` and the image are mounted. Only a job that runs in place fails without its paths. */
+  async mount(): Promise<void> {
+    const { program, signal, emit } = this.#options
+    const { localMounts } = await program.fields()
+    if (localMounts === undefined) return
+    try {
+      await this.#attach(localMounts)
+      this.mounted = localMounts
+    } catch (cause) {
+      signal.throwIfAborted()
+      const { message } = cause as Error
+      const [, reason = message] = /bad mount point: (.*)/.exec(message) ?? []
+      if (localMounts.home === undefined) return emit('work:no-local-path', { reason })
+      const text = `the job cannot have the paths of --in-place here: ${reason}; run it without --in-place`
+      throw new LayerError(LayerErrorCode.failed, text, { cause, reasonCode: ReasonCode.mount })
+    }
+  }
+
+  async #attach(mounts: LocalMounts): Promise<void> {
+    const { privileged, name, program, image, files } = this.#options
+    const { project, home } = mounts
+    if (!hasAbility(privileged, 'mounts')) throw new Error('its sandbox has no mounts')
+    if (home === undefined) {
+      // A volume needs an empty directory.
+      const { HOME: jobHome = image.home } = await program.fetchEnv()
+      const volume = (await program.volumes()).find(({ path }) => pathsOverlap(mountPath(path, jobHome), project))
+      if (volume !== undefined) throw new Error(`volume ${volume.name} overlaps it`)
+    }
+    await privileged.attachLocalPaths(name, mounts)
+    for (const path of home === undefined ? [] : [home, project])
+      if (image.hasFilesIn(path)) files.notes.push(`${NOTE}--in-place hides the image's own files in ${path}`)
+  }
+}
