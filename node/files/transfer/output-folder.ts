@@ -31,6 +31,8 @@ const RENAMED_NOTE = 'swarm-renamed.txt'
 /** Says what a restarted job has done with its restored files. The requester reads and removes it. */
 export const RESTORED_NOTE = 'swarm-restored.txt'
 
+export const NOTES = [LOST_NOTE, LEFT_OUT_NOTE, LEFT_BEHIND_NOTE, DELETED_NOTE, RENAMED_NOTE, RESTORED_NOTE]
+
 /** The maximum ratio of unpacked size to actual data. Holes in sparse files are stored as zeros in the archive. */
 export const MAX_SPARSE_RATIO = 8
 
@@ -51,6 +53,11 @@ async function summarizeLeftBehind(folder: string): Promise<string> {
   const lineOf = async (note: string): Promise<string> => summarize((await readNote(folder, note)).split('\n'), note)
   const [left, deleted] = await Promise.all([lineOf(LEFT_BEHIND_NOTE), lineOf(DELETED_NOTE)])
   return joinLeftBehind(left, deleted)
+}
+
+/** The lines of the note about deleted files. */
+export async function readDeleted(folder: string): Promise<string[]> {
+  return (await readNote(folder, DELETED_NOTE)).split('\n').filter((line) => line !== '')
 }
 
 function summarize(allLines: readonly string[], noteNames: string): string {
