@@ -28,7 +28,9 @@ const CachedModelsField = z
 const HazardsField = z
   .array(
     z.object({
-      code: z.string().describe('`never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes'),
+      code: z
+        .string()
+        .describe('`never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes'),
       path: z.string().optional(),
       warning: z.string()
     })
@@ -148,6 +150,7 @@ export const JobSchema = z.object({
   apt: z.string().optional().describe('its Debian packages, with their versions'),
   preparing: z.string().optional().describe('what a provider is preparing, such as a model, until the program runs'),
   commit: z.string().optional().describe('with `--repository`: the git commit, from which the files may differ'),
+  inPlace: z.boolean().optional().describe('whether it runs at the local paths of its project and home directory'),
   typedCommand: z
     .array(z.string())
     .optional()

@@ -78,6 +78,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       hazards: hazardsOf(job, record?.appendedTo),
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       commit: record?.commit,
+      inPlace: record?.inPlace,
       typedCommand: record?.recipe?.typedCommand,
       packageChanges: plannedChanges(job, record),
       restrictedBy: job.spec.only?.map(({ label }) => label)
