@@ -2,13 +2,14 @@
  * Guesses whether a job uses Ray. If it misses a use, providers start Ray on demand, so a wrong guess costs only time.
  * This runs in the node for every job, so it reads far less than `programNeeds` does.
  */
-import { readFile, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { uploadRoot } from '../files/archive/upload-root.ts'
+import { readCommand, shellTextOf } from '../files/project/command.ts'
+import { MAX_CODE_BYTES, readCode } from '../files/project/listing.ts'
 import type { JobSubmission } from './job.ts'
 import { mostNodes } from '../../protocol/messages/roster.ts'
 
 const MAX_PATHS = 200
-const MAX_BYTES = 2 ** 20
 
 /** Matches a mention of Ray, but not `ray/`: `/ray/output` is only a path in the sandbox. */
 const RAY_MENTION = /\bray\b(?!\/)|\bRAY_|\bswarm\.(train|tune)\b/
@@ -44,11 +45,17 @@ export function localDirOf({
 /** Like `mentionsRay`, for any pattern. */
 export async function mentions(job: Job, pattern: RegExp): Promise<boolean> {
   const { command, env, setup = '', packages, requirementsText } = job
-  const commands = `${command.join(' ')}\n${setup}`
-  const texts = [commands, ...Object.keys(env), packages?.text, requirementsText]
-  if (pattern.test(texts.join('\n'))) return true
   const dir = localDirOf(job)
-  return dir !== '' && (await filesMention(pattern, dir, commands))
+  const readings = [command, ['sh', '-c', setup]].map((each) => readCommand(each, dir, uploadRoot(dir, job)))
+  const shellText = readings.map(shellTextOf).join('\n')
+  if (pattern.test([shellText, ...Object.keys(env), packages?.text, requirementsText].join('\n'))) return true
+  if (dir === '') return false
+  const programs = readings.flatMap((reading) => [...reading.programs])
+  return filesMention(
+    pattern,
+    dir,
+    new Set([...programs, ...referencedFiles(shellText).map((name) => join(dir, name))])
+  )
 }
 
 /**
@@ -63,14 +70,13 @@ export function needsRayAtOnce(
   return mostNodes(needs) > 1 && !(isPython && needs.perNode === true)
 }
 
-async function filesMention(pattern: RegExp, dir: string, commands: string): Promise<boolean> {
-  const paths = new Set(referencedFiles(commands).map((name) => join(dir, name)))
-  let bytesLeft = MAX_BYTES
+function filesMention(pattern: RegExp, dir: string, paths: Set<string>): boolean {
+  let bytesLeft = MAX_CODE_BYTES
   let pathsLeft = MAX_PATHS
   // The set grows during the loop.
   for (const path of paths) {
     if (pathsLeft-- === 0) break
-    const text = await readUpTo(path, bytesLeft)
+    const text = readCode(path, bytesLeft)
     if (pattern.test(text)) return true
     bytesLeft -= text.length
     for (const name of referencedFiles(text).slice(0, MAX_PATHS))
@@ -83,14 +89,4 @@ async function filesMention(pattern: RegExp, dir: string, commands: string): Pro
 function referencedFiles(text: string): string[] {
   const modules = [...text.matchAll(MODULE_REFERENCE)].map(([, name = '']) => name.replaceAll('.', '/'))
   return [...(text.match(SCRIPT_PATH) ?? []), ...modules.flatMap((module) => [`${module}.py`, `${module}/__init__.py`])]
-}
-
-/** Returns '' unless the path is a readable file of at most `maxBytes`. */
-async function readUpTo(path: string, maxBytes: number): Promise<string> {
-  try {
-    const info = await stat(path)
-    return info.isFile() && info.size <= maxBytes ? await readFile(path, 'latin1') : ''
-  } catch {
-    return ''
-  }
 }

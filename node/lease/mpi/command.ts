@@ -1,13 +1,10 @@
 /** Recognizes MPI's launchers in a job's command and in its shell scripts. */
-import { readFileSync, statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { readCommand } from '../../files/project/command.ts'
 
 const LAUNCHER = /(^|\/)(mpirun|mpiexec)(\.(openmpi|mpich|hydra))?$/
 const LOCAL_HOSTS = /\s(-H|--?hosts?)[\s=]+((localhost|127\.0\.0\.1)(:\d+)?,?)+\s/
 /** Many programs have a `-f` too, so it counts only among the launcher's own options. */
 const HOST_FILE = /\s--?(host|machine)file[\s=]|mpi(run|exec)\S*(\s+-\S+(\s+[^-\s]\S*)?)*\s+-f\s/
-const MAX_SCRIPTS = 32
-const MAX_SCRIPT_BYTES = 256 * 1024
 
 /** Whether the command is `mpirun` itself. */
 export function isMpiLauncher([program = '']: readonly string[]): boolean {
@@ -15,40 +12,14 @@ export function isMpiLauncher([program = '']: readonly string[]): boolean {
 }
 
 /**
- * Finds the lines that call `mpirun` in the command, and recursively in the shell scripts in `dir` that it references.
+ * Finds the lines that call `mpirun` in the command, and in the scripts and recipes in `dir` that it runs.
  * @param root the directory that becomes `/work`
  */
 export function mpiLaunches(command: readonly string[], dir: string, root = dir): string[] {
-  const texts = new Set([command.join(' ')])
-  const folders = new Set(['.'])
-  for (const text of dir === '' ? [] : texts) {
-    const words = wordsOf(text).map((word) => word.replace(/^\/work(?=\/|$)/, () => resolve(root)))
-    for (const folder of words.filter((_, at) => words[at - 1] === 'cd')) folders.add(folder)
-    for (const word of new Set(words))
-      for (const folder of folders)
-        if (texts.size <= MAX_SCRIPTS) texts.add(shellScript(root, resolve(dir, folder, word)))
-  }
-  return [...texts]
+  return readCommand(command, dir, root)
+    .scripts.map(({ text }, index) => (index === 0 ? text : text.replaceAll(/\s#.*/g, '')))
     .flatMap((text) => text.replaceAll('\\\n', ' ').split('\n'))
-    .filter((line) => wordsOf(line).some((word) => LAUNCHER.test(word)))
-}
-
-function wordsOf(text: string): string[] {
-  return text.split(/[\s;&|()"'`=]+/)
-}
-
-/** Returns a script's text without comments. Returns '' unless `name` is a shell script in `dir`. */
-function shellScript(dir: string, name: string): string {
-  const path = resolve(dir, name)
-  if (!path.startsWith(`${resolve(dir)}/`)) return ''
-  try {
-    const stats = statSync(path)
-    const text = stats.isFile() && stats.size <= MAX_SCRIPT_BYTES ? readFileSync(path, 'utf8') : ''
-    return /\.(ba)?sh$/.test(name) || /^#!.*sh\b/.test(text) ? text.replaceAll(/(^|\s)#.*/g, '$1') : ''
-  } catch {
-    // Most arguments are not files.
-    return ''
-  }
+    .filter((line) => line.split(/[\s;&|()"'`=]+/).some((word) => LAUNCHER.test(word)))
 }
 
 /** Whether the job's own variables ask for a separate MPI world on each member. */

@@ -11,6 +11,7 @@ import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
 import { isDevSession } from '../../../../protocol/fit/features.ts'
 import { minorVersion } from '../../../../protocol/fit/versions.ts'
+import { withScanCache } from '../../../core/disk/scan-cache.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -59,12 +60,8 @@ export async function withProject<T extends ProjectFields>(
   env = process.env
 ): Promise<{ job: T; project: FoundProject; notes: string[] }> {
   // Wheels (pip packages) are the fallback for conda, but an explicitly requested conda file has no fallback.
-  const wheelResult = await withWheels(
-    isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job,
-    dir,
-    isOpen,
-    env
-  )
+  const wheelJob = isCondaFile(job.requirements) ? { ...job, requirements: devNull } : job
+  const wheelResult = await withScanCache(async () => await withWheels(wheelJob, dir, isOpen, env))
   const conda = await findConda({ ...job, command: wheelResult.job.command }, dir, isOpen && !isDevSession(job.command))
   if (conda === undefined) return wheelResult
   const { from, spec, python, differences } = conda

@@ -1,17 +1,15 @@
 /** Finds the shell's variables that the program may need. Their values are checked at each submission. */
-import { statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { peekText } from '../../../core/disk/text-file.ts'
-import { git, repositoryOf } from '../../../files/archive/git-repository.ts'
+import { git } from '../../../files/archive/git-repository.ts'
+import { readCommand, shellTextOf } from '../../../files/project/command.ts'
+import { CODE_FILE, listCode, readCode } from '../../../files/project/listing.ts'
 import { findEnvironment } from '../../../lease/environment/project/local/environment.ts'
-import { listUploadedFiles } from '../../../lease/environment/project/packages.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
 import type { Missing, ShellProject } from './missing.ts'
 import { pathBelow, pathsIn, withSandboxPaths } from '../../../lease/sandbox/variable-paths.ts'
 import { belongsToPackage, isPortableName, sensitiveKindOf } from './variable-rules.ts'
 
-const CODE_FILE = /(?:\.(?:py|ipynb|sh|bash|sbatch|slurm|ya?ml|toml|gin|jsonnet|mk|r|jl)|(?:^|\/)makefile)$/i
 const FOREIGN_CODE = /(?:^|\/)(?:\.[^/]+|site-packages|node_modules|swarm-results)\//
 /** These limits keep the search short in a large repository. */
 const MAX_FILES = 1000
@@ -23,7 +21,8 @@ export async function missingVariables(project: ShellProject): Promise<Missing[]
   const { dir, root, env } = project
   const names = Object.keys(env).filter((name) => isUndecided(name, project) && !problemOf(name, project))
   if (names.length === 0) return []
-  const code = [...project.command, project.fields.setup ?? '', ...(await readCode(project))].join('\n')
+  const shellText = shellTextOf(readCommand(project.command, dir, root))
+  const code = [shellText, project.fields.setup ?? '', ...(await projectCode(project))].join('\n')
   // 'NAME', $NAME, ${NAME}, make's $(NAME), and Hydra's env:NAME.
   const any = names.join('|')
   const uses = code.matchAll(new RegExp(String.raw`["'](${any})\\?["']|(?:\$[{(]?|env:)(${any})\b`, 'g'))
@@ -62,29 +61,20 @@ function problemOf(name: string, { dir, root, env }: ShellProject): keyof typeof
 }
 
 /** The project's source files, beginning with those nearest to the working directory. */
-async function readCode({ dir, root }: ShellProject): Promise<string[]> {
+async function projectCode({ dir, root }: ShellProject): Promise<string[]> {
+  // Above the working directory may lie a huge repository that nothing else walks, and git has its names at hand.
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
-  const listed = repositoryOf(root) === undefined ? '' : await git(root, args).then(String, () => '')
+  const listed = root === dir ? '' : await git(root, args).then(String, () => '')
   const base = listed === '' ? dir : root
   // The upload reports a directory that cannot be listed.
-  const paths = listed === '' ? await listUploadedFiles(dir, [], CODE_FILE).catch(() => []) : listed.split('\0')
+  const paths = listed === '' ? await listCode(dir).catch(() => []) : listed.split('\0')
   const isAbove = (file: string): number => Number(!file.startsWith(`${dir}/`))
   return paths
     .filter((path) => CODE_FILE.test(path) && !FOREIGN_CODE.test(path))
     .map((path) => join(base, path))
     .sort((a, b) => isAbove(a) - isAbove(b) || a.length - b.length)
     .slice(0, MAX_FILES)
-    .filter(isSmallFile)
-    .map(peekText)
-}
-
-function isSmallFile(path: string): boolean {
-  try {
-    const stats = statSync(path)
-    return stats.isFile() && stats.size <= MAX_FILE_BYTES
-  } catch {
-    return false
-  }
+    .map((path) => readCode(path, MAX_FILE_BYTES))
 }
 
 /** Without a virtualenv or conda environment, the code's imports show what is installed. */

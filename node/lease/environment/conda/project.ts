@@ -12,7 +12,7 @@ import { condaPython, PUBLIC_CHANNEL, resolveSelectors, expandInclude } from '..
 import { type DeclaredPackage, MAIN_DEPENDENCIES_ONLY } from '../project/declared.ts'
 import { pythonWithin } from '../project/platforms.ts'
 import { programNeeds } from '../project/program/imports.ts'
-import { listUploadedFiles } from '../project/packages.ts'
+import { listCode } from '../../../files/project/listing.ts'
 import { readPipLines } from '../project/pip-lines.ts'
 import { CondaSpec, isTooLarge, MAX_SPEC_BYTES, specName } from './spec.ts'
 
@@ -74,8 +74,7 @@ export async function readCondaProject(
   if (specs.length === 0) throw new Error('it lists no dependencies')
   const { dir, command, without, isRequired } = options
   const usesRay =
-    dir !== '' &&
-    (await programNeeds(dir, command, async () => await listUploadedFiles(dir, without))).firmImports.has('ray')
+    dir !== '' && (await programNeeds(dir, command, async () => await listCode(dir, without))).firmImports.has('ray')
   const spec = { name: data.name, specs, pip, variables, replaced: replaced.map(channelName), usesRay, isRequired }
   if (isTooLarge(spec)) throw new Error(`it has more than ${MAX_SPEC_BYTES} bytes, with the files that it includes`)
   return { spec, python: pythonWithin(condaPython(path)) }

@@ -3,11 +3,10 @@
  * another dependency file. Providers receive them as one text in requirements file format. The "base" is the set of
  * packages that every provider has preinstalled.
  */
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { omitUndefined } from '../../../core/given.ts'
-import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
+import { listCode } from '../../../files/project/listing.ts'
 import { LayerError, requirementsError } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
@@ -23,7 +22,6 @@ import { KNOWN_MODULES, packageProvides, UNLOCKED_MODULES } from './program/pyth
 import { pinnedPython } from './python-version.ts'
 import { rejectShadowedPackage, usesSrc } from './program/src-layout.ts'
 import { MAX_REQUIREMENTS_BYTES } from '../../../../protocol/provider/demands.ts'
-import { projectRoot } from '../../../files/archive/upload-root.ts'
 
 /** The packages to install for a project. */
 export interface ProjectPackages {
@@ -133,12 +131,20 @@ interface Program {
   runsUv: boolean
 }
 
+/** The packages that follow from a program's needs. */
+interface Choice {
+  needs: ProgramNeeds
+  program: Program
+  found: FoundProject
+}
+
 /** The needs assumed for a program whose imports are unknown. */
 export const UNKNOWN_NEEDS: ProgramNeeds = {
   modules: new Set(['']),
   imports: new Set(),
   firmImports: new Set(),
   eagerImports: new Set(),
+  certainImports: new Set(),
   outside: new Set(),
   isDynamic: true,
   importsByName: false,
@@ -198,19 +204,26 @@ export async function findProject(
     return { leftOut: [] }
   const mayBeScript = names.has('pyproject.toml') && !INTERPRETERS.test(command[0] ?? '')
   const script = mayBeScript ? (await import('./pyproject.ts')).entryPointCommand(dir, command) : undefined
-  let files: Promise<string[]> | undefined
-  const listFiles = async (): Promise<string[]> => await (files ??= listUploadedFiles(dir, without))
-  const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath, options.root)
-  if (wantsPackages && needs.usesSrc && names.has('src')) rejectShadowedPackage(dir, needs)
-  const effectiveNeeds = options.setup === undefined ? needs : { ...needs, startsUnseen: true }
-  const isPlain = !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs)
-  const runsUv = command[0] === 'uv' && command[1] === 'run'
-  const program = { needs: effectiveNeeds, isPlain, runsUv }
-  const found =
-    (await findPackages(dir, readers, program, selection, options)) ?? (await findLocalPackages(dir, program, options))
+  const listFiles = async (): Promise<string[]> => await listCode(dir, without)
+  const choose = async (needs: ProgramNeeds): Promise<Choice> => {
+    if (wantsPackages && needs.usesSrc && names.has('src')) rejectShadowedPackage(dir, needs)
+    const program = {
+      needs: options.setup === undefined ? needs : { ...needs, startsUnseen: true },
+      isPlain: !isOpen && options.setup === undefined && isPlainCommand(dir, script ?? command, needs),
+      runsUv: command[0] === 'uv' && command[1] === 'run'
+    }
+    const declared = await findPackages(dir, readers, program, selection, options)
+    return { needs, program, found: declared ?? (await findLocalPackages(dir, program, options)) }
+  }
+  const direct = await choose(
+    isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, script ?? command, listFiles, pythonPath, options.root)
+  )
+  const mayLackPackages = wantsPackages && options.setup === undefined && additionLabels(options).length === 0
+  const { needs, program, found } = mayLackPackages ? await withIndirectNeeds(direct, choose) : direct
+  const { isPlain } = program
   const preinstalledImports =
     found.packages !== undefined || options.hasRequirements
-      ? await (await import('./program/base-imports.ts')).preinstalledImportsWithoutRay(dir, effectiveNeeds, listFiles)
+      ? await (await import('./program/base-imports.ts')).preinstalledImportsWithoutRay(dir, program.needs, listFiles)
       : undefined
   const mayDiffer = (needs.imports.size > 0 || !isPlain) && !needs.installs
   const isLocked =
@@ -236,6 +249,31 @@ export async function findProject(
       : {}),
     ...((await usesSrc(dir, needs, isInImage)) ? { usesSrc: true } : {}),
     ...omitUndefined({ command: script, raylessImports: preinstalledImports, localChanges })
+  }
+}
+
+/**
+ * Counts recipes and sourced scripts if that supplies a module without which the job would fail. Otherwise its packages
+ * stay as they were up to Swarm 0.7.0, because any change would repeat finished maps and steps.
+ */
+async function withIndirectNeeds(direct: Choice, choose: (needs: ProgramNeeds) => Promise<Choice>): Promise<Choice> {
+  const needs = direct.needs.withIndirect
+  if (needs === undefined || needs.installs) return direct
+  const supplies = ({ found }: Choice, module: string): boolean => {
+    const { packages, preferred = {} } = found.read?.file ?? NO_PACKAGES
+    return [...packages.map(({ name }) => name), ...Object.keys(preferred)].some((name) =>
+      packageProvides(name, module)
+    )
+  }
+  const lacking = [...needs.certainImports].filter((module) => !KNOWN_MODULES.has(module) && !supplies(direct, module))
+  if (lacking.length === 0) return direct
+  try {
+    const whole = await choose(needs)
+    return lacking.some((module) => supplies(whole, module)) ? whole : direct
+  } catch (error) {
+    // The recipe may provide the module in another way, such as through PYTHONPATH.
+    if (error instanceof LayerError) return direct
+    throw error
   }
 }
 
@@ -439,19 +477,4 @@ function notNeeded(from: string): FoundProject {
   return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED_REASON } }) }
 }
 
-export async function listUploadedFiles(
-  dir: string,
-  without: readonly string[],
-  filePattern?: RegExp
-): Promise<string[]> {
-  const { selectEntries } = await import('../../../files/archive/select.ts')
-  // With `--repository`, links may lead above the working directory.
-  const isListing = existsSync(dir) && projectRoot(dir) !== dir
-  const { entries } = await selectEntries(dir, {
-    maxEntries: ARCHIVE_LIMITS.maxEntries,
-    without,
-    isListing,
-    filePattern
-  })
-  return entries.filter(({ type }) => type === 'file').map(({ path }) => path)
-}
+export { listCode as listUploadedFiles }

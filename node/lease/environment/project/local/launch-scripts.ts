@@ -1,13 +1,10 @@
 /** Finds the environments that a command, its shell scripts and its Makefile name, as in `source .venv/bin/activate`. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { basename, isAbsolute, join, normalize, relative, resolve } from 'node:path'
-import { peekText } from '../../../../core/disk/text-file.ts'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
+import { pathWordsOf, readCommand } from '../../../../files/project/command.ts'
 import type { EnvironmentAliases } from '../../aliases.ts'
 
-const MAX_SCRIPTS = 20
-const MAX_SCRIPT_BYTES = 64 * 1024
-const SCRIPT = /\.(sh|bash|slurm|sbatch|sub|job)$|^\.\/[^.]+$/
 const CREATES_VENV = /-m\s*venv\b|\bvirtualenv\s|\b(uv|poetry|pdm)\s+(venv|sync|run|install)\b/
 const TESTS_FOR_VENV = /(\[|\btest) +(! +)?-[defx] +\S*env/i
 
@@ -15,38 +12,41 @@ export class LaunchScripts {
   /** The user's variables, with the virtualenv that the scripts use as the active one. */
   readonly env: NodeJS.ProcessEnv
   readonly #texts: string[]
-  readonly #makefile: string = ''
+  readonly #makefile: string
   /** That virtualenv's path, as the scripts write it. */
   readonly #venv: string | undefined
 
   /** @param root the directory that becomes `/work` */
   constructor(dir: string, command: readonly string[], env: NodeJS.ProcessEnv, root = dir) {
     const line = command.join(' ').replaceAll(/(?<!\S)\/work(?=\/)/g, relative(dir, root) || '.')
-    this.#texts = [line]
-    const words = new Set(wordsOf(line))
-    // Each script adds its words during the loop.
-    for (const word of words) {
-      if (this.#texts.length > MAX_SCRIPTS || (word !== 'make' && !SCRIPT.test(word))) continue
-      const text = scriptText(join(dir, word === 'make' ? 'Makefile' : word))
-      if (word === 'make') this.#makefile = text
-      else this.#texts.push(text)
-      for (const each of wordsOf(text)) words.add(each)
-    }
+    const { scripts, makefiles } = readCommand([line], dir, root)
+    this.#makefile = [...makefiles].join('\n').replaceAll(/^[ \t]*#.*/gm, '')
+    // `make` may run the scripts of other targets too.
+    const others = readCommand([this.#makefile], dir, root).scripts.slice(1)
+    this.#texts = [...scripts, ...others].filter(({ isRecipe }) => !isRecipe).map(({ text }) => text)
     const locate = (path: string): string => resolve(dir, path.replace(/^~/, homeFolder(env)))
-    // The path may be in a variable, as in `$(VENV)/bin/python`.
-    const hasVariable = /\$[({]?\w+[)}"]*\/bin\//.test(this.#text)
-    const paths = [...words].flatMap((word) => /^(.+)\/bin\/[^/]+$/.exec(word)?.[1] ?? (hasVariable ? word : []))
-    const venvs = paths.filter((path) => existsSync(join(locate(path), 'pyvenv.cfg')))
-    // A job has one environment, which cannot stand for two.
-    const isUsable = new Set(venvs.map(locate)).size === 1 && !CREATES_VENV.test(this.#texts.join('\n'))
+    const venvsIn = (text: string): string[] => {
+      // The path may be in a variable, as in `$(VENV)/bin/python`.
+      const hasVariable = /\$[({]?\w+[)}"]*\/bin\//.test(text)
+      const paths = pathWordsOf(text).flatMap(
+        (word) => /^(.+)\/bin\/[^/]+$/.exec(word)?.[1] ?? (hasVariable ? word : [])
+      )
+      const venvs = [...new Set(paths)].filter((path) => existsSync(join(locate(path), 'pyvenv.cfg')))
+      // A job has one environment, which cannot stand for two.
+      return new Set(venvs.map(locate)).size === 1 && !CREATES_VENV.test(this.#texts.join('\n')) ? venvs : []
+    }
     const active = env['VIRTUAL_ENV'] || (env['CONDA_DEFAULT_ENV'] !== 'base' && env['CONDA_PREFIX'])
     // A branch or a Makefile's target may never run, so it does not override the active environment.
-    const certain = wordsOf(this.#texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
+    const certain = pathWordsOf(this.#texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
     const isMeant = (path: string): boolean =>
       (!active && /^\.?v?env$/.test(basename(path))) ||
       locate(path) === active ||
       certain.some((word) => word.startsWith(path))
-    this.#venv = isUsable ? venvs.find(isMeant) : undefined
+    // If the whole Makefile leaves it open, the recipes of the goals tell which virtualenv is meant.
+    const recipes = scripts.flatMap(({ isRecipe, text }) => (isRecipe ? text : [])).join('\n')
+    const isInRecipes = (path: string): boolean =>
+      recipes.includes(basename(path)) && !CREATES_VENV.test(this.#makefile) && (!active || locate(path) === active)
+    this.#venv = venvsIn(this.#text).find(isMeant) ?? venvsIn([...this.#texts, recipes].join('\n')).find(isInRecipes)
     this.env = this.#venv === undefined ? env : { ...env, VIRTUAL_ENV: locate(this.#venv) }
   }
 
@@ -63,7 +63,9 @@ export class LaunchScripts {
     const names = new Set(this.#text.match(/(?<=\b(?:conda|mamba) (?:activate|run -n) +["']?)[\w.-]+/g))
     const conda = basename(this.env['CONDA_DEFAULT_ENV'] ?? '')
     if (!isAllLocal || this.env['VIRTUAL_ENV'] || names.size !== 1 || !names.has(conda)) return undefined
-    const [path] = wordsOf(this.#text).flatMap((word) => /^(~\/.+)\/etc\/profile\.d\/conda\.sh$/.exec(word)?.[1] ?? [])
+    const [path] = pathWordsOf(this.#text).flatMap(
+      (word) => /^(~\/.+)\/etc\/profile\.d\/conda\.sh$/.exec(word)?.[1] ?? []
+    )
     return { conda, path }
   }
 
@@ -75,15 +77,4 @@ export class LaunchScripts {
   get #text(): string {
     return [...this.#texts, this.#makefile].join('\n')
   }
-}
-
-/** A variable at the start of a path, as in `$PWD/.venv`, is taken for the working directory. */
-function wordsOf(text: string): string[] {
-  const expanded = text.replaceAll(/\$[({]?HOME[)}"]*\//g, '~/').replaceAll(/(\$\{?\w+\}?|\))"?\//g, ' ./')
-  return expanded.match(/[\w.~/+-]+/g) ?? []
-}
-
-function scriptText(path: string): string {
-  const info = existsSync(path) ? statSync(path) : undefined
-  return info?.isFile() === true && info.size <= MAX_SCRIPT_BYTES ? peekText(path).replaceAll(/^[ \t]*#.*/gm, '') : ''
 }

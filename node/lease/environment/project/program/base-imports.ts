@@ -1,13 +1,12 @@
 /** Finds which of the providers' preinstalled packages a program imports. */
-import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { readCode } from '../../../../files/project/listing.ts'
 import { lockedPackage } from '../../packages/locked.ts'
 import { normalName } from '../../packages/requirements.ts'
 import type { ProgramNeeds } from './imports.ts'
 import { BASE_MODULES, packageOf } from './python-modules.ts'
 
 const MAX_FILES = 2_000
-const MAX_FILE_BYTES = 2 ** 20
 
 /**
  * Returns the providers' preinstalled packages that the program may import, or undefined if it needs Ray.
@@ -30,8 +29,7 @@ export async function preinstalledImportsWithoutRay(
 }
 
 function importsIn(file: string): string[] {
-  if (statSync(file).size > MAX_FILE_BYTES) return []
-  return [...readFileSync(file, 'latin1').matchAll(/^[ \t"]*(?:from (\w+)|import (.*))/gm)].flatMap(
+  return [...readCode(file).matchAll(/^[ \t"]*(?:from (\w+)|import (.*))/gm)].flatMap(
     ([, from, list]) => from ?? list?.match(/\w+/g) ?? []
   )
 }

@@ -2,8 +2,16 @@
  * Statically finds the modules that a program imports. The result selects extras, shows whether the program needs Ray,
  * and identifies the essential packages if some fail to install.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
+import {
+  type CommandReading,
+  inlineArguments,
+  readCommand,
+  type Route,
+  SCRIPT_PATH
+} from '../../../../files/project/command.ts'
+import { MAX_CODE_BYTES, readCode } from '../../../../files/project/listing.ts'
 import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from './python-modules.ts'
 
 /** What a program needs. */
@@ -36,25 +44,14 @@ export interface ProgramNeeds {
   installs: boolean
   /** The program imports modules that exist only under `src`, as it could if the project were installed. */
   usesSrc: boolean
+  /** The subset of `eagerImports` that no condition, `try` block or function encloses, even in the entry point. */
+  certainImports: ReadonlySet<string>
+  /** The needs if recipes, sourced scripts and other indirect ones count too. Undefined if the command has none. */
+  withIndirect?: ProgramNeeds | undefined
 }
 
-/** Larger files are assumed to be data or generated code. */
-const MAX_FILE_BYTES = 2 ** 20
 const MAX_FILES = 500
 
-const PYTHON = /^python[\d.]*$/
-const SHELL = /^(ba|da|z)?sh$/
-/** Shell syntax and tools that start no other program. */
-const PLAIN_COMMAND = new RegExp(
-  `^(\\W*|\\w+=.*|${(
-    'awk cat cd chmod cp curl cut date df done du echo else esac exit export false fi for free grep gzip head hostname id ' +
-      'ls mkdir mv nproc nvidia-smi printenv printf ps pwd rm sed seq set sleep sort tail tar tee test touch tr true uname ' +
-      'uniq unzip wait wc wget whoami'
-  ).replaceAll(' ', '|')})$`
-)
-const SCRIPT_PATH = /^\S+\.(py|sh)$/
-/** A program with a variable in its name, as in `python train_$1.py`. */
-const COMPUTED_SCRIPT_PATH = /\$\w[\w."-]*\.(py|sh)\b/
 const INSTALL_COMMAND = /\b(pip3?|uv|poetry|conda|mamba|pipenv)\s+(install|sync|pip|run|env|create)\b/
 /** Calls that can run other files in the working directory, whose imports then count too. */
 const RUNS_OTHER_FILES = /\b(import_module|__import__|runpy|exec|subprocess|os\.system|os\.exec\w+)\b/
@@ -90,16 +87,11 @@ export async function programNeeds(
       each.replace(/^\/work(?=\/|$)/, () => resolve(root))
     )
   )
-  const scanner = new ImportScanner(dir, roots)
-  scanner.command(command)
-  const listed = scanner.unlocatedScripts.size > 0 || scanner.mayRunOtherFiles ? await listFiles() : []
-  scanner.scanUnlocatedScripts(listed)
-  if (scanner.mayRunOtherFiles) {
-    scanner.reach = 'beside'
-    const files = listed.filter((file) => extname(file) === '.py')
-    for (const file of files.slice(0, MAX_FILES)) scanner.file(join(dir, file))
-  }
-  return scanner
+  const reading = readCommand(command, dir, root)
+  const needs = await new ImportScanner(dir, roots, ['direct']).scan(reading, listFiles)
+  if (reading.scripts.some(({ route }) => route === 'indirect'))
+    needs.withIndirect = await new ImportScanner(dir, roots, ['direct', 'indirect']).scan(reading, listFiles)
+  return needs
 }
 
 /**
@@ -121,6 +113,7 @@ class ImportScanner implements ProgramNeeds {
   readonly imports = new Set<string>()
   readonly firmImports = new Set<string>()
   readonly eagerImports = new Set<string>()
+  readonly certainImports = new Set<string>()
   /** File names of scripts that may not be at the path in the command, as in `cd scripts && python train.py`. */
   readonly unlocatedScripts = new Set<string>()
   readonly roots: readonly string[]
@@ -131,6 +124,7 @@ class ImportScanner implements ProgramNeeds {
   changesPath = false
   installs = false
   usesSrc = false
+  withIndirect: ProgramNeeds | undefined
   /** The program may run any Python file in the working directory. */
   mayRunOtherFiles = false
   /** How the code that is currently being scanned is reached. */
@@ -139,37 +133,51 @@ class ImportScanner implements ProgramNeeds {
   /** The segments of all paths in commands. */
   readonly #pathParts = new Set<string>()
   readonly #dir: string
+  readonly #routes: readonly Route[]
+  /** Whether the code that is currently being scanned runs whenever its entry point does. */
+  #isCertain = true
 
-  constructor(dir: string, roots: readonly string[]) {
+  /** @param routes which of the command's scripts count */
+  constructor(dir: string, roots: readonly string[], routes: readonly Route[]) {
     this.#dir = dir
     this.roots = roots
+    this.#routes = routes
+  }
+
+  async scan(reading: CommandReading, listFiles: () => Promise<string[]>): Promise<this> {
+    this.#scanCommands(reading, reading.commands)
+    if (this.#routes.includes('indirect')) for (const path of reading.programs) this.file(path)
+    const listed = this.unlocatedScripts.size > 0 || this.mayRunOtherFiles ? await listFiles() : []
+    this.#scanUnlocatedScripts(listed)
+    if (this.mayRunOtherFiles) {
+      this.reach = 'beside'
+      const files = listed.filter((file) => extname(file) === '.py')
+      for (const file of files.slice(0, MAX_FILES)) this.file(join(this.#dir, file))
+    }
+    return this
+  }
+
+  #scanCommands({ scripts, startsUnseen }: CommandReading, commands: CommandReading['commands']): void {
+    const isCounted = ({ route }: { route: Route }): boolean => this.#routes.includes(route)
+    const texts = scripts.slice(1).filter(isCounted)
+    this.startsUnseen ||= startsUnseen
+    this.installs ||= texts.some(({ text }) => INSTALL_COMMAND.test(text))
+    for (const { words } of commands.filter(isCounted)) this.#scanCommand(words)
   }
 
   /** Checks every argument, since a launcher may precede the script: `torchrun --standalone train.py`. */
-  command(words: readonly string[]): void {
-    const [first = ''] = words
-    if (this.reach !== 'beside') this.commands.add(first)
+  #scanCommand(words: readonly string[]): void {
+    this.commands.add(words[0] ?? '')
     if (INSTALL_COMMAND.test(words.slice(0, 2).join(' '))) this.installs = true
-    const isCodeFlag = (word: string): boolean => /^-[a-zA-Z]*[cm]$/.test(word) && words.some(isInterpreter)
-    const isScannable = (word: string): boolean => (SCRIPT_PATH.test(word) && !/[*?{]/.test(word)) || isCodeFlag(word)
-    if (!PLAIN_COMMAND.test(basename(first)) && !words.some(isScannable)) this.startsUnseen = true
-    if (words.includes('unittest')) this.startsUnseen = true
-    const batchScript = words.includes('sbatch') ? words.find((word) => word.startsWith('./')) : undefined
-    let program = basename(first)
-    for (const [at, word] of words.entries()) {
-      const next = words[at + 1]
+    const mayHaveChangedDir = this.commands.has('cd') || this.commands.has('pushd')
+    for (const { isPython, flag, value } of inlineArguments(words))
+      if (isPython && flag === 'c') this.#scanPython(value, this.#dir)
+      else if (isPython) this.#scanModule(value, this.#dir)
+    for (const word of words) {
       for (const part of word.split('/')) this.#pathParts.add(part)
-      const mayHaveChangedDir = this.commands.has('cd') || this.commands.has('pushd')
       if (SCRIPT_PATH.test(word) && (mayHaveChangedDir || !isFile(join(this.#dir, word))))
         this.unlocatedScripts.add(basename(word))
-      if (isInterpreter(word)) program = basename(word)
-      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && PYTHON.test(program))
-        this.#scanPython(next, this.#dir)
-      else if (/^-[a-zA-Z]*c$/.test(word) && next !== undefined && SHELL.test(program)) this.#scanShell(next)
-      else if (/^-[a-zA-Z]*m$/.test(word) && next !== undefined && PYTHON.test(program))
-        this.#scanModule(next, this.#dir)
-      else if (at === 0 || !word.startsWith('-'))
-        this.file(join(this.#dir, word), SHELL.test(program) || word === batchScript)
+      this.file(join(this.#dir, word))
     }
   }
 
@@ -177,43 +185,36 @@ class ImportScanner implements ProgramNeeds {
    * Scans the files named in `unlocatedScripts`. Prefers those in a directory that a command mentions, and falls back
    * to all matches.
    */
-  scanUnlocatedScripts(files: readonly string[]): void {
+  #scanUnlocatedScripts(files: readonly string[]): void {
     // Scanning a file can add names to the set during this loop.
     for (const name of this.unlocatedScripts) {
       const all = files.filter((file) => basename(file) === name)
       const named = all.filter((file) => this.#pathParts.has(basename(dirname(file))))
       const isFound = named.length > 0 || all.includes(name)
-      for (const file of isFound ? named : all) this.file(join(this.#dir, file), name.endsWith('.sh'))
+      for (const file of isFound ? named : all)
+        if (name.endsWith('.py')) this.file(join(this.#dir, file))
+        else if (!this.files.has(join(this.#dir, file))) {
+          const reading = readCommand(['sh', file], this.#dir)
+          this.#scanCommands(reading, reading.commands.slice(1))
+        }
     }
   }
 
-  /** Scans a file, if it is a Python or shell script. */
-  file(path: string, isScript = false): void {
+  /** Scans a file, if it is Python code. */
+  file(path: string): void {
     const previousReach = this.#reaches.get(path)
     if (previousReach !== undefined && REACHES.indexOf(previousReach) <= REACHES.indexOf(this.reach)) return
     this.#reaches.set(path, this.reach)
     this.files.add(path)
     if (!isFile(path)) return
     const extension = extname(path)
-    if (statSync(path).size > MAX_FILE_BYTES) {
+    if (statSync(path).size > MAX_CODE_BYTES) {
       this.isDynamic ||= extension === '.py'
       return
     }
-    if (extension !== '.py' && extension !== '.sh' && extension !== '' && !isScript) return
-    const text = readFileSync(path, 'utf8').replace(/^\uFEFF/, '')
+    if (!['.py', '.sh', ''].includes(extension)) return
+    const text = readCode(path)
     if (extension === '.py' || /^#!.*python/.test(text)) this.#scanPython(text, dirname(path))
-    else if (isScript || text.startsWith('#!')) this.#scanShell(text)
-  }
-
-  /** Scans a shell script. Any word in it may name a program. */
-  #scanShell(text: string): void {
-    const stripped = text.replaceAll(/^[ \t]*#.*/gm, '')
-    if (INSTALL_COMMAND.test(stripped)) this.installs = true
-    if (COMPUTED_SCRIPT_PATH.test(stripped)) this.startsUnseen = true
-    for (const line of stripped.split(/[\n;&|]+/)) {
-      const words = line.match(/[^\s"'()`$]+/g) ?? []
-      if (words.length > 0 && !line.trimStart().startsWith('#')) this.command(words)
-    }
   }
 
   #scanPython(text: string, folder: string): void {
@@ -228,12 +229,16 @@ class ImportScanner implements ProgramNeeds {
     ]
     const unguardedReach = (at: number): Reach =>
       isStarted ? 'named' : isGuarded(stripped, at, [FUNCTION]) ? 'lazy' : 'imported'
-    for (const { 1: from, 2: members = '', 3: plain, index } of stripped.matchAll(IMPORT))
+    const isCertain = this.#isCertain
+    for (const { 0: statement, 1: from, 2: members = '', 3: plain, index } of stripped.matchAll(IMPORT)) {
+      this.#isCertain = isCertain && (statement.startsWith('import') || statement.startsWith('from'))
       this.#withReach(isGuarded(stripped, index, guards) ? 'optional' : unguardedReach(index), () => {
         if (from === undefined) for (const name of parseImportList(plain ?? '')) this.#scanModule(name, folder)
         else if (from.startsWith('.')) this.#scanRelativeImport(from, members, folder)
         else this.#scanModule(from, folder, parseImportList(members))
       })
+    }
+    this.#isCertain = isCertain
     const rest = stripped.replaceAll(IMPORT, '').replaceAll(/^\s*#.*/gm, '')
     // Ray imports this library at its first use, so its own examples only have `import ray`.
     if (this.imports.has('ray') && /\bray\.data\b/.test(rest)) this.modules.add('ray.data')
@@ -265,7 +270,9 @@ class ImportScanner implements ProgramNeeds {
     // version of this module than providers have.
     else if (module !== 'swarm' && module !== 'ray') this.startsUnseen = true
     if (this.reach !== 'beside' && this.reach !== 'optional') this.firmImports.add(module)
-    if (REACHES.indexOf(this.reach) < REACHES.indexOf('lazy')) this.eagerImports.add(module)
+    if (REACHES.indexOf(this.reach) >= REACHES.indexOf('lazy')) return
+    this.eagerImports.add(module)
+    if (this.#isCertain) this.certainImports.add(module)
   }
 
   /** @param members the names in `from name import ...`, which may be submodules */
@@ -301,10 +308,6 @@ class ImportScanner implements ProgramNeeds {
 /** Returns `a`, `a/b` and `a/b/c` for `a/b/c`. Python imports them all. */
 function withParents(path: string): string[] {
   return path.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
-}
-
-function isInterpreter(word: string): boolean {
-  return PYTHON.test(basename(word)) || SHELL.test(basename(word))
 }
 
 /** Whether the line at an offset lies in a block whose first line matches one of `guards`. */
