@@ -7,15 +7,26 @@ import { askConsent, YES_NO } from './question.ts'
 const SILENCE_MS = 60_000
 const CHOICES: Readonly<Record<string, boolean | 'choose'>> = { ...YES_NO, c: 'choose', choose: 'choose' }
 
+export interface SendQuestion {
+  who: string
+  /** What `choose` asks about, one by one. */
+  labels: string[]
+  /** The lines above the question. Default: the labels */
+  summary?: string[]
+  warning?: string | undefined
+}
+
 /** Returns the chosen labels, `timeout` if nobody is there, or undefined if the question is skipped. */
 export async function askToSend(
   err: Sink,
-  { who, labels, warning }: { who: string; labels: string[]; warning?: string | undefined },
+  { who, labels, summary = labels, warning }: SendQuestion,
   silenceMs = SILENCE_MS
 ): Promise<string[] | 'timeout' | undefined> {
   if (isInBackground()) return undefined
+  err.line('Your shell has more than the job gets:')
+  for (const line of summary) err.line(`  ${line}`)
   if (warning !== undefined) err.line(warning)
-  const question = `also send to ${who}: ${labels.join(', ')}? [y/N/choose]`
+  const question = `Also send ${labels.length === 1 ? 'it' : 'these'} to ${who}? [y/N/choose]`
   const silence = AbortSignal.timeout(silenceMs)
   const answer = await askConsent(err, question, CHOICES, false, silence)
   if (answer === undefined) return silence.aborted ? 'timeout' : undefined

@@ -193,7 +193,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`
   steps.done('pack', dir === '' ? 'no directory to upload' : packed, submittedAt)
   printUploadNotes(err, archive)
-  printRestrictions(err, submitted.restrictedBy)
+  // They are printed again if no provider meets them.
+  if (err.isBrief !== true) printRestrictions(err, submitted.restrictedBy)
   const npm = dir === '' ? undefined : await npmNote(dir)
   if (npm !== undefined) printDetail(err, npm)
   printImage(err, image, needs.ray)

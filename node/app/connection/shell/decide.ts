@@ -13,6 +13,7 @@ import {
   audienceText,
   changeAnswers,
   isAllowed,
+  isInPrivateNetwork,
   readAnswers,
   silentNo,
   type Subject,
@@ -20,6 +21,7 @@ import {
 } from '../../submit/shell/consent.ts'
 import type { Finding } from '../../submit/shell/find.ts'
 import { type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
+import { summaryLines } from '../../submit/shell/summary.ts'
 import { withheldVariables } from '../../submit/shell/variables.ts'
 import { type Output, type Sink, warn } from '../../terminal/output.ts'
 import { canAsk } from '../../terminal/question.ts'
@@ -60,8 +62,10 @@ export async function decide(
       finding === undefined ? [] : await itemsOf(finding, answers, { ...destination, isAsking }, env, terminal.err)
     )
   const remembered = jobs.flatMap((items) => allowedOf(items, answers))
-  if (remembered.length > 0)
-    output.err.line(`also sending to ${whoOf(remembered)}: ${labelsOf(remembered).join(', ')}; see \`swarm consent\``)
+  if (remembered.length > 0) {
+    const what = output.err.isTerminal ? summaryLines(remembered) : labelsOf(remembered)
+    output.err.line(`also sending to ${whoOf(remembered)}: ${what.join(', ')}; see \`swarm consent\``)
+  }
   const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
   if (open.length > 0 && isAsking) {
     const newAnswers = await ask(terminal.err, open)
@@ -138,9 +142,11 @@ function allowedOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
 
 /** Empty if the question is skipped. */
 async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
-  const others = items.find((item) => item.others !== undefined)?.others
+  // "Your lab" says it all, but a list of peer IDs does not.
+  const isLab = ({ audience }: Item): boolean => isInPrivateNetwork(audience) && audience.names.includes(ANYONE)
+  const others = items.find((item) => item.others !== undefined && !isLab(item))?.others
   const warning = others && `${capitalised(others)} may receive and read what you send.`
-  const labels = await askToSend(err, { who: whoOf(items), labels: labelsOf(items), warning })
+  const labels = await askToSend(err, { who: whoOf(items), labels: labelsOf(items), summary: summaryLines(items), warning })
   if (labels === undefined) return []
   if (labels === 'timeout') err.line('no answer, which counts as no for an hour; `swarm consent forget` ends that')
   const silence = silentNo()

@@ -74,7 +74,7 @@ for (const { line, file } of COMMANDS)
     t.like(await sentAs('flagged'), EVERYTHING, stderr)
     t.notRegex(stderr, /your shell has more/)
     const said = await typed(lineFor('asked', '-d'), 'y\r')
-    t.regex(said, /Strangers may receive.*also send to anyone.*data\/.*RUN_MODE\?/s)
+    t.regex(said, /^ {2}data\/ .*^ {2}RUN_MODE\r?\nStrangers may receive.*Also send these to anyone\?/ms)
     t.like(await sentAs('asked'), EVERYTHING, said)
   })
 
@@ -93,8 +93,8 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
   t.truthy(await sentAs('agent'), answer)
   t.deepEqual(lastSent(), [])
 
-  t.regex(await typed(`run -d ${PROGRAM}`, '\r'), /also send to anyone/)
-  t.notRegex(await typed(`run -d ${PROGRAM}`, 'y\r'), /also send/)
+  t.regex(await typed(`run -d ${PROGRAM}`, '\r'), /Also send these to anyone/)
+  t.notRegex(await typed(`run -d ${PROGRAM}`, 'y\r'), /also send/i)
   t.deepEqual(lastSent(), [])
   t.regex((await piped('consent')).stdout, /^ {2}send to your machines .*: src\/data\/?, RUN_MODE$/m)
   await piped('consent forget')
@@ -105,9 +105,9 @@ test('an answer holds for its audience until it is forgotten, and agents do not 
 test('a yes among friends keeps the job from strangers who join later, and a wider re-run asks again', async (t) => {
   const { node, stranger, typed, sent } = await project(t)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
-  t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /also send to sam: /)
+  t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /Also send these to sam\?/)
   t.like(sent, [{ ...EVERYTHING, only: 'mine,sam' }])
-  t.regex(await typed('job again first -d --only anyone', 'y\r'), /also send to anyone: the repository/)
+  t.regex(await typed('job again first -d --only anyone', 'y\r'), /the repository.*Also send these to anyone\?/s)
   t.like(sent[1], { ...EVERYTHING, only: 'anyone' })
 })
 

@@ -47,9 +47,15 @@ function covers(wide: Audience, narrow: Audience): boolean {
   return wide.names.includes(ANYONE) || narrow.names.every((name) => wide.names.includes(name))
 }
 
+/** The name of a private network is followed by its mark. */
+export function isInPrivateNetwork({ network }: Audience): boolean {
+  return network.includes('@')
+}
+
 export function audienceText(audiences: readonly Audience[]): string {
   const names = new Set(audiences.flatMap((audience) => audience.names))
-  const who = names.has(ANYONE) ? ANYONE : [...names].join(', ') || 'your machines'
+  const everyone = audiences.every(isInPrivateNetwork) ? 'your lab' : ANYONE
+  const who = names.has(ANYONE) ? everyone : [...names].join(', ') || 'your machines'
   return audiences[0]?.host ? `${who} through ${audiences[0].host}` : who
 }
 

@@ -12,6 +12,7 @@ import { someEntries, survey, type SurveyOptions } from '../../../files/archive/
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { bytes } from '../../format/units.ts'
 import type { Missing, ShellProject } from './missing.ts'
+import type { Described } from './summary.ts'
 
 /** Hidden files, build products and logs. They are not offered, but `--include` takes them. */
 const LITTER =
@@ -32,7 +33,7 @@ interface Search extends SurveyOptions {
 /** The absolute paths that each path or pattern stands for. */
 type Groups = Map<string, string[]>
 
-export async function missingPaths(project: ShellProject): Promise<Missing[]> {
+export async function missingPaths(project: ShellProject): Promise<Array<Missing & Described>> {
   const { fields, env } = project
   const dir = realpathSync(project.dir)
   const root = realpathSync(project.root)
@@ -54,7 +55,7 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
     included.some((each) => isWithin(path, each) || (each.includes('*') && matchesGlob(path, each)))
   const paths = (await ignoredPaths(search)).filter((path) => !isIncluded(path))
   const groups = grouped(paths.sort(), dir)
-  const missing: Missing[] = []
+  const missing: Array<Missing & Described> = []
   let emptyCount = 0
   for (const [key, members] of groups) {
     // A map's inputs must not use up the budget, or their directory would be offered as "many files".
@@ -67,11 +68,13 @@ export async function missingPaths(project: ShellProject): Promise<Missing[]> {
     const slash = statSync(key, { throwIfNoEntry: false })?.isDirectory() === true ? '/' : ''
     const target = targets.size === 0 ? '' : ` -> ${someNames([...targets].sort(), MAX_SIBLINGS)}`
     if (size === EMPTY) emptyCount += 1
+    const isGroupable = typeof size === 'number' && target === ''
     missing.push({
       kind: 'path',
       // A link that leads elsewhere needs new consent.
       name: relative(root, key) + target,
-      label: shownName(`${name}${slash}${target} (${size})`),
+      label: shownName(`${name}${slash}${target} (${typeof size === 'number' ? bytes(size) : size})`),
+      ...(isGroupable && { groupable: { path: shownName(name + slash), sizeBytes: size } }),
       fields: { include: [name], ...(!isWithin(key, dir) && { repository: true }) }
     })
   }
@@ -133,8 +136,11 @@ function grouped(paths: string[], dir: string): Groups {
   return groups
 }
 
-/** Undefined if nothing would be sent. Adds where symlinks lead to `targets`. */
-async function sizeOf(paths: readonly string[], search: Search, targets: Set<string>): Promise<string | undefined> {
+/**
+ * The size in bytes, or a text if there is no exact one. Undefined if nothing would be sent. Adds where symlinks lead to
+ * `targets`.
+ */
+async function sizeOf(paths: readonly string[], search: Search, targets: Set<string>): Promise<number | string | undefined> {
   const { budget } = search
   let files = 0
   let sizeBytes = 0
@@ -151,5 +157,5 @@ async function sizeOf(paths: readonly string[], search: Search, targets: Set<str
     if (path !== paths.at(-1)) budget.entries -= 5
     if (budget.entries <= 0) return sizeBytes === 0 ? 'many files' : `many files, over ${bytes(sizeBytes)}`
   }
-  return files === 0 ? undefined : bytes(sizeBytes)
+  return files === 0 ? undefined : sizeBytes
 }
