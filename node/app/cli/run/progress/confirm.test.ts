@@ -30,6 +30,7 @@ async function answersOf(reply: boolean, ...prices: Array<number | object[]>) {
   for (const [at, price] of prices.entries()) {
     const plan = typeof price === 'number' ? [{ role: 'member', priceMicroPerGpuHour: price }] : price
     const event = { event: 'job:planned', attempt: at + 1, plan }
+    attempt = Math.max(attempt, at + 1)
     await confirm(event as never, view(), new AbortController().signal)
   }
   return { asked, sent }
@@ -70,4 +71,30 @@ test('a yes to credits is no yes to money', async (t) => {
   t.deepEqual((await answersOf(true, 100, [{ ...paid, role: 'spare' }])).asked, [1, 2])
   t.deepEqual((await answersOf(true, [paid], [paid])).asked, [1])
   t.deepEqual((await answersOf(true, [paid], 0)).asked, [1])
+})
+
+const FRIEND = { role: 'member', relation: 'friend', priceMicroPerGpuHour: 0, versions: {} }
+const STRANGER = { ...FRIEND, relation: 'stranger' }
+const WEAK = { versions: { sandbox: 'process', lacks: 'network' } }
+
+const PLANS: Record<string, [plan: object[], isAsked: boolean]> = {
+  "a friend's machine": [[FRIEND], false],
+  'her own machine, whatever its sandbox': [[{ ...FRIEND, relation: 'mine', ...WEAK }], false],
+  'a member of her private network': [[{ ...STRANGER, isNetworkMember: true }], false],
+  'a stranger': [[STRANGER], true],
+  'a stranger who may replace a friend': [[FRIEND, { ...STRANGER, role: 'reserve' }], true],
+  'a provider of unknown relation': [[{ ...FRIEND, relation: undefined }], true],
+  credits: [[{ ...FRIEND, priceMicroPerGpuHour: 1 }], true],
+  'a paid spare': [[FRIEND, { ...FRIEND, role: 'spare', priceMicroPerGpuHour: 1, payment: {} }], true],
+  "a friend's weak sandbox": [[{ ...FRIEND, ...WEAK }], true]
+}
+
+for (const [title, [plan, isAsked]] of Object.entries(PLANS))
+  test(`${isAsked ? 'a' : 'no'} question for ${title}`, async (t) => {
+    t.deepEqual(await answersOf(true, plan), { asked: isAsked ? [1] : [], sent: [{ attempt: 1, accept: true }] })
+  })
+
+test('a start without a question is no yes to a stranger after a restart', async (t) => {
+  t.deepEqual((await answersOf(true, [FRIEND], [STRANGER])).asked, [2])
+  t.deepEqual((await answersOf(true, [FRIEND], [{ ...FRIEND, ...WEAK }])).asked, [])
 })

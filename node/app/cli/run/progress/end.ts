@@ -31,6 +31,7 @@ import type { ReceiptJson } from '../../../schema/receipts.ts'
 import type { Submission } from '../../../submit/job/submission.ts'
 import { type Output, type Sink, warn } from '../../../terminal/output.ts'
 import { deletionLines, holdersOf, retentionText, waitForDeletions } from './deletion.ts'
+import { printChangesBriefly } from './local-differences.ts'
 import { writtenLines } from './written-files.ts'
 
 export interface EndOptions {
@@ -44,6 +45,8 @@ export interface EndOptions {
   needs?: Submission['needs']
   /** Whether the program's log is shown. Default: true. */
   showsLog?: boolean
+  /** Whether the job has the user's whole environment. Needed only for brief output. */
+  hasLocalEnvironment?: boolean
   /**
    * Receives the final warnings, and the program's stderr if the job was submitted with `marksStderr`. Used only with
    * `isRawLog`.
@@ -119,7 +122,7 @@ export async function printEnd(options: EndOptions, end: JobEnd): Promise<void> 
   printLeftBehind(err, result)
   for (const warning of [...cachedModelWarnings(view), ...unsharedSummary(view), ...hazardWarnings(view)])
     warn(err, warning)
-  if (err.isBrief === true) await printBriefResult(err, end)
+  if (err.isBrief === true) await printBriefResult(options, end)
   else err.line(endLines(err, view, hasRun(view) ? result : undefined, receipts, deletionLines(holders)))
   await printExampleCounts(err, stderr ?? err, end.examples)
   printUnfinished(err, job, end.unfinished)
@@ -145,8 +148,12 @@ function outcomeLine(err: Sink, { view, outcome }: JobEnd): string {
 }
 
 /** Of the fields of `endLines`, prints the files and whatever needs the user's attention. */
-async function printBriefResult(err: Sink, { job, view, result, receipts, holders, exitCode }: JobEnd): Promise<void> {
-  printPackageChanges(err, result?.packageChanges)
+async function printBriefResult(
+  { output: { err }, hasLocalEnvironment }: EndOptions,
+  { job, view, result, receipts, holders, exitCode }: JobEnd
+): Promise<void> {
+  if (hasLocalEnvironment === true) printChangesBriefly(err, result?.packageChanges)
+  else printPackageChanges(err, result?.packageChanges)
   for (const note of view.sync?.notes ?? []) warn(err, plain(note))
   for (const receipt of receipts) if (receipt.dispute !== '') warn(err, receiptLines([receipt], view))
   const deletion = deletionLines(holders)

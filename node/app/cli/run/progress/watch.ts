@@ -12,6 +12,7 @@ import { createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
+import { hasWholeEnvironment, isSharedDifferenceNote } from './local-differences.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
 import { byStream, programOutput, StdoutGaps } from './program-output.ts'
 import { createProgress } from './progress.ts'
@@ -40,6 +41,8 @@ const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planne
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {
   const { client, output, job, left: interruptSignal, sinceAt } = options
+  const isBrief = output.err.isBrief === true
+  const hasLocalEnvironment = isBrief && (await hasWholeEnvironment(client, job))
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
@@ -49,13 +52,20 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
-  const clearingSink = { ...logSink, line: (text?: string) => (steps.clear(), logSink.line(text)) }
+  const clearingSink = {
+    ...logSink,
+    line(text = '') {
+      if (hasLocalEnvironment && logSink.isTerminal && isSharedDifferenceNote(text)) return
+      steps.clear()
+      logSink.line(text)
+    }
+  }
   const hasRanks = options.needs?.perNode === true
   // On a terminal, strip control sequences, since the log is untrusted.
   const rawPrinter = (sink: Sink): LogPrinter =>
     sink.isTerminal ? logPrinter(sink, () => [], 'unlabelled') : programOutput(sink, output.err, hasRanks)
   const { stderr } = options
-  const form = output.err.isBrief === true && logSink.isTerminal ? 'brief' : 'labelled'
+  const form = isBrief && logSink.isTerminal ? 'brief' : 'labelled'
   const merged = options.isRawLog === true ? rawPrinter(clearingSink) : jobLogPrinter(clearingSink, () => latest, form)
   const streams = stderr === undefined ? merged : byStream(merged, rawPrinter(stderr), hasRanks)
   // Piped output is a result, so a gap in it is a failure.
@@ -92,7 +102,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     }).finally(() => breakpoints.close())
     meter.show(view)
     throwIfRefused(view)
-    const exitCode = await finish(options, view, outage.hasCanceled)
+    const exitCode = await finish({ ...options, hasLocalEnvironment }, view, outage.hasCanceled)
     if (piped?.hasGap !== true) return exitCode
     output.err.line(
       'the output is incomplete: it was printed faster than it was read. Write it to a file in $SWARM_OUTPUT'
