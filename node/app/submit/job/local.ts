@@ -66,8 +66,12 @@ export function withLocalPython(allowed: string[], { local, packages }: FoundPro
 /**
  * Messages about the local environment. `line` is the standalone form. `note` is the form for a "left out" list, and is
  * empty if nothing is left out.
+ * @param isBrief omits the lines which only say that the job follows the environment
  */
-export function localLines({ local, packages, python }: FoundProject): Array<{ line: string; note: string }> {
+export function localLines(
+  { local, packages, python }: FoundProject,
+  isBrief = false
+): Array<{ line: string; note: string }> {
   if (local === undefined) return []
   const { takes, why, otherPlatform = [], unavailable = [], fromSources = [], undeclared = [], replaced = [] } = local
   const label = plain(local.label)
@@ -76,8 +80,8 @@ export function localLines({ local, packages, python }: FoundProject): Array<{ l
   const leaveOut = (what: string, reason: string): void => addLine(`left out ${what}: ${reason}`, `${what}: ${reason}`)
   const formatNames = (packageNames: string[]): string => plain(listed(packageNames))
   const preferenceMessage = `preferring the versions in ${label} where the project allows them; --ignore-local turns this off`
-  if (takes === 'versions') addLine(preferenceMessage, `newer releases: ${preferenceMessage}`)
-  if (takes === 'imports' && packages === undefined && python === local.python)
+  if (takes === 'versions' && !isBrief) addLine(preferenceMessage, `newer releases: ${preferenceMessage}`)
+  if (takes === 'imports' && packages === undefined && python === local.python && !isBrief)
     addLine(`using Python ${python}, as in ${label}; --ignore-local turns this off`)
   if (undeclared.length > 0)
     addLine(`adding what the program imports and the project lacks: ${formatNames(undeclared)}`)

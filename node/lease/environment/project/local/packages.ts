@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { CPU_INDEX } from '../../../../../protocol/fit/indexes.ts'
 import { namesIn } from '../../../../machine/privileged/host/read.ts'
-import { requirementsError } from '../../errors.ts'
+import { LayerError, LayerErrorCode, requirementsError } from '../../errors.ts'
 import {
   type DeclaredPackage,
   FROM_GIT,
@@ -17,6 +17,7 @@ import {
 } from '../declared.ts'
 import { CUDA_LIBRARY } from '../fetch/download-size.ts'
 import type { ProgramNeeds } from '../program/imports.ts'
+import { KNOWN_MODULES } from '../program/python-modules.ts'
 import {
   cudaBuild,
   dependenciesOnLinux,
@@ -54,16 +55,20 @@ export interface LocalRequest {
   env: NodeJS.ProcessEnv
   /** The kind of local PyTorch build that the job keeps. By default, providers choose the build. */
   torchBuild?: 'cuda' | 'cpu' | undefined
+  /** Whether the job has a setup script, which may install packages. */
+  hasSetup?: boolean
 }
 
 /**
  * Returns everything that is installed, for `--requirements local`.
- * @throws LayerError requirements
+ * @throws LayerError requirements, or unreachable if an index cannot be read
  */
 export async function allInstalledPackages(request: LocalRequest): Promise<LocalPackages> {
   const { all } = request
   const installed = withoutTorchLibraries(all, [...all.values()])
-  const indexed = await IndexedPackages.of(installed, request)
+  const indexed = await IndexedPackages.of(installed, request).catch((error: Error) => {
+    throw unreadIndexError(`the packages of ${request.environment.label}`, error)
+  })
   const otherPlatform = otherPlatformOnly(all, indexed.releases)
   const included = installed.filter((each) => !otherPlatform.has(each))
   const file = { ...indexed.file(included), programs: condaOnly(request) }
@@ -78,7 +83,8 @@ export async function allInstalledPackages(request: LocalRequest): Promise<Local
 /**
  * Returns the packages that the program imports and their dependencies, as wheels from an index. This mode is a
  * default, so it never uploads local code.
- * @throws LayerError requirements, if the program needs a package that has no such wheel
+ * @throws LayerError requirements, if the program needs a package that has no such wheel, or if an index cannot be read.
+ * The code is unreachable if an index cannot be read and the program cannot start without its packages
  */
 export async function importedPackages(request: LocalRequest): Promise<LocalPackages> {
   const { all, needs, dir } = request
@@ -94,7 +100,10 @@ export async function importedPackages(request: LocalRequest): Promise<LocalPack
   ])
   const groups = roots.map((root) => ({ ...root, members: withoutTorchLibraries(all, withDependencies(all, [root])) }))
   const reachable = [...new Set(groups.flatMap(({ members }) => members))]
-  const indexed = await IndexedPackages.of(reachable, request)
+  const indexed = await IndexedPackages.of(reachable, request).catch((error: Error) => {
+    const [vital] = withoutProject(neededToStart(request))
+    throw vital === undefined ? error : unreadIndexError(`${vital.name} of ${request.environment.label}`, error)
+  })
   const otherPlatform = otherPlatformOnly(all, indexed.releases)
   const included = new Set<Distribution>()
   const unavailable = new Set<Distribution>()
@@ -135,6 +144,20 @@ export function withPypiTorch(file: ProjectFile, added: readonly string[] = []):
     ),
     options: file.options.filter((line) => !indexLines.includes(line))
   }
+}
+
+/** The distributions that the program imports when it starts, and that only this environment can give the job. */
+function neededToStart({ all, needs, hasSetup }: LocalRequest): Distribution[] {
+  if (needs.installs || hasSetup === true) return []
+  const modules = [...needs.eagerImports].filter(
+    (module) => needs.outside.has(module) && module !== 'swarm' && !KNOWN_MODULES.has(module)
+  )
+  return distributionsProviding(all, modules)
+}
+
+function unreadIndexError(what: string, cause: Error): LayerError {
+  const message = `the job needs ${what}, but ${cause.message}. Check your connection, and run the command again`
+  return new LayerError(LayerErrorCode.unreachable, message, { cause })
 }
 
 /** The provider's build of torch chooses its own CUDA libraries. */

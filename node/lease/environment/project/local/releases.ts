@@ -15,6 +15,8 @@ import type { Distribution } from './distributions.ts'
 
 const MAX_CONCURRENT_LOOKUPS = 8
 const TIMEOUT_MS = 15_000
+/** A busy machine can miss the timeout, and an index can drop one connection of many. */
+const MAX_ATTEMPTS = 2
 
 const Release = z.object({
   /** The position of the release's index in the list of indexes. */
@@ -127,11 +129,12 @@ class ReleaseSearch implements Disposable {
     return (await this.#list(index, 'pip')).length > 0 ? 'mirror' : 'private'
   }
 
-  async #list(index: number, name: string): Promise<ListedFile[]> {
+  async #list(index: number, name: string, attempt = 1): Promise<ListedFile[]> {
     const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(TIMEOUT_MS)])
     try {
       return (await this.#servers[index]?.list(name, signal)) ?? []
     } catch (cause) {
+      if (attempt < MAX_ATTEMPTS && !this.#closed.signal.aborted) return await this.#list(index, name, attempt + 1)
       const host = URL.parse(this.#indexes[index]?.url ?? '')?.host || 'on this machine'
       throw new Error(`the package index ${host} cannot be read: ${messageWithoutUrls(cause)}`, { cause })
     }

@@ -1,5 +1,5 @@
 /** Decides how much of the local environment a job gets. */
-import { LayerError } from '../../errors.ts'
+import { LayerError, LayerErrorCode } from '../../errors.ts'
 import { isSupportedRay } from '../../packages/ray/declared-ray.ts'
 import { rulesOut } from '../../packages/version-ranges.ts'
 import { constraintsAmong, extrasAndMarker, requirementName, type ProjectFile } from '../declared.ts'
@@ -165,7 +165,7 @@ async function withUndeclared({ file, local }: Required<LocalChoice>, request: L
     const alsoFrom = [...(file.alsoFrom ?? []), local.label]
     return { file: { ...file, packages, indexUses, alsoFrom }, local: { ...local, ...names, undeclared } }
   } catch (error) {
-    if (!(error instanceof LayerError)) throw error
+    if (!(error instanceof LayerError) || error.code === LayerErrorCode.unreachable) throw error
     return { file, local: { ...local, why: error.message } }
   }
 }
