@@ -8,7 +8,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { audienceOf, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { ANYONE, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { ANYONE, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
@@ -58,6 +58,8 @@ export function checkRule(text: string, contacts: Contacts, label: string = `--o
 
 export interface JobWithRules {
   only?: string | undefined
+  /** Whether the setting `only` applies in addition to the job's own rule, instead of being replaced by it. */
+  withinSetting?: boolean | undefined
   datasets?: readonly DatasetUse[] | undefined
   origin?: JobOrigin | undefined
 }
@@ -84,14 +86,16 @@ export interface RuleContext {
  * @throws PeopleError with the code `badRule` if no machine meets them all
  */
 export function rulesOfJob(
-  { only, datasets = [], origin }: JobWithRules,
+  { only, withinSetting = false, datasets = [], origin }: JobWithRules,
   { contacts, setting, self, isProvider }: RuleContext
 ): AudienceRule[] {
   const workloadSetting = origin?.setting
   if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
+  const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
   const rules = [
-    only === undefined ? parseRule(setting || ANYONE, `the setting only=${setting}`) : parseRule(only),
+    parseRule(only ?? ANYONE),
+    obeysSetting ? parseRule(setting || ANYONE, `the setting only=${setting}`) : undefined,
     parseRule(settingAtStart || ANYONE, `the setting only=${settingAtStart} at the workload's start`),
     ...rulesOfDatasets(datasets)
   ].filter((rule) => rule !== undefined)

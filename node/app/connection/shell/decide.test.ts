@@ -51,6 +51,7 @@ test('a yes pins the audience of the job, and never widens it', async (t) => {
   for (const [only, pinned] of Object.entries(pins)) {
     const jobs = await decided({ privacy: route({ only }), people, status })
     t.is(jobs[0]?.only, pinned)
+    t.is(jobs[0]?.withinSetting, pinned === undefined ? undefined : true)
   }
   tokens.push({ id: 'b', mine: false })
   t.like(await decided({ privacy: route({ only: 'friends' }), people, status }), [{ only: 'friends' }])

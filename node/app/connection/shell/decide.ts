@@ -47,12 +47,19 @@ type Item = Missing & Subject & Recipients & { isInherited?: true }
 /** For items that only appear in the hint. No answer matches it. */
 const UNKNOWN: Recipients = { audience: { host: '', network: '', names: [ANYONE] } }
 
-/** Returns what each job gets in addition. @throws UsageError */
+/** What a job gets in addition, and the fields that keep it with the audience of the user's answer. */
+export interface Addition {
+  missing: Missing[]
+  only?: string
+  withinSetting?: true
+}
+
+/** @throws UsageError */
 export async function decide(
   { flags, env, output }: Invocation<ConsentFlags>,
   destination: Destination,
   findings: ReadonlyArray<Finding | undefined>
-): Promise<Array<{ missing: Missing[]; only?: string }>> {
+): Promise<Addition[]> {
   const { node, terminal = output } = destination
   const answers = readAnswers(node.dataDir)
   const jobs: Item[][] = []
@@ -84,7 +91,21 @@ export async function decide(
       'restrict it with --only, or pass the flags that send them again'
     )
   for (const line of new Set(unsent.filter((items) => items.length > 0).map(unsentText))) output.err.line(line)
-  return chosen.map((missing) => ({ missing, ...(missing[0]?.only !== undefined && { only: missing[0].only }) }))
+  return chosen.map((missing, index) => {
+    const only = missing[0]?.only
+    if (only === undefined) return { missing }
+    // Only a rule that the user gave the job replaces her `only` setting, which she may make stricter later.
+    const hasOwnRule = findings[index]?.project.fields.only !== undefined
+    return { missing, only, ...(!hasOwnRule && { withinSetting: true }) }
+  })
+}
+
+/** Whether the user has ever agreed to send an environment with one of these projects. */
+export function hasAgreedToPackages({ node }: Destination, findings: ReadonlyArray<Finding | undefined>): boolean {
+  const roots = findings.map((finding) => finding?.project.root)
+  return readAnswers(node.dataDir).some(
+    (answer) => answer.kind === 'environment' && answer.isAllowed && roots.includes(answer.project)
+  )
 }
 
 async function itemsOf(
@@ -146,7 +167,12 @@ async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
   const isLab = ({ audience }: Item): boolean => isInPrivateNetwork(audience) && audience.names.includes(ANYONE)
   const others = items.find((item) => item.others !== undefined && !isLab(item))?.others
   const warning = others && `${capitalised(others)} may receive and read what you send.`
-  const labels = await askToSend(err, { who: whoOf(items), labels: labelsOf(items), summary: summaryLines(items), warning })
+  const labels = await askToSend(err, {
+    who: whoOf(items),
+    labels: labelsOf(items),
+    summary: summaryLines(items),
+    warning
+  })
   if (labels === undefined) return []
   if (labels === 'timeout') err.line('no answer, which counts as no for an hour; `swarm consent forget` ends that')
   const silence = silentNo()

@@ -8,7 +8,7 @@ import { plain } from '../../format/text.ts'
 import type { Finding } from '../../submit/shell/find.ts'
 import { type Amend, type ShellJob, withMissing } from '../../submit/shell/missing.ts'
 import { plainSink, type Sink, warn } from '../../terminal/output.ts'
-import type { ConsentFlags, Destination } from './decide.ts'
+import type { Addition, ConsentFlags, Destination } from './decide.ts'
 
 export interface ShellOffer<Work> {
   /** For the questions that come first. It must not be submitted. */
@@ -37,7 +37,7 @@ export async function offerShell<Work>(
       return undefined
     }
   }
-  const describeWith = async (additions: ReadonlyArray<Pick<Finding, 'missing'> & { only?: string }>) => {
+  const describeWith = async (additions: readonly Addition[]) => {
     let index = 0
     const amend: Amend = ({ fields }) => {
       const { missing = [], ...audience } = additions[index++] ?? {}
@@ -65,9 +65,13 @@ export async function offerShell<Work>(
   return {
     draft,
     async settle(destination) {
-      const { decide } = await import('./decide.ts')
-      const additions = await decide(invocation, destination, await Promise.all(searches))
-      if (additions.every(({ missing }) => missing.length === 0)) return isAsDeclared ? draft : await describeWith([])
+      const { decide, hasAgreedToPackages } = await import('./decide.ts')
+      const findings = await Promise.all(searches)
+      const additions = await decide(invocation, destination, findings)
+      // The draft and the search each read the package index. If only the draft failed to, it lacks packages that the
+      // search saw no need to offer. The search has cached the index's answers for a second description.
+      const isDraftFinal = isAsDeclared && !hasAgreedToPackages(destination, findings)
+      if (additions.every(({ missing }) => missing.length === 0)) return isDraftFinal ? draft : await describeWith([])
       return await describeWith(additions).catch((error: unknown) => {
         // The error may name a flag that the user never typed.
         warn(output.err, 'the job cannot be sent with what you allowed; to choose again, run `swarm consent forget`')
