@@ -284,7 +284,7 @@ const NO_GUARANTEE = 'the guarantee that packages match the project'
  * How a job's environment differs from its project's. `line` is the standalone message, and `note` is the form for a
  * "left out" list.
  */
-function projectChanges(project: FoundProject): Array<{ line: string; note: string; why: string }> {
+function projectChanges(project: FoundProject, isBrief = false): Array<{ line: string; note: string; why: string }> {
   const { leftOut, unfetched = [], changes = [], notInstalled, unused, unmetPython } = project
   const names = listed([
     ...leftOut.slice(0, MAX_NAMES).map(plain),
@@ -297,7 +297,7 @@ function projectChanges(project: FoundProject): Array<{ line: string; note: stri
     ...unfetched.map(plain).map((text) => ({ line: text, note: text, why: text })),
     ...changes.map(plain).map((text) => ({ line: text, note: `${NO_GUARANTEE}: ${text}`, why: text })),
     ...(leftOut.length === 0 ? [] : [{ line: `skipped, because ${why}: ${names}`, note: `${names}: ${why}`, why }]),
-    ...localLines(project).map((each) => ({ ...each, why: each.line })),
+    ...localLines(project, isBrief).map((each) => ({ ...each, why: each.line })),
     ...omission('the project itself', 'installed', notInstalled),
     ...omission(`${unused?.from}`, 'used', unused?.why),
     ...omission(`the Python version in ${unmetPython?.from}`, 'used', unmetPython?.why)
@@ -309,8 +309,8 @@ function notesOf(project: FoundProject, harmless?: string): string[] {
   return projectChanges(project).flatMap(({ note, why }) => (why === harmless || note === '' ? [] : note))
 }
 
-/** Lines that describe which packages a job installs, and which it skips. */
-export function packageLines(project: FoundProject): string[] {
+/** Lines that describe which packages a job installs, and which it skips. `isBrief` omits the routine ones. */
+export function packageLines(project: FoundProject, isBrief = false): string[] {
   const { packages, condaLines = [], cpuBuilds = [], local } = project
   const sets = packages?.chosen === undefined ? '' : ` (with ${plain(listed(packages.chosen))})`
   const size = packages?.downloadBytes === undefined ? '' : `, a download of about ${bytes(packages.downloadBytes)}`
@@ -321,7 +321,7 @@ export function packageLines(project: FoundProject): string[] {
   const skipHint = origins.includes('--with') || local?.takes === 'all' ? '' : `; ${disableFlag} skips them`
   return [
     ...condaLines,
-    ...(packages === undefined
+    ...(packages === undefined || isBrief
       ? []
       : [
           `using ${count(packages.count, 'package')} from ${plain(listed(origins))}${size}${dynamicDepsNote}${skipHint}`
@@ -330,7 +330,7 @@ export function packageLines(project: FoundProject): string[] {
       ? []
       : [`this job has no GPUs, but torch usually downloads about 3 GB of CUDA; for a CPU build, add ${cpuFlag}`]),
     ...(packages?.sent === undefined ? [] : [`sending ${plain(listed(packages.sent))} from this machine with the job`]),
-    ...projectChanges(project).map(({ line }) => line)
+    ...projectChanges(project, isBrief).map(({ line }) => line)
   ]
 }
 
@@ -348,5 +348,5 @@ export function relaxedText({ why, packages, conda, pypiTorch, driverBelow }: Re
 }
 
 export function printPackages(err: Sink, project: FoundProject): void {
-  for (const line of packageLines(project)) printDetail(err, line)
+  for (const line of packageLines(project, err.isBrief)) printDetail(err, line)
 }

@@ -7,7 +7,7 @@ import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { omitUndefined } from '../../../core/given.ts'
 import { listCode } from '../../../files/project/listing.ts'
-import { LayerError, requirementsError } from '../errors.ts'
+import { LayerError, LayerErrorCode, requirementsError } from '../errors.ts'
 import type { Additions } from './added-packages.ts'
 import type { ProjectFile, Reader } from './declared.ts'
 import type { DependencySelection } from './extras.ts'
@@ -348,11 +348,12 @@ async function preferLocal(
   file: ProjectFile,
   dir: string,
   needs: ProgramNeeds,
-  { environment, env = {}, added = [], script }: ProjectOptions
+  { environment, env = {}, added = [], script, setup }: ProjectOptions
 ): Promise<LocalChoice> {
   if (environment === undefined) return { file }
   const { withLocalVersions } = await import('./local/use.ts')
-  return await withLocalVersions(file, { environment, dir, needs, env }, [...added, ...(script?.dependencies ?? [])])
+  const request = { environment, dir, needs, env, hasSetup: setup !== undefined }
+  return await withLocalVersions(file, request, [...added, ...(script?.dependencies ?? [])])
 }
 
 /** The packages of a job for which no file of the project declares any. */
@@ -368,7 +369,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
   const { localPackages } = await import('./local/use.ts')
   try {
     const { file, local } = await localPackages(
-      { environment, dir, needs, env, ...(isAllLocal && { torchBuild }) },
+      { environment, dir, needs, env, hasSetup: options.setup !== undefined, ...(isAllLocal && { torchBuild }) },
       isAllLocal ? 'all' : 'imports'
     )
     if (local === undefined) return { leftOut: [] }
@@ -377,7 +378,7 @@ async function findLocalPackages(dir: string, program: Program, options: Project
     // them.
     return { ...found, local, ...(!isAllLocal && found.packages && { isOptional: true }) }
   } catch (error) {
-    if (isAllLocal || !(error instanceof LayerError)) throw error
+    if (isAllLocal || !(error instanceof LayerError) || error.code === LayerErrorCode.unreachable) throw error
     return { leftOut: [], local: { takes: 'nothing', label, python, why: error.message } }
   }
 }
