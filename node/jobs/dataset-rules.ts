@@ -5,7 +5,7 @@
 import type { JobId, PeerId } from '../../protocol/messages/messages.ts'
 import type { JobSubmission } from './job.ts'
 
-export type PlannedJob = Pick<JobSubmission, 'only' | 'data' | 'image' | 'origin'>
+export type PlannedJob = Pick<JobSubmission, 'only' | 'withinSetting' | 'data' | 'image' | 'origin'>
 
 export interface Restriction {
   /** A description of each rule, for display. */

@@ -42,6 +42,8 @@ export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promi
   const { job, jobFile } = earlier
   const { flags, hasLostWebhook } = flagsAgain(earlier)
   const { flags: fields, label } = withFlags({ flags, label: (key) => `${flagLabel(key)} of ${job}` }, caller.typed)
+  // A new rule replaces the setting, as it does for a first run.
+  if (caller.typed.only !== undefined && caller.typed.withinSetting === undefined) delete fields.withinSetting
   // Variables add up, as those of `--env` do.
   if (flags.shellEnv && caller.typed.shellEnv)
     fields.shellEnv = [...new Set([...flags.shellEnv, ...caller.typed.shellEnv])]

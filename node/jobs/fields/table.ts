@@ -139,6 +139,12 @@ export const PROGRAM_FIELDS = {
     "providers that may see the job: mine, friends, friends' names like anna,ben, attested, or anyone (default: the only setting, or else anyone)",
     { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
+  withinSetting: field(booleanFlag, 'apply the only setting in addition to --only, which otherwise replaces it', {
+    topic: 'selection',
+    to: 'job.withinSetting',
+    isFlagOnly: true,
+    page: '../guides/privacy.md'
+  }),
   forget: field(
     booleanFlag,
     'have providers delete the data, image, results, command and log after the job, and sign that they did',

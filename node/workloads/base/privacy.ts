@@ -36,6 +36,7 @@ export function inheritPrivacy(service: ProgramJob, training: ProgramJob): Progr
   return {
     ...training,
     only: training.only ?? service.only,
+    withinSetting: (training.only === undefined ? service : training).withinSetting,
     needs: { ...training.needs, ...(service.needs.forget === true ? { forget: true } : {}) },
     origin: { setting: service.origin?.setting }
   }

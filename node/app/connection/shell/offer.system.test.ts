@@ -106,9 +106,21 @@ test('a yes among friends keeps the job from strangers who join later, and a wid
   const { node, stranger, typed, sent } = await project(t)
   await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
   t.regex(await typed(`run -d --name first ${PROGRAM}`, 'y\r'), /Also send these to sam\?/)
-  t.like(sent, [{ ...EVERYTHING, only: 'mine,sam' }])
+  t.like(sent, [{ ...EVERYTHING, only: 'mine,sam', withinSetting: true }])
   t.regex(await typed('job again first -d --only anyone', 'y\r'), /the repository.*Also send these to anyone\?/s)
-  t.like(sent[1], { ...EVERYTHING, only: 'anyone' })
+  t.like(sent[1], { ...EVERYTHING, only: 'anyone', withinSetting: undefined })
+})
+
+test('a stricter setting narrows the work that a yes submitted, and a wider one does not widen it', async (t) => {
+  const { node, stranger, typed, piped } = await project(t)
+  await node.people.join(stranger.people.invite('ann', Date.now() + 600_000), 'sam')
+  await typed(`run -d --name first ${PROGRAM}`, 'y\r')
+  const rulesWith = async (setting: string): Promise<string[]> => {
+    await piped(`only ${setting}`)
+    return (await piped('job again first -d')).stderr.match(/(?<=restricted by ).*/g) ?? []
+  }
+  t.deepEqual(await rulesWith('mine'), ['--only mine,sam', 'the setting only=mine'])
+  t.deepEqual(await rulesWith('anyone'), ['--only mine,sam'])
 })
 
 test('--yes, Ctrl+D and a background job send nothing more, and leave no answer', async (t) => {

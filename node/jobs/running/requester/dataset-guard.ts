@@ -23,7 +23,7 @@ export interface DatasetGuardOptions {
   parts: Pick<NodeParts, 'config' | 'library' | 'files' | 'people' | 'interpreter'>
   node: Pick<SwarmNode, 'jobs' | 'job' | 'stop' | 'findNamed'>
   lineage: Lineage
-  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
+  rulesOf: (job: Pick<JobSubmission, 'only' | 'withinSetting' | 'datasets' | 'origin'>) => AudienceRule[]
 }
 
 /**
@@ -59,7 +59,7 @@ export class DatasetGuard implements DatasetRules {
   }
 
   /** Returns the restrictions that will apply to a workload's jobs. */
-  async check({ only, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
+  async check({ only, withinSetting, data = [], image, origin }: PlannedJob, archive?: string): Promise<Restriction> {
     const { parts, node, lineage, rulesOf } = this.#options
     const namedDatasets = parts.library.names()
     const sets = data.flatMap(({ name, path, copy }) => {
@@ -74,7 +74,7 @@ export class DatasetGuard implements DatasetRules {
       image: image === undefined ? undefined : { root: withoutDigest(image), name: image }
     }
     const datasets = await lineage.datasetsOf(inputs, async () => archive)
-    const rules = rulesOf({ only, datasets, origin })
+    const rules = rulesOf({ only, withinSetting, datasets, origin })
     if (datasets.length > 0) await lineage.trackImage(inputs.image)
     const { contacts } = parts.people
     return {

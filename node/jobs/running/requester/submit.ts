@@ -65,7 +65,7 @@ export interface SubmitOptions
   /** The node's private key, used as the HMAC key for digests of the job's inputs. */
   secret?: Uint8Array
   /** Returns the rules that restrict the job's providers. Throws if no provider meets those rules. */
-  rulesOf: (job: Pick<JobSubmission, 'only' | 'datasets' | 'origin'>) => AudienceRule[]
+  rulesOf: (job: Pick<JobSubmission, 'only' | 'withinSetting' | 'datasets' | 'origin'>) => AudienceRule[]
   /** Whether the job needs the arm64 variant of an image from this registry. */
   needsArm?: ((job: JobSubmission, host: string, signal?: AbortSignal) => Promise<boolean>) | undefined
 }
@@ -151,7 +151,7 @@ async function packAndStore(
       }
     )
     const datasets = usedDatasets.length === 0 ? undefined : usedDatasets
-    const only = rulesOf({ only: submission.only, datasets, origin })
+    const only = rulesOf({ only: submission.only, withinSetting: submission.withinSetting, datasets, origin })
     const volumes = jobVolumes({ ...submission, datasets }, data)
     const candidates = await packCandidates(
       image === undefined ? submission : { needs: submission.needs },

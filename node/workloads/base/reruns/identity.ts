@@ -18,7 +18,7 @@ export interface Contents {
 }
 
 /** These fields only control when and where a job runs and who is notified. They do not affect results. */
-const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'times', 'prices']
+const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'withinSetting', 'times', 'prices']
 /** These fields are left out, because `Contents` or the digests of the code and inputs already cover them. */
 const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared', 'local', 'localPaths']
 
