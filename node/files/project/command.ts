@@ -20,8 +20,10 @@ export interface Script {
   /** Without comment lines. */
   text: string
   route: Route
+  /** Its file. Absent for a command line and for recipes. */
+  path?: string
   /** Whether it is made of a Makefile's recipes. */
-  isRecipe: boolean
+  isRecipe?: true
 }
 
 export interface SimpleCommand {
@@ -116,7 +118,7 @@ class CommandReader implements CommandReading {
     this.#root = resolve(root)
     this.#folders = new Set([resolve(dir)])
     const context: Context = { route: 'direct', folder: resolve(dir) }
-    this.scripts.push({ text: command.join(' '), route: 'direct', isRecipe: false })
+    this.scripts.push({ text: command.join(' '), route: 'direct' })
     if (dir === '') return
     const shellLines = shellLinesIn(command)
     const otherWords = command.filter((word) => !shellLines.includes(word))
@@ -127,11 +129,11 @@ class CommandReader implements CommandReading {
     for (const [line, each] of this.#lines) this.#follow(line, each)
   }
 
-  #addScript(source: string, parent: Context, isRecipe = false): void {
+  #addScript(source: string, parent: Context, origin: Pick<Script, 'path' | 'isRecipe'> = {}): void {
     // A `cd` in this script does not move its parent.
     const context = { ...parent }
     const text = source.replaceAll(/^[ \t]*#.*/gm, '')
-    this.scripts.push({ text, route: context.route, isRecipe })
+    this.scripts.push({ text, route: context.route, ...origin })
     if (context.route === 'direct' && COMPUTED_SCRIPT_PATH.test(text)) this.startsUnseen = true
     for (const line of text.split(SEPARATOR)) {
       const words = line.match(/[^\s"'()`$]+/g) ?? []
@@ -179,12 +181,12 @@ class CommandReader implements CommandReading {
     this.#visited.add(recipes)
     this.makefiles.add(makefile)
     this.#addFolder(dir)
-    this.#addScript(recipes, { route, folder: dir }, true)
+    this.#addScript(recipes, { route, folder: dir }, { isRecipe: true })
   }
 
   /** @param isScript whether it is a shell script even without a `#!` line */
   #addFile(path: string, isScript: boolean, context: Context): void {
-    if (this.#visited.has(path) || this.#isExhausted() || !existsSync(path)) return
+    if (this.#visited.has(path) || this.#isExhausted() || !existsSync(path) || isInEnvironment(path)) return
     const isExecutable = (statSync(path).mode & 0o111) !== 0
     const text = isScript || isExecutable || ['', '.sh', '.py'].includes(extname(path)) ? readCode(path) : ''
     const isPython = extname(path) === '.py' || /^#!.*python/.test(text)
@@ -195,7 +197,7 @@ class CommandReader implements CommandReading {
       return
     }
     this.#addFolder(dirname(path))
-    this.#addScript(text, context)
+    this.#addScript(text, context, { path })
   }
 
   #addFolder(path: string): void {
@@ -227,6 +229,12 @@ function runsUnseen(words: readonly string[]): boolean {
   const namesScript = words.some((word) => SCRIPT_PATH.test(word) && !/[*?{]/.test(word))
   const hasInlineCode = words.some((word) => CODE_FLAG.test(word)) && words.some(isInterpreter)
   return words.includes('unittest') || !(isPlain || namesScript || hasInlineCode)
+}
+
+/** Scripts such as `.venv/bin/activate` are not the project's code. */
+function isInEnvironment(path: string): boolean {
+  const isCommand = basename(dirname(path)) === 'bin' && extname(path) === ''
+  return isCommand && ['pyvenv.cfg', 'conda-meta'].some((marker) => existsSync(join(path, '../..', marker)))
 }
 
 function isMake(word: string): boolean {

@@ -1,8 +1,8 @@
 /** Finds the environments that a command, its shell scripts and its Makefile name, as in `source .venv/bin/activate`. */
 import { existsSync } from 'node:fs'
-import { basename, isAbsolute, join, normalize, relative, resolve } from 'node:path'
+import { basename, extname, isAbsolute, join, normalize, relative, resolve } from 'node:path'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
-import { pathWordsOf, readCommand } from '../../../../files/project/command.ts'
+import { pathWordsOf, readCommand, type Script } from '../../../../files/project/command.ts'
 import type { EnvironmentAliases } from '../../aliases.ts'
 
 const CREATES_VENV = /-m\s*venv\b|\bvirtualenv\s|\b(uv|poetry|pdm)\s+(venv|sync|run|install)\b/
@@ -22,8 +22,12 @@ export class LaunchScripts {
     const { scripts, makefiles } = readCommand([line], dir, root)
     this.#makefile = [...makefiles].join('\n').replaceAll(/^[ \t]*#.*/gm, '')
     // `make` may run the scripts of other targets too.
-    const others = readCommand([this.#makefile], dir, root).scripts.slice(1)
-    this.#texts = [...scripts, ...others].filter(({ isRecipe }) => !isRecipe).map(({ text }) => text)
+    const named = [...scripts, ...readCommand([this.#makefile], dir, root).scripts.slice(1)]
+    const allText = [this.#makefile, ...named.map(({ text }) => text)].join('\n')
+    // A word such as `bin/setup` may be only advice in a message.
+    const isScript = ({ path, isRecipe }: Script): boolean =>
+      path === undefined ? !isRecipe : extname(path) !== '' || allText.includes(`./${relative(dir, path)}`)
+    this.#texts = named.filter(isScript).map(({ text }) => text)
     const locate = (path: string): string => resolve(dir, path.replace(/^~/, homeFolder(env)))
     const venvsIn = (text: string): string[] => {
       // The path may be in a variable, as in `$(VENV)/bin/python`.
@@ -37,16 +41,19 @@ export class LaunchScripts {
     }
     const active = env['VIRTUAL_ENV'] || (env['CONDA_DEFAULT_ENV'] !== 'base' && env['CONDA_PREFIX'])
     // A branch or a Makefile's target may never run, so it does not override the active environment.
-    const certain = pathWordsOf(this.#texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
+    const certain = certainWordsOf(this.#texts)
     const isMeant = (path: string): boolean =>
       (!active && /^\.?v?env$/.test(basename(path))) ||
       locate(path) === active ||
       certain.some((word) => word.startsWith(path))
-    // If the whole Makefile leaves it open, the recipes of the goals tell which virtualenv is meant.
-    const recipes = scripts.flatMap(({ isRecipe, text }) => (isRecipe ? text : [])).join('\n')
-    const isInRecipes = (path: string): boolean =>
-      recipes.includes(basename(path)) && !CREATES_VENV.test(this.#makefile) && (!active || locate(path) === active)
-    this.#venv = venvsIn(this.#text).find(isMeant) ?? venvsIn([...this.#texts, recipes].join('\n')).find(isInRecipes)
+    // If that leaves it open, the recipes of the goals and the other scripts decide.
+    const others = scripts.filter((script) => !isScript(script)).map(({ text }) => text)
+    const isUsedByOthers = (path: string): boolean =>
+      !CREATES_VENV.test(allText) &&
+      (!active || locate(path) === active) &&
+      certainWordsOf(others).some((word) => word.startsWith(path))
+    this.#venv =
+      venvsIn(this.#text).find(isMeant) ?? venvsIn([...this.#texts, ...others].join('\n')).find(isUsedByOthers)
     this.env = this.#venv === undefined ? env : { ...env, VIRTUAL_ENV: locate(this.#venv) }
   }
 
@@ -77,4 +84,9 @@ export class LaunchScripts {
   get #text(): string {
     return [...this.#texts, this.#makefile].join('\n')
   }
+}
+
+/** The words outside branches. */
+function certainWordsOf(texts: readonly string[]): string[] {
+  return pathWordsOf(texts.join('\n').replaceAll(/^([ \t[]|(if|elif|else|test) ).*|\|\|.*/gm, ''))
 }
