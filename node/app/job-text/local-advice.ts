@@ -13,7 +13,7 @@ import { findEnvironment, isTooOld } from '../../lease/environment/project/local
 import { projectNeeds } from '../../lease/environment/project/pyproject.ts'
 import { hasSetupDependencies } from '../../lease/environment/project/requirement.ts'
 import { programNeeds } from '../../lease/environment/project/program/imports.ts'
-import { listUploadedFiles } from '../../lease/environment/project/packages.ts'
+import { listCode } from '../../files/project/listing.ts'
 import { KNOWN_MODULES, packageOf, packageProvides } from '../../lease/environment/project/program/python-modules.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import { shellWord } from '../format/text.ts'
@@ -147,7 +147,8 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
     return `\`${module}\` is above the working directory, so it was not uploaded: add \`--repository${flag}\``
   }
   if (hasImage) return undefined
-  const { firmImports } = await programNeeds(dir, command, async () => await listUploadedFiles(dir, []))
+  const needs = await programNeeds(dir, command, async () => await listCode(dir))
+  const { firmImports } = needs.withIndirect ?? needs
   const otherImports = [...firmImports].filter((name) => !KNOWN_MODULES.has(name))
   const { shell = {} } = local
   const working = otherImports.length > 0 && fittingEnvironment(dir, otherImports, shell)

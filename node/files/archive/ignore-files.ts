@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
+import { cachedScan } from '../../core/disk/scan-cache.ts'
 import { decodeText } from '../../core/disk/text-file.ts'
 import { bytesOf, nameOf, shownName } from './byte-names.ts'
 import { gitSettings, isRepository, repositoryOf, trackedPaths } from './git-repository.ts'
@@ -74,7 +75,10 @@ export async function readPatterns(file: string): Promise<string> {
 async function outerRules(dir: string, isWorkingDir: boolean): Promise<OuterRules | undefined> {
   const repoRoot = repositoryOf(dir)
   if (repoRoot === undefined) return undefined
-  const { excludeFiles, ignoresCase, problem } = await gitSettings(repoRoot)
+  const { excludeFiles, ignoresCase, problem } = await cachedScan(
+    ['git', repoRoot],
+    async () => await gitSettings(repoRoot)
+  )
   const outer: OuterRules = { files: [], ignoresCase, warnings: [] }
   const warn = (what: string, why: string): void => {
     outer.warnings.push(shownName(`cannot read ${what} (${why}), so files that git ignores may be uploaded`))

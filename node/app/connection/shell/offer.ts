@@ -2,6 +2,7 @@
  * Offers to send what the user's shell has and her jobs would lack. A yes only adds job fields, so the work is then
  * described a second time. Every command that takes a project goes through here.
  */
+import { withScanCache } from '../../../core/disk/scan-cache.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -51,10 +52,11 @@ export async function offerShell<Work>(
   let draft: Work
   let isAsDeclared = true
   try {
-    draft = await describe((job) => {
+    const startSearch: Amend = (job) => {
       searches.push(search(job))
       return job.fields
-    }, output.err)
+    }
+    draft = await withScanCache(async () => await describe(startSearch, output.err))
   } catch (error) {
     // A yes may remove the cause, such as a program above the working directory.
     const all = (await Promise.all(searches)).map((finding) => ({ missing: finding?.missing ?? [] }))

@@ -1,7 +1,8 @@
 /** Decides whether the whole local environment is worth offering for a job. */
 import { peekText } from '../../../core/disk/text-file.ts'
+import { listCode } from '../../../files/project/listing.ts'
 import { LayerError } from '../../../lease/environment/errors.ts'
-import { defaultPackages, listUploadedFiles, UNKNOWN_NEEDS } from '../../../lease/environment/project/packages.ts'
+import { defaultPackages, UNKNOWN_NEEDS } from '../../../lease/environment/project/packages.ts'
 import { type ProgramNeeds, programNeeds } from '../../../lease/environment/project/program/imports.ts'
 import { isPlainCommand } from '../../../lease/environment/project/program/plain-command.ts'
 import { UNLOCKED_MODULES } from '../../../lease/environment/project/program/python-modules.ts'
@@ -31,7 +32,7 @@ const ANY_FILE = ['python', '-c', 'import runpy']
 /** Returns the number of packages, and the lock that they would override. */
 export async function findOffer(request: OfferRequest): Promise<{ count: number; lock?: string } | undefined> {
   const { dir, command, environment, env, isOpen = false, isDefault, isCpuOnly, without = [] } = request
-  const listFiles = async (): Promise<string[]> => await listUploadedFiles(dir, without).catch(() => [])
+  const listFiles = async (): Promise<string[]> => await listCode(dir, without).catch(() => [])
   const needs = isOpen ? UNKNOWN_NEEDS : await programNeeds(dir, command, listFiles, env['PYTHONPATH'])
   const isPlain = !isOpen && isPlainCommand(dir, command, needs)
   if (isPlain && needs.imports.size === 0) return undefined
@@ -74,7 +75,7 @@ async function lacksImports(all: Distributions, needs: ProgramNeeds, request: Of
   const missing = missingImports(all, needs).filter((name) => /^[a-z]\w*$/i.test(name) && !UNLOCKED_MODULES.has(name))
   if (missing.length === 0) return false
   const code = [...needs.files].flatMap((path) => (path.endsWith('.py') ? peekText(path) : [])).join('\n')
-  const files = await listUploadedFiles(request.root, request.without ?? []).catch(() => [])
+  const files = await listCode(request.root, request.without ?? []).catch(() => [])
   const ownModules = new Set(files.flatMap((path) => /^(.*)\.pyx?$/.exec(path)?.[1]?.split('/') ?? []))
   const isConditional = (name: string): boolean => {
     const lines = code.match(new RegExp(`^.*\\b(from|import) +([\\w. ]+, *)*${name}\\b`, 'gm'))

@@ -98,8 +98,10 @@ async function ignoredPaths({ dir, root, rules: rootRules, without, budget, trac
       const { name } = entry
       // A tracked file is uploaded, unless it is an ignored template that the user has filled in.
       if (entry.isFile() && tracked?.has(prefix + name) === true) continue
-      const path = join(folder, name)
       const isFolder = entry.isDirectory()
+      // Most entries end here, which keeps the search short among many files.
+      if (!isFolder && rules.gitRule(name, false) === undefined) continue
+      const path = join(folder, name)
       const isOnTheWay = isFolder && isWithin(dir, path)
       if (!isOnTheWay && (LITTER.test(name) || without.has(path) || isGenerated(path, isFolder))) continue
       if (isOnTheWay || !rules.ignores(name, isFolder)) {
@@ -140,7 +142,11 @@ function grouped(paths: string[], dir: string): Groups {
  * The size in bytes, or a text if there is no exact one. Undefined if nothing would be sent. Adds where symlinks lead to
  * `targets`.
  */
-async function sizeOf(paths: readonly string[], search: Search, targets: Set<string>): Promise<number | string | undefined> {
+async function sizeOf(
+  paths: readonly string[],
+  search: Search,
+  targets: Set<string>
+): Promise<number | string | undefined> {
   const { budget } = search
   let files = 0
   let sizeBytes = 0

@@ -13,7 +13,7 @@ import { readSubmission } from '../job/submission.ts'
 import { missingRepository } from './repository.ts'
 import { Upload } from '../../remote/upload.ts'
 import { checkForPasswords } from '../../connection/password-check.ts'
-import { listUploadedFiles } from '../../../lease/environment/project/packages.ts'
+import { listCode } from '../../../files/project/listing.ts'
 
 function scratch(t: ExecutionContext): string {
   const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-repository-')))
@@ -64,7 +64,7 @@ test('what must stay here stays out above the working directory too', async (t) 
   const { work } = await upload(t, join(root, 'src'))
   t.deepEqual(readdirSync(work).toSorted(), ['.git', '.swarmignore', 'src', 'tools'])
   symlinkSync('../tools', join(root, 'src/tools'))
-  t.deepEqual(await listUploadedFiles(join(root, 'src'), []), ['train.py'])
+  t.deepEqual(await listCode(join(root, 'src'), []), ['train.py'])
   t.false(await readsPieceNumber([], [root], []))
   await t.throwsAsync(upload(t, join(root, 'private')), { message: /is ignored in the repository/ })
 })

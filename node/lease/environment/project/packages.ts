@@ -477,5 +477,3 @@ function additionLabels({ added = [], script }: Additions): string[] {
 function notNeeded(from: string): FoundProject {
   return { leftOut: [], ...(from === 'pyproject.toml' ? {} : { unused: { from, why: NOT_NEEDED_REASON } }) }
 }
-
-export { listCode as listUploadedFiles }
