@@ -414,6 +414,8 @@ def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_p
     """Shows /work at `project` too, and the job's home directory at `home`, unless that is empty."""
     os.umask(0o022)
     move_into(sandbox, {})
+    if root == "/" and os.path.islink("/var/tmp") and any(is_within(path, "/var/tmp") for path in (project, home)):
+        bind_var_tmp()
     if home:
         if any(is_within(home, path) for path in host_paths):
             raise ValueError("bad mount point: the provider's Python is at the path of the home directory")
@@ -427,6 +429,14 @@ def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_p
     # Makes the two mounts peers, so that both get the volumes and shared directories that are mounted later.
     set_attributes(work, b"", AT_EMPTY_PATH, propagation=SHARED)
     move_mount(clone_opened(work, AT_RECURSIVE), place)
+
+
+def bind_var_tmp() -> None:
+    """Replaces the sandbox's link from /var/tmp to /tmp by a mount, since `getcwd` would resolve the link."""
+    var = writable(open_below("/", "/var"))
+    os.unlink("tmp", dir_fd=var)
+    os.mkdir("tmp", dir_fd=var)
+    move_mount(clone_opened(open_below("/", "/tmp"), AT_RECURSIVE), open_below("/", "/var/tmp"))
 
 
 def cover(place: int, path: str, tree: int, host_paths: list, uid: int) -> None:

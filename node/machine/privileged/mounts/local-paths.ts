@@ -13,11 +13,11 @@ export interface LocalMounts {
 
 /** The system's and Swarm's directories. Neither they nor anything in them may be covered. */
 const RESERVED_TREES = [
-  ...'/bin /dev /etc /lib /lib32 /lib64 /libx32 /proc /sbin /sys /usr /var/tmp'.split(' '),
+  ...'/bin /dev /etc /lib /lib32 /lib64 /libx32 /proc /sbin /sys /usr'.split(' '),
   ...'/changes /data /env /env-changes /image /image-changes /layer /ray /runtime /sent /ssh /swarm /work'.split(' ')
 ]
 /** These have to stay visible, but have room for other directories. */
-const RESERVED_PARENTS = ['/', '/run', '/tmp', '/var']
+const RESERVED_PARENTS = ['/', '/run', '/tmp', '/var', '/var/tmp']
 const MAX_PATH_BYTES = 1024
 
 /** Why no sandbox can have these mounts. The text repeats a path only if it is safe to print. */
