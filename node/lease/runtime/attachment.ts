@@ -11,7 +11,7 @@ import { sshPackageFolder } from '../environment/ssh-package.ts'
 import { MANAGED_ONLY_FLAGS } from '../environment/startup-files.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import type { DriverOptions } from './driver.ts'
-import { startDir } from '../sandbox/start-dir.ts'
+import { homeDir, startDir } from '../sandbox/start-dir.ts'
 
 /** Options for starting a shell or SSH helper. It gets the same environment variables as the job's program. */
 export interface AttachmentOptions
@@ -24,12 +24,13 @@ export interface AttachmentOptions
 export function attachmentProgram(
   program: AttachmentOptions['program'],
   { python }: Pick<PythonEnvironment, 'python'>,
-  root = ''
+  root = '',
+  env: DriverOptions['env'] = {}
 ): Pick<DriverOptions, 'argv' | 'logFile' | 'cwd'> {
   const script = `${root}${SandboxPaths.swarm}/_swarm_attach/${program}.py`
   // Without site-packages, Python starts in half the time. SSH needs them.
   const flags = program === 'shell' ? ['-I', '-S'] : MANAGED_ONLY_FLAGS
-  return { argv: [python, ...flags, script], logFile: 'pipe', ...(program !== 'shell' && { cwd: SandboxPaths.ray }) }
+  return { argv: [python, ...flags, script], logFile: 'pipe', ...(program !== 'shell' && { cwd: homeDir(env) }) }
 }
 
 /**
@@ -46,7 +47,14 @@ export function imageAttachmentSpec(
   const name = isSsh ? 'ssh' : 'image_shell'
   const file = fileURLToPath(new URL(`../../python/_swarm_attach/${name}.py`, import.meta.url))
   const argv = [environment.python, file, ...(isSsh ? [sshPackageFolder(environment)] : [])]
-  return { task: 'serve', argv, env, cwd: isSsh ? user.home : startDir(env, folder), inImage: true, stdout: 'pipe' }
+  return {
+    task: 'serve',
+    argv,
+    env,
+    cwd: isSsh ? homeDir(env, user.home) : startDir(env, folder),
+    inImage: true,
+    stdout: 'pipe'
+  }
 }
 
 /**

@@ -141,7 +141,7 @@ export class RayLease {
       const spec = this.#programSpec({
         ...programOptions,
         image,
-        ...attachmentProgram(program, { python: this.#root + RUNTIME_PYTHON }, this.#root)
+        ...attachmentProgram(program, { python: this.#root + RUNTIME_PYTHON }, this.#root, options.env)
       })
       return image === undefined ? spec : imageAttachmentSpec(image, program, environment, spec.env)
     })

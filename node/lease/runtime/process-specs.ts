@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import type { ExecSpec, SandboxSpec } from '../../machine/privileged/verbs.ts'
 import type { ImageSettings } from '../image/settings.ts'
 import { outageVariables } from '../sandbox/outage-variables.ts'
+import { homeDir } from '../sandbox/start-dir.ts'
 import {
   DATA_ENVIRONMENT,
   ELASTIC_ENVIRONMENT,
@@ -116,7 +117,11 @@ export class ProcessSpecs {
     }
     if (image === undefined) {
       const ownClusterEnv = this.usesRay ? {} : ownClusterEnvironment(this.#options.limits)
-      const base = { ...this.#environment(), ...this.#envForRayVersion(this.#elasticEnv), ...ownClusterEnv }
+      const base = {
+        ...this.#environment(homeDir(options.env)),
+        ...this.#envForRayVersion(this.#elasticEnv),
+        ...ownClusterEnv
+      }
       const cluster = { withoutCluster: !this.usesRay, demandsRay }
       return driverSpec({ ...options, ...cluster }, base, this.#inheritedEnv, this.#root)
     }
@@ -133,9 +138,9 @@ export class ProcessSpecs {
     return imageRayEnvironment(image, this.#environment(), this.#options.gpuCount > 0)
   }
 
-  #environment(): Record<string, string> {
+  #environment(home?: string): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
-    const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root))
+    const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root, home))
     return { ...common, ...this.#outageEnv, ...gpuEnvironment(gpus, gpuCount, this.#root) }
   }
 

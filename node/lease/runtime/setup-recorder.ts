@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import * as z from 'zod'
 import { tryParseJsonObject } from '../../core/text/json.ts'
+import type { LocalMounts } from '../../machine/privileged/mounts/local-paths.ts'
 import type { ExecSpec, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { SandboxPaths, RUNTIME_PYTHON } from '../sandbox/spec.ts'
 
@@ -40,8 +41,8 @@ export class SetupRecorder {
     script: string
     inputs: string[]
     subdir?: string
-    /** The job's local paths. Their files are recorded only at Swarm's paths, which every job has. */
-    secondMounts?: string[]
+    /** Their files are recorded only at Swarm's own paths, which every job has. */
+    localPaths?: LocalMounts | undefined
   }): Promise<{ digest: string; missing: string[] }> {
     return await this.#request(setup, z.object({ digest: z.string(), missing: z.array(z.string()) }))
   }

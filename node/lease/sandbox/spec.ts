@@ -172,17 +172,21 @@ export function readOnlyPaths(environment: PythonEnvironment): string[] {
 const SYSTEM_PATH = ['/usr/local/bin:/usr/bin:/bin', ...['/usr/local/nvidia/bin'].filter(existsSync)].join(':')
 
 /** The environment of every program that Swarm starts in a sandbox. It has no secrets: Ray's token is in a file. */
-export function sandboxEnvironment(environment: PythonEnvironment, root = ''): Record<string, string> {
+export function sandboxEnvironment(
+  environment: PythonEnvironment,
+  root = '',
+  home: string = SandboxPaths.ray
+): Record<string, string> {
   // Only a mount can put the job's venv at the path of the managed environment.
   const managedBinPrefix = root === '' ? `${environment.path}/bin:` : ''
   const venv = `${managedBinPrefix}${root}${SandboxPaths.environment}/bin`
   return {
-    HOME: root + SandboxPaths.ray,
+    HOME: root + home,
     USER: 'job',
     LOGNAME: 'job',
     LANG: 'C.UTF-8',
     TMPDIR: `${root}/tmp`,
-    PATH: `${root}${SandboxPaths.swarm}/_swarm_bin:${venv}:${root}${SandboxPaths.ray}/.local/bin:${SYSTEM_PATH}`,
+    PATH: `${root}${SandboxPaths.swarm}/_swarm_bin:${venv}:${root}${home}/.local/bin:${SYSTEM_PATH}`,
     PYTHONUNBUFFERED: '1',
     // uv's cache and the venv are different mounts, so it would warn that it cannot link.
     UV_LINK_MODE: 'copy',

@@ -24,6 +24,11 @@ export function startDir(env: Variables, folder: string = SandboxPaths.work): st
   return subdir === '' ? (project ?? folder) : posix.join(project ?? SandboxPaths.work, subdir)
 }
 
+/** @param folder the home directory of a job that does not run in place */
+export function homeDir(env: Variables, folder: string = SandboxPaths.ray): string {
+  return PROJECT_VARIABLE in env ? (env['HOME'] ?? folder) : folder
+}
+
 /** The requester turns a command's paths into the upload into `/work/…`. A job that runs in place gets them back. */
 export function withProjectPaths(command: readonly string[], env: Variables): string[] {
   const project = env[PROJECT_VARIABLE] ?? SandboxPaths.work

@@ -10,7 +10,7 @@ import sys
 from _swarm_files import prepared, volumes
 from _swarm_files.changes import SENT, WORK
 from _swarm_lead import ADDRESS_FILE
-from _swarm_root import ROOT
+from _swarm_root import PROJECT, ROOT
 
 _DATA = f"{ROOT}/data"
 _shared_points = functools.cache(volumes.shared_points)
@@ -33,6 +33,7 @@ def is_common(path: str) -> bool:
 
 def written_ns(path: str) -> int:
     """When a task on this member wrote the path. 0 for uploads, restored files and those of the setup script."""
+    path = _in_work(path)
     try:
         info = os.stat(path)
     except OSError:
@@ -42,10 +43,15 @@ def written_ns(path: str) -> int:
 
 
 def is_unchanged_upload(path: str) -> bool:
+    path = _in_work(path)
     try:
         return is_within(path, WORK) and os.stat(path).st_mtime_ns == os.stat(SENT + path[len(WORK) :]).st_mtime_ns
     except OSError:
         return False
+
+
+def _in_work(path: str) -> str:
+    return WORK + path[len(PROJECT) :] if is_within(path, PROJECT) else path
 
 
 def is_within(path: str, folder: str) -> bool:

@@ -13,12 +13,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from _swarm_root import ROOT, SUBDIR
+from _swarm_root import PROJECT, SUBDIR
 
 from .events import EventFile, scalars_in
 from .sender import Sender
 
-_WORK = os.path.join(f"{ROOT}/work", SUBDIR, "")
+_WORK = os.path.join(PROJECT, SUBDIR, "")
 _sender = Sender()
 _thread = threading.local()
 

@@ -9,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(__file__)))
 
 from _swarm_files import prepared
+from _swarm_files.changes import WORK
 from _swarm_setup import inputs, snapshot, state
 
 
@@ -19,17 +20,19 @@ def answer(**fields: object) -> None:
 def main() -> None:
     orders = sys.stdin.buffer
     setup = json.loads(orders.readline())
-    second_mounts = setup.get("secondMounts", [])
-    before, orphans, drivers = state.scan(second_mounts), state.orphans(), state.ray_drivers()
+    local_paths = setup.get("localPaths", {})
+    before, orphans, drivers = state.scan(local_paths.values()), state.orphans(), state.ray_drivers()
     subdir = setup.get("subdir", "")
     missing = [pattern for pattern in setup["inputs"] if not inputs.matches(pattern, subdir)]
-    answer(digest=inputs.digest(setup["script"], setup["inputs"], before, subdir), missing=missing)
+    # The files that the script names are inputs too, by either of their paths.
+    script = setup["script"].replace(local_paths.get("project", WORK) + "/", WORK + "/")
+    answer(digest=inputs.digest(script, setup["inputs"], before, subdir), missing=missing)
     while json.loads(orders.readline()) == "restore":
         answer(isRestored=snapshot.restore(orders))
 
     # Before the scan, since a process could write after it and then end.
     is_running = bool(state.orphans() - orphans)
-    after = state.scan(second_mounts)
+    after = state.scan(local_paths.values())
     changed = state.changed(before, after)
     deleted = [path for path in before if path not in after]
     answer(files=prepared.record(changed, deleted))

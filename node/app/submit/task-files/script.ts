@@ -47,7 +47,7 @@ export function localPath(rawPath: string, folder = '.'): string {
 }
 
 /** A shell expression for the job's working directory. */
-export const WORK_DIR_EXPR = `\${SWARM_ROOT-}/work\${SWARM_SUBDIR:+"/$SWARM_SUBDIR"}`
+export const WORK_DIR_EXPR = `"\${SWARM_PROJECT_DIR-\${SWARM_ROOT-}/work}"\${SWARM_SUBDIR:+"/$SWARM_SUBDIR"}`
 
 export function remotePath(path: string): string {
   return /^~(\/|$)/.test(path) ? `~/${shellWord(path.slice(2) || '.')}` : shellWord(path.replace(/^-/, './-'))

@@ -27,7 +27,7 @@ export class LeaseLocalPaths {
 
   /** Call it once `/work` and the image are mounted. Only a job that runs in place fails without its paths. */
   async mount(): Promise<void> {
-    const { program, signal, emit } = this.#options
+    const { program, image, files, signal, emit } = this.#options
     const { localMounts } = await program.fields()
     if (localMounts === undefined) return
     try {
@@ -37,9 +37,14 @@ export class LeaseLocalPaths {
       signal.throwIfAborted()
       const { message } = cause as Error
       const [, reason = message] = /bad mount point: (.*)/.exec(message) ?? []
-      if (localMounts.home === undefined) return emit('work:no-local-path', { reason })
-      const text = `the job cannot have the paths of --in-place here: ${reason}; run it without --in-place`
-      throw new LayerError(LayerErrorCode.failed, text, { cause, reasonCode: ReasonCode.mount })
+      if (localMounts.home !== undefined) {
+        const text = `the job cannot have the paths of --in-place here: ${reason}; run it without --in-place`
+        throw new LayerError(LayerErrorCode.failed, text, { cause, reasonCode: ReasonCode.mount })
+      }
+      emit('work:no-local-path', { reason })
+      // The requester foresees the other cases, and warns if they matter.
+      if (reason !== message && image.workdir === undefined)
+        files.notes.push(`${NOTE}the job has its files only at /work, and not at ${localMounts.project}: ${reason}`)
     }
   }
 

@@ -63,8 +63,8 @@ export class SetupScript {
     using recorder = new SetupRecorder(await privileged.exec(name, recorderSpec(root)))
     using _ = addAbortListener(signal, () => recorder[Symbol.dispose]())
     const command = await this.#command()
-    const secondMounts = Object.values(localPaths.mounted ?? {})
-    const { digest, missing } = await recorder.begin({ ...this.#setup, subdir: subdirOf(command.env), secondMounts })
+    const subdir = subdirOf(command.env)
+    const { digest, missing } = await recorder.begin({ ...this.#setup, subdir, localPaths: localPaths.mounted })
     if (missing.length > 0) {
       const summary = `no uploaded file matches --setup-inputs ${missing.join(', ')}; check the path and .gitignore`
       return { code: 1, summary, lastLines: [], oomKilled: false }
