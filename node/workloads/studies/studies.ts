@@ -188,7 +188,8 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
 
 /** Serializes the settings of a running study, other than its program, for comparison. */
 function settingsKey(setup?: StudySetup): string {
-  return JSON.stringify([setup?.plan, setup && withoutPacking(setup.job), setup?.reportTimeoutMs])
+  const job = setup && withoutPacking({ ...setup.job, localPaths: undefined })
+  return JSON.stringify([setup?.plan, job, setup?.reportTimeoutMs])
 }
 
 function priceTermsOf({ job }: StudySetup): string {

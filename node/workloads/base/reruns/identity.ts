@@ -20,7 +20,7 @@ export interface Contents {
 /** These fields only control when and where a job runs and who is notified. They do not affect results. */
 const SCHEDULING_FIELDS = ['waitMs', 'notify', 'doneBy', 'prefer', 'only', 'withinSetting', 'times', 'prices']
 /** These fields are left out, because `Contents` or the digests of the code and inputs already cover them. */
-const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared', 'local', 'localPaths']
+const PATH_FIELDS = ['requirements', 'requirementsText', 'data', 'origin', 'declared', 'local']
 
 function contentsOf({ requirementsText = '', data = [] }: ProgramJob): Contents {
   return { requirements: requirementsText, data: data.map(({ name, path = '', listing }) => [name, listing ?? path]) }
@@ -56,8 +56,9 @@ export function identityOf({ job, env, code }: RunParts, ...extraParts: unknown[
   const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
   // A new commit of the same files repeats nothing.
   const repository = job.repository?.subdir ? { subdir: job.repository.subdir } : undefined
+  // Nor does a moved project.
   const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs, repository }))).filter(
-    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro'].includes(name)
+    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro', 'localPaths'].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...extraParts])
