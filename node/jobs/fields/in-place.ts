@@ -24,10 +24,3 @@ export function inPlaceProblem({ inPlace, localPaths, env }: Job): [problem: str
     return [`--in-place sets HOME to ${localPaths.home}, but the job sets it too`, 'remove HOME from its variables']
   return undefined
 }
-
-/** The mounts that a job asks of its providers. They learn the home directory only if the job runs in place. */
-export function localMountsOf({ inPlace, localPaths }: Omit<Job, 'env'>): LocalMounts | undefined {
-  if (inPlace === true || localPaths === undefined) return localPaths
-  const mounts = { project: localPaths.project }
-  return localMountsProblem(mounts) === undefined ? mounts : undefined
-}

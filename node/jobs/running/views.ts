@@ -75,7 +75,7 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
       leftOut: record?.leftOut,
       cachedModels: record?.cachedModels?.map((model) => ({ ...model, warning: cachedModelText(model) })),
       unshared: record?.unshared && { ...record.unshared, warning: unsharedText(record.unshared) },
-      hazards: hazardsOf(job, record?.appendedTo),
+      hazards: hazardsOf(job, record),
       tokenRate: tokenRate(job.spec.split, job.plan, state.requester.pastLinks),
       commit: record?.commit,
       inPlace: record?.inPlace,

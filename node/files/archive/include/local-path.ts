@@ -1,6 +1,6 @@
 /**
- * Warns about uploaded files that hold the project's absolute path. A program that creates this path in its sandbox
- * succeeds, but what it writes there is no result.
+ * Warns about uploaded files that hold the project's absolute path. Where the job is not given this path, a program
+ * that creates it can succeed, but what it writes there is no result.
  */
 import { someNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../byte-names.ts'
@@ -24,6 +24,15 @@ export function localPathWarnings(dir: string, paths: readonly string[]): string
     MAX_NAMES
   )
   return [
-    `the local path ${shownName(dir)} is in ${names}; the job runs elsewhere, and what it writes to that path is not downloaded: use a relative path, or add files of earlier runs to .swarmignore`
+    `${openingOf(dir)}${names}; on a provider that does not give the job this path, what it writes there is not downloaded: use a relative path or \`swarm run --in-place\`, or add files of earlier runs to .swarmignore`
   ]
+}
+
+/** The warning about `dir` among those of an upload. */
+export function findLocalPathWarning(dir: string, warnings: readonly string[]): string | undefined {
+  return warnings.find((warning) => warning.startsWith(openingOf(dir)))
+}
+
+function openingOf(dir: string): string {
+  return `the local path ${shownName(dir)} is in `
 }

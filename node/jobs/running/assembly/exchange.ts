@@ -22,6 +22,7 @@ import { KeptResults } from '../../../files/transfer/kept-results.ts'
 import type { LogPart } from '../../../files/transfer/job-files.ts'
 import { withoutOptionalPaths, withVolumes } from '../../../lease/work/private-fields.ts'
 import { OwnVolumes } from '../../volumes/own-volumes.ts'
+import { mayLearnLocalPath } from '../../fields/local-paths.ts'
 import { logWriters } from '../../member-view.ts'
 import { LiveLog } from '../../../files/logs/live-log.ts'
 import type { LocalResources } from '../../../files/transfer/local.ts'
@@ -71,7 +72,9 @@ export function openExchange(
     uploader,
     async env(job, member) {
       const env = withVolumes(await parts.files.env(job), await ownVolumes.assign(job, member))
-      return hasStranger(stateOf(), job, member) ? withoutOptionalPaths(env) : env
+      const { contacts, jobs } = stateOf().requester
+      const members = (gangOf(jobs[job])?.members ?? []).map(({ peer }) => peer)
+      return mayLearnLocalPath(contacts, [member, ...members]) ? env : withoutOptionalPaths(env)
     },
     async keep(request) {
       // A pool's provider stores no results for later jobs: that would tie up the cluster's GPUs for days. The
@@ -222,12 +225,6 @@ export function openExchange(
 }
 
 export type Exchange = ReturnType<typeof openExchange>
-
-/** Members can run code in each other's sandboxes, so a stranger among them could learn what any of them knows. */
-function hasStranger({ requester: { contacts, jobs } }: PeerState, job: JobId, member: PeerId): boolean {
-  const members = [member, ...(gangOf(jobs[job])?.members ?? []).map(({ peer }) => peer)]
-  return contacts.isPrivate !== true && members.some((peer) => relationOf(contacts, peer) === 'stranger')
-}
 
 function localParts(
   { blobs }: Pick<Records, 'blobs'>,

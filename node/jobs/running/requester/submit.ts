@@ -45,7 +45,9 @@ import { pendingUpload } from '../result-uploads.ts'
 import { isolationOf, pathVariablesOf } from '../../fields/isolation.ts'
 import { refuseHiddenTargets } from '../../../core/notify/confined.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
-import { inPlaceProblem, localMountsOf } from '../../fields/in-place.ts'
+import { inPlaceProblem } from '../../fields/in-place.ts'
+import { expectsLocalPath, localMountsOf } from '../../fields/local-paths.ts'
+import { findLocalPathWarning } from '../../../files/archive/include/local-path.ts'
 import { rangeProblem, withRange } from '../../fields/range.ts'
 
 /** A job that is stored locally and not yet offered. */
@@ -57,7 +59,7 @@ export interface PackedJob extends SubmittedJob {
 /** The node components that pack and store a job. `self` is the requester. */
 export interface SubmitOptions
   extends SourceOptions,
-    Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets'> {
+    Pick<NodeParts, 'self' | 'blobs' | 'files' | 'clock' | 'ownSets' | 'people'> {
   /** Generated if omitted. */
   id?: Pick<PackedJob, 'job' | 'trace'>
   lineage: Lineage
@@ -138,7 +140,7 @@ async function packAndStore(
       signal,
       submission.dryRun ? undefined : job
     )
-    const { file, blob, count, parts, groupList: list, ...notes } = await packing
+    const { file, blob, count, parts, groupList: list, uploadWarnings = [], ...notes } = await packing
     const systemImage = systemImageOf(image, packages)
     // Records which named datasets the submission is checked against, and when each was added.
     const checkedFor = Object.fromEntries(library.names().map(({ name, addedAt }) => [name, addedAt]))
@@ -152,6 +154,10 @@ async function packAndStore(
     )
     const datasets = usedDatasets.length === 0 ? undefined : usedDatasets
     const only = rulesOf({ only: submission.only, withinSetting: submission.withinSetting, datasets, origin })
+    // This warning waits until the job has a provider that does not give it the path.
+    const found = findLocalPathWarning(submission.localPaths?.project ?? '', uploadWarnings)
+    const localPathWarning = found && expectsLocalPath(submission, options.people.contacts, only) ? found : undefined
+    const warnings = uploadWarnings.filter((warning) => warning !== localPathWarning)
     const volumes = jobVolumes({ ...submission, datasets }, data)
     const candidates = await packCandidates(
       image === undefined ? submission : { needs: submission.needs },
@@ -191,7 +197,7 @@ async function packAndStore(
       ...marks,
       ...(submission.acceptLoss === true ? { acceptsLoss: true as const } : {}),
       ...(submission.inPlace === true ? { inPlace: true as const } : {}),
-      ...omitUndefined({ localPaths: submission.localPaths }),
+      ...omitUndefined({ localPaths: submission.localPaths, localPathWarning }),
       ...(submission.needs.maxNodes === undefined ? {} : { isRange: true as const }),
       ...(decodeFields(variables).project ? { installsProject: true as const } : {}),
       ...(submission.packages?.lostConda === true ? { lostConda: true as const } : {}),
@@ -206,7 +212,7 @@ async function packAndStore(
     return {
       job,
       trace,
-      archive: { ...blob, files: count, ...notes },
+      archive: { ...blob, files: count, ...notes, ...(warnings.length > 0 && { uploadWarnings: warnings }) },
       ...(only.length === 0 ? {} : { restrictedBy: only.map(({ label }) => label) }),
       spec: withAudienceRules(
         {

@@ -1,0 +1,57 @@
+import test from 'ava'
+import type { Contacts } from '../../../protocol/contacts.ts'
+import { startDir, withProjectPaths } from '../../lease/sandbox/start-dir.ts'
+import { decodeFields, encodeFields, withLocalPaths, withoutOptionalPaths } from '../../lease/work/private-fields.ts'
+import { inPlaceProblem } from './in-place.ts'
+import { expectsLocalPath, localMountsOf, mayLearnLocalPath } from './local-paths.ts'
+
+const localPaths = { project: '/home/ann/a $& b', home: '/home/ann' }
+const CONTACTS: Contacts = { mine: ['own'], friends: { ben: 'ben' }, banned: [] }
+const ONLY_FRIENDS = [{ label: '', group: 'friends' as const, names: [], peers: [] }]
+
+test('the members of a job learn the path only if none of them is a stranger', (t) => {
+  t.true(mayLearnLocalPath(CONTACTS, ['own', 'ben']))
+  t.false(mayLearnLocalPath(CONTACTS, ['ben', 'eve']))
+  t.true(mayLearnLocalPath({ ...CONTACTS, isPrivate: true }, ['eve']))
+})
+
+test('without --in-place, no provider gets the home directory, and a stranger gets nothing', (t) => {
+  const env = encodeFields({ localMounts: localMountsOf({ localPaths }) })
+  t.deepEqual(decodeFields(env).localMounts, { project: localPaths.project })
+  t.deepEqual(withoutOptionalPaths(env), {})
+  t.is(startDir(withLocalPaths({ ...env, SWARM_PROJECT_DIR: '/etc' })), '/work')
+})
+
+test('in place, variables and commands name the local path again', (t) => {
+  const fields = { localMounts: localMountsOf({ localPaths, inPlace: true }), subdir: 'sub', pathVariables: ['DB'] }
+  const sent = { ...encodeFields(fields), DB: 'sqlite:////work/a.db', PYTHONPATH: '/work/src:/opt', OWN: '/work' }
+  const env = withLocalPaths(withoutOptionalPaths(sent))
+  const { project, home } = localPaths
+  t.like(env, { HOME: home, DB: `sqlite:///${project}/a.db`, PYTHONPATH: `${project}/src:/opt`, OWN: '/work' })
+  t.is(startDir(env), `${project}/sub`)
+  t.deepEqual(withProjectPaths(['/work/a.py', '/workspace'], env), [`${project}/a.py`, '/workspace'])
+})
+
+test('a provider ignores paths that it may not give', (t) => {
+  for (const text of ['', '{', 'project=/usr', 'project=/srv/../etc', 'project=/srv/a&home=/ray', 'home=/root'])
+    t.is(decodeFields({ SWARM_LOCAL_PATHS: text }).localMounts, undefined, text)
+})
+
+test('a path that no provider may give refuses only a job that runs in place', (t) => {
+  const job = { localPaths: { project: '/usr/src/app', home: '/root' }, env: {} }
+  t.is(inPlaceProblem(job), undefined)
+  t.is(localMountsOf(job), undefined)
+  t.regex(inPlaceProblem({ ...job, inPlace: true })?.join() ?? '', /\/usr\/src\/app is in \/usr.*without --in-place/)
+  t.regex(inPlaceProblem({ inPlace: true, env: {} })?.join() ?? '', /uploads no directory/)
+  t.regex(inPlaceProblem({ inPlace: true, localPaths, env: { HOME: '/tmp' } })?.join() ?? '', /remove HOME/)
+})
+
+test('the path is expected only if nothing that is known at the submission can prevent it', (t) => {
+  t.true(expectsLocalPath({ localPaths }, CONTACTS, ONLY_FRIENDS))
+  t.true(expectsLocalPath({ localPaths }, { ...CONTACTS, isPrivate: true }, []))
+  t.true(expectsLocalPath({ localPaths, inPlace: true }, CONTACTS, []))
+  t.false(expectsLocalPath({ localPaths }, CONTACTS, []))
+  t.false(expectsLocalPath({ localPaths }, CONTACTS, [{ label: '', names: [], peers: ['eve'] }]))
+  t.false(expectsLocalPath({ localPaths, image: 'python' }, CONTACTS, ONLY_FRIENDS))
+  t.false(expectsLocalPath({ localPaths, volume: 'all:/home' }, CONTACTS, ONLY_FRIENDS))
+})
