@@ -17,8 +17,8 @@ export const Feature = {
   dev: 'dev',
   /** Workers can join and leave a running Ray job. */
   elasticRay: 'elastic-ray',
-  /** The job starts at its project's path on the user's machine, and has the user's home directory. */
-  inPlace: 'home',
+  /** The job starts at its project's path on the user's machine, and has the user's home. Implies `subdir`. */
+  inPlace: 'pwd',
   /** Datasets are placed in the working directory. */
   include: 'incl',
   /** No job needs it. The members of a restartable job save their files at one moment if all list it. */

@@ -33,6 +33,8 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     // No job requires these features: providers only advertise them.
     const absent: Feature[] = [
       ...without,
+      // A job requires this or `subdir`, which is as long.
+      Feature.inPlace,
       Feature.paidGrace,
       Feature.advance,
       Feature.leadFiles,

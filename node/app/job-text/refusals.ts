@@ -20,7 +20,7 @@ const MISSING_FEATURES: Readonly<Record<string, string>> = {
   incl: 'runs an older version of Swarm, which has no --include for large paths and symlinks; use --data, or its owner can run `swarm update`',
   sync: 'runs an older version of Swarm, which has no --sync; its owner can run `swarm update`',
   cwd: 'runs an older version of Swarm, which cannot start in a subdirectory of a --repository; submit from the root of the repository, or its owner can run `swarm update`',
-  home: 'cannot give a job your paths: it has the process sandbox, or its Swarm or Linux is too old; run the job without --in-place',
+  pwd: 'cannot give a job your paths: it has the process sandbox, or its Swarm or Linux is too old; run the job without --in-place',
   strict:
     'runs an older version of Swarm, which cannot check the packages for --strict; its owner can run `swarm update`',
   volumes:

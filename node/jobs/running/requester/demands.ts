@@ -188,14 +188,10 @@ function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmissio
   return mostNodes(needs) > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
-/** An older provider would start the program at the root of the repository. */
-function withSubdir(needs: JobSubmission['needs'], { repository }: JobSubmission): JobSubmission['needs'] {
+/** An older provider would start the program in `/work`, which is the root of a repository. */
+function withStartDir(needs: JobSubmission['needs'], { inPlace, repository }: JobSubmission): JobSubmission['needs'] {
+  if (inPlace === true) return withFeature(needs, Feature.inPlace)
   return repository?.subdir ? withFeature(needs, Feature.subdir) : needs
-}
-
-/** An older provider would start the program in `/work`, and return nothing of the home directory. */
-function withInPlace(needs: JobSubmission['needs'], { inPlace }: JobSubmission): JobSubmission['needs'] {
-  return inPlace === true ? withFeature(needs, Feature.inPlace) : needs
 }
 
 function withPlaced(needs: JobSubmission['needs'], { data = [] }: JobSubmission): JobSubmission['needs'] {
@@ -258,7 +254,7 @@ export function demandsOf(
   self: PeerId
 ): [Demands, ...Demands[]] {
   const { command, family } = submission
-  const needsForUpload = withInPlace(withSubdir(withPlaced(withMpi(submission), submission), submission), submission)
+  const needsForUpload = withStartDir(withPlaced(withMpi(submission), submission), submission)
   const needs = withShared(withVolumeFeature(withUrls(needsForUpload, data), submission), submission)
   const commonNeeds = (requirements: Digest): Requirements => ({
     ...PLAIN_PROGRAM,
