@@ -47,6 +47,9 @@ export function markConfined(dataDir: string): void {
   if (hasRootSettings(dataDir)) return
   makeFolderSync(join(dataDir, 'host'), 0o700)
   copyCommandFiles(dataDir, join(dataDir, 'host'))
+  // They include the user's files that results have replaced.
+  if (existsSync(join(dataDir, 'submissions')) && !existsSync(join(dataDir, 'host', 'submissions')))
+    renameSync(join(dataDir, 'submissions'), join(dataDir, 'host', 'submissions'))
   saveRootSettings(dataDir, readConfigFile(configFileOf(dataDir)))
 }
 
@@ -58,16 +61,16 @@ export async function endConfinement(dataDir: string): Promise<void> {
   await excludeConfinedNode(dataDir)
   patchConfigFile(configFileOf(dataDir), { confine: undefined })
   copyCommandFiles(join(dataDir, 'host'), dataDir)
-  for (const name of ['dev-sync', 'slurm', 'restoring'])
+  for (const name of ['dev-sync', 'submissions', 'slurm', 'restoring'])
     if (existsSync(join(dataDir, name)))
       renameSync(join(dataDir, name), join(dataDir, 'host', `untrusted-${name}-${Date.now()}`))
   syncToDiskSync(dataDir)
   rmSync(rootSettingsFile(dataDir))
   forgetOwnerName(dataDir)
   syncToDiskSync(join(dataDir, 'host'))
-  // Restore root's dev-sync sessions last. Otherwise a retry would mistake them for the confined node's.
-  const sessions = join(dataDir, 'host', 'dev-sync')
-  if (existsSync(sessions)) renameSync(sessions, join(dataDir, 'dev-sync'))
+  // Restore root's dev-sync sessions and submissions last. Otherwise a retry would mistake them for the confined node's.
+  for (const name of ['dev-sync', 'submissions'])
+    if (existsSync(join(dataDir, 'host', name))) renameSync(join(dataDir, 'host', name), join(dataDir, name))
 }
 
 /**

@@ -68,7 +68,10 @@ export function checkSocket(socket: string, dataDir: string): void {
  * The path of a file that only CLI commands use. They trust its content, so for a confined node it is in `host/`, out
  * of the node's reach.
  */
-export function cliFilePath(dataDir: string, name: 'setup.json' | 'consent.json' | 'dev-sync' | '' = ''): string {
+export function cliFilePath(
+  dataDir: string,
+  name: 'setup.json' | 'consent.json' | 'dev-sync' | 'submissions' | '' = ''
+): string {
   return join(dataDir, hasRootSettings(dataDir) ? 'host' : '', name)
 }
 

@@ -1,0 +1,262 @@
+import fs from 'node:fs'
+import { join, relative } from 'node:path'
+import test from 'ava'
+import { Machine, readTree, type Tree, writeTree } from './_machine.ts'
+import { isMissed } from './apply.ts'
+import type { Decision, KeepReason, Question } from './plan.ts'
+
+function reasons(machine: Machine, files: readonly Pick<Decision, 'path' | 'reason'>[]): Record<string, string> {
+  return Object.fromEntries(
+    files.flatMap(({ path, reason }) => (reason ? [[relative(machine.project, path), reason]] : []))
+  )
+}
+
+const TRAINING: Tree = {
+  'model.pt': 'new',
+  'mlruns/0/meta.yaml': 'run',
+  'mlruns/.trash': '/',
+  'outputs/1/.hydra/config.yaml': 'lr',
+  'wandb/run-1/logs/debug.log': 'log',
+  'wandb/latest-run': '-> run-1',
+  '.dvc/cache/ab/cd': 'data',
+  'dvc.lock': 'locked',
+  'Mu\udcf1oz.txt': 'not UTF-8'
+}
+
+test('the outputs of a training are applied after one question, and undone', async (t) => {
+  const before = { 'model.pt': 'old', 'dvc.lock': 'older', 'wandb/run-0': '/', 'wandb/latest-run': '-> run-0' }
+  using machine = new Machine(before)
+  fs.chmodSync(join(machine.project, 'model.pt'), 0o600)
+  const job = await machine.run([{ ...TRAINING, 'swarm-deleted.txt': 'wandb/run-0\n' }])
+  fs.utimesSync(join(job.folders[0] ?? '', 'model.pt'), 1000, 1000)
+  let questions = 0
+  await job.apply({ confirm: async () => ++questions > 0 })
+  t.is(questions, 1)
+  t.deepEqual(readTree(machine.project), { ...before, ...TRAINING })
+  t.like(fs.statSync(join(machine.project, 'model.pt')), { mtimeMs: 1_000_000, mode: 0o100600 })
+  t.true((await job.apply()).every(({ action }) => action === 'same'))
+
+  t.is((await job.undo(true)).length, 8)
+  t.deepEqual(readTree(machine.project), { ...before, ...TRAINING })
+  await job.undo()
+  t.deepEqual(readTree(machine.project), before)
+  t.deepEqual(await job.undo(), [])
+  await job.apply()
+  t.deepEqual(readTree(machine.project), { ...before, ...TRAINING }, 'a restored file does not count as changed')
+})
+
+test('each area of a result goes to its place, and links follow', async (t) => {
+  using machine = new Machine({ 'sub/train.py': '' })
+  const result = {
+    a: '1',
+    'repository/b': '2',
+    'repository/to-a': '-> ../a',
+    'ray_results/c': '3',
+    'swarm-home/logs/d': '4',
+    'swarm-tmp/e': '5',
+    'program-ray_results/f': '6',
+    'program-swarm-lost.txt': '7'
+  }
+  await (await machine.run([result], { workingDir: join(machine.project, 'sub') })).apply()
+  t.deepEqual(readTree(machine.tmp), { e: '5' })
+  t.deepEqual(readTree(machine.home), {
+    'project/sub/train.py': '',
+    'project/sub/a': '1',
+    'project/b': '2',
+    'project/to-a': '-> sub/a',
+    'ray_results/c': '3',
+    'logs/d': '4',
+    'project/sub/ray_results/f': '6',
+    'project/sub/swarm-lost.txt': '7'
+  })
+})
+
+test('without --in-place, only the last ray_results is an area', async (t) => {
+  using machine = new Machine()
+  const result = { 'swarm-home/a': '1', 'repository/b': '2', 'ray_results/c': '3', 'ray_results2/d': '4' }
+  await (await machine.run([result], { isInPlace: false })).apply()
+  t.deepEqual(readTree(machine.home), {
+    'project/swarm-home/a': '1',
+    'project/repository/b': '2',
+    'project/ray_results/c': '3',
+    'ray_results/d': '4'
+  })
+})
+
+test('what needs a yes stays in the result after a no, and the rest is applied', async (t) => {
+  const before = { '.gitignore': '*.pt\n', 'model.pt': 'old', 'config.yaml': 'old' }
+  using machine = new Machine(before)
+  const asked: Record<string, [string, Question[]]> = {
+    'config.yaml': ['new', ['source']],
+    'conftest.PY': ['new', ['code']],
+    Makefile: ['new', ['code']],
+    tool: ['#!/bin/sh', ['executable']],
+    latest: ['-> model.pt', ['link']],
+    '.vscode/tasks.json': ['new', ['hidden']],
+    'swarm-home/notes': ['new', ['outside']]
+  }
+  const free = { 'model.pt': 'new', 'checkpoints/1.pth': 'new' }
+  const contents = Object.fromEntries(Object.entries(asked).map(([name, [content]]) => [name, content]))
+  const job = await machine.run([{ ...contents, ...free }])
+  const files = await job.apply({ confirm: async () => false })
+  for (const [name, [, questions]] of Object.entries(asked))
+    t.like(
+      files.find(({ from }) => from.endsWith(`/${name}`)),
+      { action: 'keep', reason: 'unconfirmed', questions }
+    )
+  t.deepEqual(readTree(machine.project), { ...before, ...free })
+  t.deepEqual(reasons(machine, await job.apply({ confirm: async () => 'project' })), { '../notes': 'unconfirmed' })
+})
+
+test("nothing of a stranger's is applied without a yes", async (t) => {
+  using machine = new Machine()
+  await (await machine.run([{ 'model.pt': 'new', empty: '/' }])).apply({
+    doubts: ['stranger'],
+    confirm: async () => false
+  })
+  t.deepEqual(readTree(machine.project), {})
+})
+
+test('protected paths and obstacles are kept, each with its reason', async (t) => {
+  using machine = new Machine({
+    'env/pyvenv.cfg': '',
+    'bare/HEAD': '',
+    'bare/objects': '/',
+    data: '-> ../elsewhere',
+    alias: '-> file',
+    file: 'old',
+    'folder/a': 'old'
+  })
+  writeTree(machine.home, { elsewhere: '/' })
+  const expected: Record<string, KeepReason> = {
+    '.git/hooks/pre-commit': 'git',
+    '.GIT/config': 'git',
+    '.g\u200cit/config': 'git',
+    'vendor/lib/.git': 'git',
+    'bare/hooks/update': 'git',
+    'env/lib/evil.pth': 'virtualenv',
+    '.swarmignore': 'swarm',
+    'swarm-results/other/model.pt': 'swarm',
+    '../.bashrc': 'home-hidden',
+    '../Library/LaunchAgents/a.plist': 'home-library',
+    '../bin/ls': 'search-path',
+    'data/x': 'through-link',
+    alias: 'through-link',
+    'file/x': 'other-type',
+    folder: 'other-type'
+  }
+  const result = Object.fromEntries(Object.keys(expected).map((name) => [name.replace('..', 'swarm-home'), 'new']))
+  const links = { tools: '-> folder', hooks: '-> .git/hooks', out: '-> /etc' }
+  const job = await machine.run([{ ...result, ...links }], { searchPath: `${machine.home}/bin:tools/bin` })
+  const before = readTree(machine.home)
+  t.deepEqual(reasons(machine, await job.apply()), { ...expected, tools: 'search-path', hooks: 'git', out: 'unsafe' })
+  t.deepEqual(readTree(machine.home), before)
+})
+
+test('a project may lie below a hidden directory, but the home as a project keeps its hidden files', async (t) => {
+  using machine = new Machine()
+  const project = join(machine.home, '.worktrees', 'one')
+  writeTree(project, { '.': '/' })
+  await (await machine.run([{ a: 'new' }], { project, workingDir: project })).apply()
+  await (
+    await machine.run([{ b: 'new', '.profile': 'new' }], { project: machine.home, workingDir: machine.home })
+  ).apply()
+  t.deepEqual(readTree(machine.home), { project: '/', '.worktrees/one/a': 'new', b: 'new' })
+})
+
+test('only a kept file of the project is missed, apart from the index of git', async (t) => {
+  using machine = new Machine()
+  const job = await machine.run([{ '.git/index': 'a', '.git/HEAD': 'b', 'swarm-home/.netrc': 'c', model: 'd' }])
+  const missed = (await job.apply()).filter((file) => isMissed(file, job.record))
+  t.deepEqual(reasons(machine, missed), { '.git/HEAD': 'git' })
+})
+
+test('members agree if their content is equal', async (t) => {
+  using machine = new Machine()
+  const job = await machine.run([
+    { same: '1', differs: '1', kind: '1', 'rank/0': '0' },
+    { same: '1', differs: '2', 'kind/x': '1', 'rank/1': '1' }
+  ])
+  t.deepEqual(reasons(machine, await job.apply()), { differs: 'conflict', kind: 'conflict', 'kind/x': 'conflict' })
+  t.deepEqual(readTree(machine.project), { same: '1', 'rank/0': '0', 'rank/1': '1' })
+})
+
+test('a file that changed since the submission is kept, also during the question and before an undo', async (t) => {
+  using machine = new Machine({ edited: 'old', moved: 'old', spare: 'mine', late: 'old', afterwards: 'old' })
+  const job = await machine.run([{ edited: 'new', moved: 'new', late: 'new', afterwards: 'new', created: 'new' }])
+  writeTree(machine.project, { edited: 'mine', created: 'mine' })
+  fs.renameSync(join(machine.project, 'spare'), join(machine.project, 'moved'))
+  const confirm = async (): Promise<boolean> => {
+    writeTree(machine.project, { late: 'mine' })
+    return true
+  }
+  const files = await job.apply({ confirm })
+  t.deepEqual(reasons(machine, files), { edited: 'changed', moved: 'changed', late: 'changed', created: 'changed' })
+  writeTree(machine.project, { afterwards: 'mine' })
+  t.deepEqual(reasons(machine, await job.undo()), { afterwards: 'changed' })
+  t.deepEqual(new Set(Object.values(readTree(machine.project))), new Set(['mine']))
+  fs.rmSync(join(machine.project, 'afterwards'))
+  await job.undo()
+  t.is(readTree(machine.project)['afterwards'], 'old')
+})
+
+test('of two jobs that are applied at once, one wins and the other is kept', async (t) => {
+  using machine = new Machine({ 'mlflow.db': 'old' })
+  const jobs = [await machine.run([{ 'mlflow.db': '0' }]), await machine.run([{ 'mlflow.db': '1' }])]
+  const actions = (await Promise.all(jobs.map(async (job) => await job.apply()))).map(([file]) => file?.action)
+  t.deepEqual(actions.toSorted(), ['keep', 'replace'])
+  t.deepEqual(readTree(machine.project), { 'mlflow.db': String(actions.indexOf('replace')) })
+  for (const job of jobs) await job.undo()
+  t.deepEqual(readTree(machine.project), { 'mlflow.db': 'old' })
+})
+
+test.serial('a full disk changes nothing', async (t) => {
+  using machine = new Machine({ a: 'old' })
+  const job = await machine.run([{ a: 'new', 'z/large': 'too much' }])
+  const { writeFileSync } = fs
+  t.teardown(() => Object.assign(fs, { writeFileSync }))
+  fs.writeFileSync = (file, content) => {
+    if (String(content) === 'too much') throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    writeFileSync(file, content)
+  }
+  await t.throwsAsync(job.apply(), { code: 'ENOSPC' })
+  t.deepEqual(readTree(machine.project), { a: 'old' })
+})
+
+test.serial('an apply that dies at any step can be repeated, or undone', async (t) => {
+  const before = { a: 'old', b: 'old', link: '-> a' }
+  const result = { a: 'new', b: 'new', 'c/d': 'new', link: '-> b' }
+  const calls = [
+    'mkdirSync',
+    'writeFileSync',
+    'symlinkSync',
+    'linkSync',
+    'renameSync',
+    'unlinkSync',
+    'rmdirSync',
+    'copyFileSync'
+  ] as const
+  const real = Object.fromEntries(calls.map((name) => [name, fs[name]]))
+  t.teardown(() => Object.assign(fs, real))
+  for (let steps = 0, hasDied = true; hasDied; steps++)
+    for (const next of ['repeat', 'undo']) {
+      using machine = new Machine(before)
+      const job = await machine.run([result])
+      let left = steps
+      // Like a killed process, it cannot clean up either.
+      for (const name of calls)
+        fs[name] = (...args: unknown[]): never => {
+          if (left-- <= 0) throw new Error('killed')
+          return Reflect.apply(real[name] as () => never, fs, args) as never
+        }
+      await job.apply().catch(() => {})
+      Object.assign(fs, real)
+      hasDied = left < 0
+      if (next === 'repeat') {
+        await job.apply()
+        t.deepEqual(readTree(machine.project), result, `repeated after ${steps} steps`)
+      }
+      await job.undo()
+      t.deepEqual(readTree(machine.project), before, `undone after ${steps} steps`)
+    }
+})

@@ -1,0 +1,39 @@
+/** Applies a job's result: plans, asks once, and writes. Only the CLI does this, never the node. */
+import { join } from 'node:path'
+import { isWithin } from '../../machine/privileged/host/within.ts'
+import { withJournal } from './journal.ts'
+import { type Decision, isWrite, planApply } from './plan.ts'
+import type { JobRecord } from './record.ts'
+import { type ResultToApply, survey } from './survey.ts'
+import { writePlan } from './writer.ts'
+
+/** `project` is a yes only for the files of the project. */
+export type Answer = boolean | 'project'
+
+export interface ApplyOptions extends ResultToApply {
+  /** Gets all files that have questions. After a no, the others are still applied. */
+  confirm: (files: readonly Decision[]) => Promise<Answer>
+  /** Called with the pid of another command that is applying a result. */
+  onWait: (pid: number) => void
+}
+
+export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
+  const { dataDir, record, confirm, onWait, signal } = options
+  const plan = planApply(await survey(options))
+  const doubtful = plan.filter(({ questions }) => questions.length > 0)
+  const answer = doubtful.length === 0 || (await confirm(doubtful))
+  signal?.throwIfAborted()
+  const isAgreed = ({ questions }: Decision): boolean =>
+    questions.length === 0 || answer === true || (answer === 'project' && !questions.includes('outside'))
+  const agreed = plan.map(
+    (file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' })
+  )
+  if (!agreed.some(isWrite)) return agreed
+  return await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
+}
+
+/** Whether the project lacks this file, although the local run would have left it there. */
+export function isMissed({ path, action }: Decision, { project }: JobRecord): boolean {
+  // Even `git status` rewrites the index.
+  return action === 'keep' && isWithin(path, project) && path !== join(project, '.git', 'index')
+}

@@ -1,0 +1,98 @@
+/** Reads files without following links. Paths are absolute, and encoded as in `byte-names.ts`. */
+import { createHash } from 'node:crypto'
+import fs, { type Stats } from 'node:fs'
+import { dirname } from 'node:path'
+import { pacer } from '../../core/disk/file-calls.ts'
+import { withParents } from '../../core/disk/folder.ts'
+import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
+
+const CHUNK_BYTES = 1 << 20
+const LINK_PREFIX = 'link:'
+
+export type EntryType = 'file' | 'link' | 'folder' | 'other'
+
+/** Undefined if nothing is there, or if it cannot be reached. */
+export function statOf(path: string): Stats | undefined {
+  try {
+    return fs.lstatSync(bytesOf(path), { throwIfNoEntry: false })
+  } catch {
+    return undefined
+  }
+}
+
+export function typeOf(info: Stats): EntryType {
+  if (info.isFile()) return 'file'
+  if (info.isSymbolicLink()) return 'link'
+  return info.isDirectory() ? 'folder' : 'other'
+}
+
+export function isExecutable(mode: number): boolean {
+  return (mode & 0o111) !== 0
+}
+
+/** Differs after any change of the file. Empty if nothing is there. */
+export function stampOf(info: Stats | undefined): string {
+  return info === undefined ? '' : `${info.ino} ${info.size} ${info.mtimeMs} ${info.ctimeMs}`
+}
+
+export function namesIn(folder: string): string[] {
+  return fs.readdirSync(bytesOf(folder), 'buffer').map(nameOf).sort()
+}
+
+export function targetOf(link: string): string {
+  return nameOf(fs.readlinkSync(bytesOf(link), 'buffer'))
+}
+
+/** The directories above a path, the outermost first. */
+export function parentsOf(path: string): string[] {
+  return withParents(dirname(path)).reverse()
+}
+
+export function hasLinkAbove(path: string): boolean {
+  return parentsOf(path).some((parent) => statOf(parent)?.isSymbolicLink() === true)
+}
+
+/** Equal for two entries that need not replace each other. Empty if nothing is there. */
+export async function versionOf(path: string, info: Stats | undefined = statOf(path)): Promise<string> {
+  if (info === undefined) return ''
+  if (info.isSymbolicLink()) return linkVersion(targetOf(path))
+  if (!info.isFile()) return typeOf(info)
+  const digest = createHash('sha256')
+  await readChunks(path, (chunk) => digest.update(chunk))
+  return `${isExecutable(info.mode) ? 'executable' : 'file'}:${digest.digest('hex')}`
+}
+
+export function linkVersion(target: string): string {
+  return LINK_PREFIX + target
+}
+
+/** Undefined for a version that is not a link's. */
+export function targetIn(version: string): string | undefined {
+  return version.startsWith(LINK_PREFIX) ? version.slice(LINK_PREFIX.length) : undefined
+}
+
+/** @throws if the path does not lead to a regular file, or leads there through a link */
+export async function readChunks(path: string, onChunk: (chunk: Buffer) => unknown): Promise<void> {
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants
+  const fd = fs.openSync(bytesOf(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
+  try {
+    const info = fs.fstatSync(fd)
+    if (!info.isFile() || isDiverted(fd, path)) throw new Error('it was replaced while it was read')
+    const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, info.size + 1))
+    const pause = pacer()
+    for (let length = fs.readSync(fd, buffer); length > 0; length = fs.readSync(fd, buffer)) {
+      onChunk(buffer.subarray(0, length))
+      await pause()
+    }
+  } finally {
+    fs.closeSync(fd)
+  }
+}
+
+/**
+ * A confined node can turn a directory of a result into a link to root's files at any moment. Only Linux has such
+ * nodes, and it knows the real path of an open file.
+ */
+function isDiverted(fd: number, path: string): boolean {
+  return process.platform === 'linux' && targetOf(`/proc/self/fd/${fd}`).toLowerCase() !== path.toLowerCase()
+}

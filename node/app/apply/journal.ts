@@ -1,0 +1,111 @@
+/**
+ * What applying a job's result has changed, with the files that it replaced. A change is recorded before it is made, so
+ * the disk may have either of its versions.
+ */
+import { hash } from 'node:crypto'
+import { readdirSync, realpathSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import * as z from 'zod'
+import { withFileLock } from '../../core/disk/file-lock.ts'
+import { makeFolder } from '../../core/disk/folder.ts'
+import { replaceFile } from '../../core/disk/replace-file.ts'
+import { readJsonSync } from '../../core/text/json.ts'
+import { internalError } from '../command/errors.ts'
+import { statOf } from './disk.ts'
+import { recordsFolder } from './record.ts'
+
+/** Replaced files can be checkpoints of many gigabytes. */
+export const UNDO_DAYS = 30
+const DAY_MS = 86_400_000
+const LOCK_TIMEOUT_MS = 10 * 60_000
+
+const ChangeSchema = z.object({
+  path: z.string(),
+  /** Versions as in `disk.ts`. */
+  before: z.string(),
+  after: z.string(),
+  isUndone: z.boolean()
+})
+
+export type Change = z.infer<typeof ChangeSchema>
+
+export class Journal {
+  readonly folder: string
+  readonly #job: string
+  readonly #file: string
+  readonly #changes: Map<string, Change>
+
+  constructor(dataDir: string, job: string) {
+    this.folder = join(journalsFolder(dataDir), job)
+    this.#job = job
+    this.#file = join(this.folder, 'changes.json')
+    const stored =
+      statOf(this.#file) === undefined ? [] : z.array(ChangeSchema).safeParse(readJsonSync(this.#file)).data
+    if (stored === undefined)
+      throw internalError(
+        'ERR_APPLY_JOURNAL',
+        `${this.#file} is damaged, so it is unknown what was applied`,
+        `the replaced files lie beside it; move ${this.folder} away to start over`
+      )
+    this.#changes = new Map(stored.map((change) => [change.path, change]))
+  }
+
+  /** Those that were not undone. */
+  get changes(): Change[] {
+    return [...this.#changes.values()].filter(({ isUndone }) => !isUndone)
+  }
+
+  changeAt(path: string): Change | undefined {
+    return this.#changes.get(path)
+  }
+
+  async record(changes: readonly Change[]): Promise<void> {
+    for (const change of changes) this.#changes.set(change.path, change)
+    await makeFolder(this.folder, 0o700)
+    await replaceFile(this.#file, JSON.stringify([...this.#changes.values()]))
+  }
+
+  /** Where the file that was replaced at `path` is saved. */
+  savedPath(path: string): string {
+    return join(this.folder, this.#idOf(path))
+  }
+
+  /** Where a file is written before it gets its name. It is always the same, so that a later run removes leftovers. */
+  stagingPath(path: string): string {
+    return join(dirname(path), `.swarm-apply-${this.#idOf(path)}`)
+  }
+
+  #idOf(path: string): string {
+    return hash('sha256', JSON.stringify([this.#job, path])).slice(0, 32)
+  }
+}
+
+/** Runs `work` while no other command applies or undoes a result. Two jobs may write the same files. */
+export async function withJournal<T>(
+  { dataDir, job, onWait }: { dataDir: string; job: string; onWait: (pid: number) => void },
+  work: (journal: Journal) => Promise<T>
+): Promise<T> {
+  const timeout = AbortSignal.timeout(LOCK_TIMEOUT_MS)
+  const lockedWork = async (): Promise<T> => {
+    removeOldJournals(dataDir, job)
+    return await work(new Journal(dataDir, job))
+  }
+  try {
+    return await withFileLock(join(recordsFolder(dataDir), 'apply.lock'), lockedWork, onWait, timeout)
+  } catch (cause) {
+    if (cause !== timeout.reason) throw cause
+    throw internalError('ERR_APPLY_BUSY', 'another command is still applying a result', 'try again later', { cause })
+  }
+}
+
+function journalsFolder(dataDir: string): string {
+  return join(realpathSync(recordsFolder(dataDir)), 'applied')
+}
+
+function removeOldJournals(dataDir: string, currentJob: string): void {
+  const folder = journalsFolder(dataDir)
+  for (const job of statOf(folder) === undefined ? [] : readdirSync(folder)) {
+    const ageMs = Date.now() - (statOf(join(folder, job))?.mtimeMs ?? Date.now())
+    if (job !== currentJob && ageMs > UNDO_DAYS * DAY_MS) rmSync(join(folder, job), { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,46 @@
+/** Maps the names in a member's result to the paths at which the local run would have written them. */
+import { join } from 'node:path'
+import { NOTES } from '../../files/transfer/output-folder.ts'
+import { namesIn, statOf } from './disk.ts'
+import type { JobRecord } from './record.ts'
+
+/** The packer puts this before a name of the program's that Swarm uses itself. */
+const PROGRAM_PREFIX = 'program-'
+
+/** The local path of each name at the top of a result. Swarm's notes have none. */
+export type Places = ReadonlyMap<string, string>
+
+export function placesOf(folder: string, record: JobRecord): Places {
+  const { project, workingDir, home, tmp, isInPlace } = record
+  const areas = {
+    ray_results: join(home, 'ray_results'),
+    ...(workingDir !== project && { repository: project }),
+    ...(isInPlace && { 'swarm-home': home, 'swarm-tmp': tmp })
+  }
+  const reserved = [...NOTES, ...(isInPlace ? Object.keys(areas) : [])]
+  const originalOf = (name: string): string => reserved.find((each) => name === PROGRAM_PREFIX + each) ?? name
+  const names = namesIn(folder).filter((name) => !NOTES.includes(name))
+  const places = new Map(names.map((name) => [name, join(workingDir, originalOf(name))]))
+  for (const [area, place] of Object.entries(areas)) {
+    const name = isInPlace ? area : numberedName(area, places, workingDir)
+    if (name !== undefined && statOf(join(folder, name))?.isDirectory() === true) places.set(name, place)
+  }
+  return places
+}
+
+/**
+ * Without `--in-place`, the program keeps its names, and the packer gives an area the first free number. Undefined if
+ * the working directory has that name too, because the directory is then the program's own.
+ */
+function numberedName(area: string, places: Places, workingDir: string): string | undefined {
+  if (!places.has(area)) return undefined
+  let name = area
+  for (let number = 2; places.has(`${area}${number}`); number++) name = `${area}${number}`
+  return statOf(join(workingDir, name)) === undefined ? name : undefined
+}
+
+/** The local path of any name in a result, also of one that the result lacks, such as the target of a link. */
+export function localPathOf(name: string, places: Places, { workingDir }: JobRecord): string {
+  const [top = '', ...rest] = name.split('/')
+  return join(places.get(top) ?? join(workingDir, top), ...rest)
+}

@@ -1,0 +1,29 @@
+import test from 'ava'
+import { dataDirs } from '../../core/disk/node-written.ts'
+import { Machine, writeTree } from './_machine.ts'
+import { unappliedWarning } from './unapplied.ts'
+
+test.serial('an upload warns of the files that it sends although a job has returned newer ones', async (t) => {
+  using machine = new Machine({
+    '.gitignore': '*.pt\n',
+    'model.pt': 'old',
+    'out/scores': 'old',
+    same: 'old',
+    mine: 'old'
+  })
+  dataDirs.set('socket', machine.dataDir)
+  t.teardown(() => dataDirs.delete('socket'))
+  const warning = async (include: string[] = []): Promise<string> =>
+    (await unappliedWarning({ dir: machine.project, job: { include } })) ?? ''
+  t.is(await warning(), '')
+
+  const job = await machine.run([{ 'model.pt': 'new', 'out/scores': 'new', same: 'old', mine: 'new', added: 'new' }])
+  writeTree(machine.project, { mine: 'edited' })
+  t.regex(await warning(), new RegExp(`old out/scores, but .*: swarm job apply ${job.record.job}$`))
+  t.regex(await warning(['model.pt']), /old model\.pt, out\/scores, but/)
+
+  await machine.run([{}])
+  t.regex(await warning(), /out\/scores/, 'a later job does not hide it')
+  await job.apply()
+  t.is(await warning(['model.pt']), '')
+})
