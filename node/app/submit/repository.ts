@@ -9,7 +9,7 @@ import { UsageError } from '../command/errors.ts'
  * @param dir the working directory with symlinks resolved, or '' if the job has none
  * @throws UsageError if it has no repository that may be uploaded
  */
-export function readRepository(dir: string, env: NodeJS.ProcessEnv): Repository {
+export function readRepository(dir: string, env: NodeJS.ProcessEnv, hasHistory = false): Repository {
   // Engines and fine-tunings run one of Swarm's own directories.
   if (dir === '' || dir.startsWith(`${CODE_FOLDER}/node/`))
     throw new UsageError('--repository: this job uploads no directory of yours', 'remove --repository')
@@ -25,8 +25,9 @@ export function readRepository(dir: string, env: NodeJS.ProcessEnv): Repository 
       .trim() ?? ''
   const commit = line('rev-parse', '--verify', 'HEAD')
   const object = askGit(root, 'cat-file', 'commit', commit)?.toString('base64')
-  if (object === undefined) return { subdir }
-  return { subdir, head: { commit, branch: line('symbolic-ref', 'HEAD').replace(/^refs\/heads\//, ''), object } }
+  const repository = { subdir, ...(hasHistory && { hasHistory }) }
+  if (object === undefined) return repository
+  return { ...repository, head: { commit, branch: line('symbolic-ref', 'HEAD').replace(/^refs\/heads\//, ''), object } }
 }
 
 /** Packages and launchers are detected in scripts, which are looked up from the working directory. */

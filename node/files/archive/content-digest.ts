@@ -6,13 +6,14 @@ import { readTar } from './read-tar.ts'
 const LIMITS = { maxUnpackedBytes: Infinity }
 
 /**
- * The SHA-256 of the names, modes, link targets and contents in an archive that this node has packed.
+ * The SHA-256 of the names, modes, link targets and contents in an archive that this node has packed. It omits
+ * `.git`, so that a new commit of the same files repeats nothing.
  * @param excludedPaths paths to exclude from the digest
  */
 export async function digestOfContent(file: string, excludedPaths: ReadonlySet<string> = new Set()): Promise<string> {
   const hash = createHash('sha256')
   await readTar(file, LIMITS, async ({ flag, path, target, mode, sizeBytes, content }) => {
-    if (excludedPaths.has(trimPath(path))) return
+    if (excludedPaths.has(trimPath(path)) || trimPath(path).split('/', 1)[0] === '.git') return
     hash.update(JSON.stringify([flag, path, target, mode, sizeBytes]))
     for await (const chunk of content()) hash.update(chunk)
   })

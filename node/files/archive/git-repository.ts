@@ -175,12 +175,16 @@ export async function trackedPaths(dir: string, which: 'all' | 'unmodified'): Pr
   return paths
 }
 
+export function isOwnRepository(repoRoot: string): boolean {
+  return statSync(join(repoRoot, '.git')).uid === process.getuid?.()
+}
+
 /**
  * Flags that disable the filters of another user's repository. Checking for modifications runs them, and under sudo git
  * allows that.
  */
-async function withoutFilters(repoRoot: string): Promise<string[]> {
-  if (statSync(join(repoRoot, '.git')).uid === process.getuid?.()) return []
+export async function withoutFilters(repoRoot: string): Promise<string[]> {
+  if (isOwnRepository(repoRoot)) return []
   // A confined node sees a granted directory through a mount that shifts uids, so the owner's uid differs from the one
   // that git expects under sudo.
   const repoFlags = isConfined() ? explicitRepoFlags(repoRoot) : []
@@ -246,10 +250,18 @@ function explicitRepoFlags(repoRoot: string): string[] {
 }
 
 /** Runs git in a user's repository. */
-export async function git(cwd: string, args: string[], userEnv: NodeJS.ProcessEnv = {}): Promise<Buffer> {
+export async function git(
+  cwd: string,
+  args: string[],
+  userEnv: NodeJS.ProcessEnv = {},
+  input?: Buffer
+): Promise<Buffer> {
   const env = { ...process.env, ...userEnv, ...GIT_ENV_OVERRIDES }
   const options = { cwd, env, encoding: 'buffer', timeout: TIMEOUT_MS, maxBuffer: MAX_LIST_BYTES } as const
-  return (await promisify(execFile)('git', [...NO_MONITOR, ...args], options)).stdout
+  const running = promisify(execFile)('git', [...NO_MONITOR, ...args], options)
+  // If git ends without reading its input, its exit code tells why.
+  running.child.stdin?.on('error', () => {}).end(input)
+  return (await running).stdout
 }
 
 /** Asks git about a repository's objects or refs. Undefined if it fails. It blocks, so use it only in commands. */

@@ -25,7 +25,6 @@ import { ChangedError, type WrittenFiles } from './write-tar.ts'
 import { hasLocalPath, localPathWarnings } from './include/local-path.ts'
 import { type PasswordOptions, passwordWarnings } from './passwords.ts'
 import { type Repository, uploadRoot } from './upload-root.ts'
-import { writeMinimalGit } from './git/minimal-git.ts'
 
 export interface PackedArchive {
   /** Absolute path, `<into>/<sha256>.tar.zst`. The file is not written if `parts` is set. */
@@ -59,7 +58,7 @@ export interface PackOptions extends Partial<Pick<ArchiveLimits, 'maxBytes' | 'm
   without?: readonly string[]
   /** Additional folders, whose files are added at the root of the archive. */
   alsoFrom?: readonly string[] | undefined
-  /** Packs the repository around the folder instead, with a minimal `.git`. */
+  /** Packs the repository around the folder instead, with a `.git` of its own. */
   repository?: Repository | undefined
   /** Whether the user chose the folder, rather than the node creating it. See `SelectOptions`. */
   isOwn?: boolean
@@ -129,7 +128,14 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   try {
     await mkdir(into, { recursive: true })
     async function* source(): AsyncGenerator<Buffer> {
-      if (repository?.head) yield* packer.pack(gitParent, await writeMinimalGit(gitParent, repository.head))
+      if (repository !== undefined) {
+        const { writeGitFolder } = await import('./git/git-folder.ts')
+        const git = await writeGitFolder(gitParent, repository, { dir, entries })
+        warnings.push(...git.warnings)
+        yield* packer.pack(gitParent, git.entries)
+        // The user is told the number of her own files.
+        written.files = 0
+      }
       for (const folder of alsoFrom) {
         const { entries: extraEntries } = await selectEntries(folder, { maxEntries, isOwn: false })
         yield* packer.pack(folder, extraEntries)

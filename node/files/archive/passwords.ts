@@ -124,7 +124,8 @@ function textOf(file: string | Buffer): string {
   }
 }
 
-function secretIn(text: string, checksUrls: boolean): string | undefined {
+/** Names the kind of secret that a text contains. */
+export function secretIn(text: string, checksUrls: boolean): string | undefined {
   if (hasToken(text, ['joinToken'])) return 'a join token'
   const logins = checksUrls ? (text.match(new RegExp(LITERAL_LOGIN, 'g')) ?? []) : []
   const isReal = (login: string): boolean => {

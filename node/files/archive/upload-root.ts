@@ -9,6 +9,12 @@ export interface Repository {
   subdir: string
   /** Absent before the first commit. `object` is the commit object in base64, and `branch` is empty if HEAD is detached. */
   head?: { commit: string; branch: string; object: string } | undefined
+  /** `--git-history` */
+  hasHistory?: boolean | undefined
+  /** The file with the `GitState`. Without one, the job gets only the commit. */
+  stateFile?: string | undefined
+  /** Why the client could not read that state. */
+  problem?: string | undefined
 }
 
 /** Homes of other users count too, because sudo changes $HOME. */

@@ -10,7 +10,7 @@ import { BLOCK_BYTES } from './tar-header.ts'
 const CHUNK_BYTES = 256 * 1024
 
 /** Earlier mtimes are clamped to this one: programs that zip their sources, as Ray does, reject times before 1980. */
-const EARLIEST_MS = Date.UTC(1980, 0, 2)
+export const EARLIEST_MS: number = Date.UTC(1980, 0, 2)
 
 export const FILE_GREW_WARNING = 'it grew while it was packed, so its end is missing'
 const FILE_MODIFIED_WARNING = 'it was written to while it was packed, and may mix old and new content'

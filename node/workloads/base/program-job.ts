@@ -39,7 +39,10 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
  * results, and in 0.3.0 the same command did not set it.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
-  return { ...job, needs: { ...job.needs, packed: undefined } }
+  const needs = { ...job.needs, packed: undefined }
+  if (job.repository === undefined) return { ...job, needs }
+  // The name of the git state changes with the times of the files.
+  return { ...job, needs, repository: { ...job.repository, stateFile: undefined, problem: undefined } }
 }
 
 /**

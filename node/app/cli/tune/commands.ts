@@ -5,7 +5,7 @@ import { subcommandAdder } from '../../command/command.ts'
 import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import { fieldsFor, unsetOption } from '../../submit/job/unset.ts'
 
-const SHELL_FIELDS = ['requirements', 'repository', 'include', 'shellEnv'] as const
+const SHELL_FIELDS = ['requirements', 'repository', 'gitHistory', 'include', 'shellEnv'] as const
 const STUDY = new Argument('<study>', 'name of a study')
 const DETACH = new Option('-d, --detach', 'do not wait; the study keeps running in the background')
 

@@ -119,8 +119,9 @@ async function workloadGrants({ job, dir, alsoFrom = [] }: { job: Program; dir: 
   ]
 }
 
-async function environmentGrants({ requirements, packages }: Program): Promise<RequestedGrant[]> {
-  const wanted = [requirements, ...takeSendLines(packages?.text).sent.map(({ folder }) => folder)].flatMap(readGrants)
+async function environmentGrants({ requirements, packages, repository }: Program): Promise<RequestedGrant[]> {
+  const sentFolders = takeSendLines(packages?.text).sent.map(({ folder }) => folder)
+  const wanted = [requirements, repository?.stateFile, ...sentFolders].flatMap(readGrants)
   if (requirements !== undefined)
     await readRequirementsFile(requirements, (path, namedIn) => wanted.push({ path, access: 'read', namedIn }))
   return wanted

@@ -26,6 +26,15 @@ export interface Missing {
   label: string
   /** The fields that send it. Lists add to those that the job has. */
   fields: FieldFlags
+  /** Set if nothing shows that the job needs it. It joins a question that is asked anyway, and no hint names it. */
+  isOptional?: boolean
+}
+
+/** The name of the item for `--git-history`, which a yes to the repository does not cover. */
+export const GIT_HISTORY = '.git/history'
+
+export function isGitHistory({ kind, name }: Pick<Missing, 'kind' | 'name'>): boolean {
+  return kind === 'repository' && name === GIT_HISTORY
 }
 
 export interface MapInputs {

@@ -19,7 +19,9 @@ import { omitUndefined } from '../../../core/given.ts'
 import { inFolder } from '../../../jobs/fields/kinds.ts'
 
 /** Flags of `swarm tune`, which replace fields of the file. */
-export interface TuneFlags extends UnsetFlag, Pick<RunFlags, 'requirements' | 'repository' | 'include' | 'shellEnv'> {
+export interface TuneFlags
+  extends UnsetFlag,
+    Pick<RunFlags, 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'> {
   maxTrials?: string
   maxPrice?: string
   parallel?: string
@@ -64,8 +66,18 @@ export function studyBody(
   warnOfIgnored(parts, warn)
   if (parts.command.length === 0 && parts.flags.image === undefined)
     throw new UsageError(`${at(['job', 'command'])}: no program specified`, 'add: command: python trial.py')
-  const { maxPrice, only, forget, requirements, repository, include, shellEnv, unset } = flags
-  const cliFlags = omitUndefined({ maxPrice, only, forget, requirements, repository, include, shellEnv, unset })
+  const { maxPrice, only, forget, requirements, repository, gitHistory, include, shellEnv, unset } = flags
+  const cliFlags = omitUndefined({
+    maxPrice,
+    only,
+    forget,
+    requirements,
+    repository,
+    gitHistory,
+    include,
+    shellEnv,
+    unset
+  })
   const label: LabelOf = (key) => (Object.hasOwn(cliFlags, key) ? flagLabel(key) : parts.label(key))
   const output = flags.output ?? (value.output === undefined ? undefined : inFolder(value.output, folder))
   const origin = { label, variables: parts.env, secretFiles: parts.secretFiles }

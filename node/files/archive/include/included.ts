@@ -81,3 +81,9 @@ export function secrecyOf(path: string, isFolder: boolean, readsAny = false): 'w
   if (isNamed || hasToken(text, WITHHELD_TOKENS) || (isSettings && SECRET_TEXT.test(text))) return 'withhold'
   return hasToken(text) ? 'warn' : undefined
 }
+
+/** The same guess, for content that is not on the disk. */
+export function hasSecretText(path: string, text: string): boolean {
+  const name = basename(path)
+  return SECRET_NAME.test(name) || hasToken(text) || (SETTINGS_NAME.test(name) && SECRET_TEXT.test(text))
+}

@@ -9,7 +9,6 @@ import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
 import { selectEntries, type SelectOptions } from '../../../files/archive/select.ts'
 import { type Program, unusedFiles } from './unused-files.ts'
 import { type Repository, uploadRoot } from '../../../files/archive/upload-root.ts'
-import { minimalGit } from '../../../files/archive/git/minimal-git.ts'
 
 const { maxEntries } = ARCHIVE_LIMITS
 /** Larger files are assumed to be data, and are not scanned. */
@@ -39,7 +38,6 @@ export async function digestOfCode(
   )
   // A directory is listed before its entries, so one pass marks everything inside an unused directory.
   for (const { path } of entries) if (unused.has(dirname(path))) unused.add(path)
-  if (repository?.head) for (const path of minimalGit(repository.head).keys()) unused.add(path)
   return await digestOfContent(archive, unused)
 }
 

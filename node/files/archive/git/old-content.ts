@@ -1,0 +1,88 @@
+/** The committed and staged versions of changed files, which `git diff` compares with. */
+import { basename, dirname, join } from 'node:path'
+import { someNames } from '../../../core/text/some-names.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { bytesOf, shownName } from '../byte-names.ts'
+import { isCredential } from '../credentials.ts'
+import { readRules } from '../ignore-files.ts'
+import type { IgnoreRules } from '../ignore-rules.ts'
+import { hasSecretText } from '../include/included.ts'
+import { secretIn } from '../passwords.ts'
+import type { GitReader } from './reader.ts'
+import type { GitObject, GitState } from './state.ts'
+
+const MAX_BYTES = 32 << 20
+const MAX_NAMES = 5
+
+export interface Version {
+  path: string
+  id: string
+}
+
+/** @param excluded absolute paths that the job does not upload */
+export async function readOldContent(
+  reader: GitReader,
+  versions: readonly Version[],
+  excluded: readonly string[]
+): Promise<Pick<GitState, 'objects' | 'warnings'>> {
+  const { root } = reader
+  const sizes = await reader.sizes(versions.map(({ id }) => id))
+  const sizeOf = ({ id }: Version): number => sizes.get(id) ?? Infinity
+  const filtered = await filteredPaths(reader, versions)
+  const ignores = createIgnoreCheck(root)
+  const reasons = new Map<string, string>()
+  const wanted: Version[] = []
+  let roomBytes = MAX_BYTES
+  for (const version of versions.toSorted((a, b) => sizeOf(a) - sizeOf(b))) {
+    const { path } = version
+    if (excluded.some((each) => isWithin(join(root, path), each)) || (await ignores(path)))
+      reasons.set(path, 'is excluded from the upload')
+    // The job lacks the filter, so its git would compare a pointer of Git LFS with the file itself.
+    else if (filtered.has(path)) reasons.set(path, 'needs a filter, such as Git LFS')
+    else if (sizeOf(version) > roomBytes) reasons.set(path, 'is too large')
+    else {
+      roomBytes -= sizeOf(version)
+      wanted.push(version)
+    }
+  }
+  const objects: GitObject[] = []
+  for (const [at, object] of (await reader.objects(wanted.map(({ id }) => id))).entries()) {
+    const { path } = wanted[at] as Version
+    if (await isSecret(join(root, path), object)) reasons.set(path, 'may contain secrets')
+    else objects.push({ ...object, path })
+  }
+  const warnings = [...Map.groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) => {
+    const names = group.map(([path]) => shownName(path))
+    return `\`git diff\` fails in the job for ${someNames(names, MAX_NAMES)}, whose old content ${reason}`
+  })
+  return { objects, warnings }
+}
+
+async function filteredPaths(reader: GitReader, versions: readonly Version[]): Promise<Set<string>> {
+  const input = bytesOf(versions.map(({ path }) => `${path}\0`).join(''))
+  // Each path has three records: itself, the attribute and its value.
+  const records = await reader.records(['check-attr', '-z', '--stdin', 'filter'], input)
+  return new Set(records.filter((_, at) => at % 3 === 0 && !['unspecified', 'unset'].includes(records[at + 2] ?? '')))
+}
+
+/** Whether the ignore files exclude a path, which need not exist. */
+function createIgnoreCheck(root: string): (path: string) => Promise<boolean> {
+  const rulesByFolder = new Map<string, IgnoreRules>()
+  const rulesIn = async (folder: string): Promise<IgnoreRules> => {
+    const parent = folder === '.' ? undefined : { rules: await rulesIn(dirname(folder)), name: basename(folder) }
+    const rules = rulesByFolder.get(folder) ?? (await readRules(join(root, folder), parent))
+    rulesByFolder.set(folder, rules)
+    return rules
+  }
+  const ignores = async (path: string, isFolder = false): Promise<boolean> =>
+    path !== '.' &&
+    ((await ignores(dirname(path), true)) || (await rulesIn(dirname(path))).ignores(basename(path), isFolder))
+  return ignores
+}
+
+/** Stricter than for an upload: the user cannot see this content, and may have changed the file to remove a secret. */
+async function isSecret(file: string, { content }: GitObject): Promise<boolean> {
+  // PowerShell writes UTF-16.
+  const text = Buffer.from(content, 'base64').toString('latin1').replaceAll('\0', '')
+  return hasSecretText(file, text) || secretIn(text, true) !== undefined || (await isCredential(file, async () => text))
+}

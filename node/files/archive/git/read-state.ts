@@ -1,0 +1,152 @@
+/** Reads the state of a repository: its index, how the files differ from it, and the objects that a job gets. */
+import { lstatSync } from 'node:fs'
+import { someNames } from '../../../core/text/some-names.ts'
+import { pathIn, shownName } from '../byte-names.ts'
+import type { Repository } from '../upload-root.ts'
+import { NO_COMMIT, readCommit, readHistory } from './history.ts'
+import { readOldContent, type Version } from './old-content.ts'
+import { GitReader } from './reader.ts'
+import { type GitState, SUBMODULE_MODE, type TrackedFile } from './state.ts'
+
+/** These decide whether git takes a file for changed. No other setting of the repository is sent. */
+const COPIED_SETTINGS = ['core.autocrlf', 'core.eol', 'core.filemode', 'core.symlinks']
+const MAX_NAMES = 5
+
+/** A line of `git status`. */
+interface Change {
+  path: string
+  /** The letters for the index and for the file. */
+  staged: string
+  unstaged: string
+  isSubmodule: boolean
+  /** Its blobs in the commit and in the index. */
+  ids: string[]
+}
+
+/**
+ * @param excluded absolute paths that the job does not upload
+ * @throws Error if git fails
+ */
+export async function readGitState(
+  root: string,
+  { head, hasHistory = false }: Repository,
+  excluded: readonly string[]
+): Promise<GitState> {
+  const reader = await GitReader.of(root)
+  // The index comes first: a file that changes in between then differs from what was seen of it.
+  const indexed = await readIndex(reader)
+  const changes = await readChanges(reader)
+  const history = head === undefined ? NO_COMMIT : await (hasHistory ? readHistory : readCommit)(reader, head.commit)
+  const old = hasHistory ? await readOldContent(reader, versionsOf(changes), excluded) : { objects: [], warnings: [] }
+  const settings = await readSettings(reader)
+  // The search for renamed files reads their content, and ends the whole command if it is missing.
+  const findsRenames = canFindRenames(changes, new Set(old.objects.map(({ id }) => id)))
+  const showsRenames = !hasHistory || head === undefined || !(await addsAndDeletes(reader, head.commit))
+  if (!findsRenames || !showsRenames) {
+    settings['diff.renames'] = 'false'
+    settings['status.renames'] = String(findsRenames)
+  }
+  return {
+    ...history,
+    branch: head?.branch ?? (await reader.optional('symbolic-ref', 'HEAD'))?.replace(/^refs\/heads\//, '') ?? '',
+    files: withStatus(indexed, changes),
+    objects: [...history.objects, ...old.objects],
+    settings,
+    warnings: [...history.warnings, ...old.warnings, ...submoduleWarnings(changes)]
+  }
+}
+
+/** Git lists a split or sparse index like any other. */
+async function readIndex(reader: GitReader): Promise<TrackedFile[]> {
+  return (await reader.records(['ls-files', '-z', '--stage', '-v'])).map((record) => {
+    const tabAt = record.indexOf('\t')
+    const [tag, mode = '', id = '', stage] = record.slice(0, tabAt).split(' ')
+    const file = { path: record.slice(tabAt + 1), mode: Number.parseInt(mode, 8), id, stage: Number(stage) }
+    if (tag !== 'H') return { ...file, status: 'unchecked' }
+    return { ...file, status: 'clean', seen: seenOf(pathIn(reader.root, file.path)) }
+  })
+}
+
+function seenOf(file: string | Buffer): TrackedFile['seen'] {
+  try {
+    const info = lstatSync(file)
+    return info.isDirectory() ? undefined : { sizeBytes: info.size, mtimeMs: info.mtimeMs }
+  } catch {
+    return undefined
+  }
+}
+
+async function readChanges(reader: GitReader): Promise<Change[]> {
+  // Looking into a submodule would run the filters of its own settings.
+  const submodules = reader.isForeign ? ['--ignore-submodules=dirty'] : []
+  const records = await reader.records(['status', '--porcelain=v2', '-z', '-uno', '--no-renames', ...submodules])
+  return records
+    .filter((record) => !record.startsWith('#'))
+    .map((record) => {
+      const words = record.split(' ')
+      const [kind, letters = '', submodule = ''] = words
+      const [idsAt, pathAt] = kind === 'u' ? [7, 10] : [6, 8]
+      return {
+        path: words.slice(pathAt).join(' '),
+        staged: letters.charAt(0),
+        unstaged: kind === 'u' ? 'U' : letters.charAt(1),
+        isSubmodule: submodule.startsWith('S'),
+        ids: words.slice(idsAt, pathAt).filter((id) => !/^0+$/.test(id))
+      }
+    })
+}
+
+function withStatus(files: readonly TrackedFile[], changes: readonly Change[]): TrackedFile[] {
+  const letters = new Map(changes.map(({ path, unstaged }) => [path, unstaged]))
+  return files.map((file) => {
+    const letter = letters.get(file.path) ?? '.'
+    if (letter === '.') return file
+    if (letter === 'D') return { ...file, status: 'deleted', seen: undefined }
+    if (file.mode === SUBMODULE_MODE) return file
+    return { ...file, status: letter === 'A' ? 'intended' : 'modified', seen: undefined }
+  })
+}
+
+function versionsOf(changes: readonly Change[]): Version[] {
+  return changes.flatMap(({ path, ids, isSubmodule }) =>
+    isSubmodule ? [] : [...new Set(ids)].map((id) => ({ path, id }))
+  )
+}
+
+async function readSettings(reader: GitReader): Promise<GitState['settings']> {
+  const settings: GitState['settings'] = {}
+  const pattern = `^(${COPIED_SETTINGS.join('|')})$`
+  for (const line of await reader.lines('config', '--get-regexp', pattern).catch(() => [])) {
+    const [name = '', value = 'true'] = line.split(' ')
+    settings[name] = value || 'false'
+  }
+  // Git would choose the length of short IDs by the number of objects, of which the job has few.
+  const shortId = await reader.optional('rev-parse', '--short', 'HEAD')
+  if (shortId !== undefined) settings['core.abbrev'] = String(shortId.length)
+  return settings
+}
+
+/** A file that was moved without an edit is recognized by its ID. */
+function canFindRenames(changes: readonly Change[], sent: ReadonlySet<string>): boolean {
+  const idsOf = (letter: string): Set<string> =>
+    new Set(changes.flatMap(({ staged, ids }) => (staged === letter ? ids : [])))
+  const added = idsOf('A')
+  const deleted = idsOf('D')
+  const newIds = [...added].filter((id) => !deleted.has(id))
+  const goneIds = [...deleted].filter((id) => !added.has(id))
+  return newIds.length === 0 || goneIds.length === 0 || [...newIds, ...goneIds].every((id) => sent.has(id))
+}
+
+async function addsAndDeletes(reader: GitReader, commit: string): Promise<boolean> {
+  const lines = await reader.lines('diff-tree', '-r', '-m', '--no-commit-id', '--no-renames', '--name-status', commit)
+  return ['A', 'D'].every((letter) => lines.some((line) => line.startsWith(letter)))
+}
+
+function submoduleWarnings(changes: readonly Change[]): string[] {
+  const changed = changes.filter(({ isSubmodule, unstaged }) => isSubmodule && unstaged === 'M')
+  if (changed.length === 0) return []
+  const names = changed.map(({ path }) => shownName(path))
+  return [
+    `the job gets the changed files of the submodule ${someNames(names, MAX_NAMES)}, but its git reports no change`
+  ]
+}
