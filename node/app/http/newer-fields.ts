@@ -10,7 +10,8 @@ interface Submitted {
   shared?: string | string[]
   maxNodes?: number
   inPlace?: boolean
-  repository?: object
+  repository?: Submitted
+  hasHistory?: boolean
   include?: string | string[]
   needs?: Submitted
   job?: Submitted
@@ -22,13 +23,16 @@ const NEWER_FIELDS = [
   { key: 'include', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--include' },
   { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
   { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },
+  { key: 'hasHistory', since: '0.8', code: 'ERR_SOURCE_MISSING', label: '--git-history' },
   { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }
 ] as const
 
 function hasField(submitted: Submitted | undefined, key: keyof Submitted): boolean {
   if (!submitted) return false
-  const { needs, job, steps } = submitted
-  return [submitted[key]].flat().some(Boolean) || [needs, job, steps].flat().some((part) => hasField(part, key))
+  const { needs, job, steps, repository } = submitted
+  return (
+    [submitted[key]].flat().some(Boolean) || [needs, job, steps, repository].flat().some((part) => hasField(part, key))
+  )
 }
 
 /** The error for a request with a field that the node at this socket would drop. */

@@ -103,12 +103,13 @@ const ADVICE: ReadonlyArray<[error: RegExp, text: Advice, inImage?: Advice]> = [
   [/Found no NVIDIA driver|No CUDA GPUs are available/, 'the program needs a GPU: add `--gpus 1`'],
   [
     /\.git\/index: index file smaller/,
-    '`--repository` sends only the commit, so `git status` and `git diff` fail: turn off that check in the program'
+    'the job got only the git commit: see the warning at its submission, or run `swarm update` on your node'
   ],
   [
-    /not a git repository|InvalidGitRepositoryError/,
-    'the job has no `.git`: add `--repository`, which sends the current commit without the history'
+    /fatal: unable to read [0-9a-f]{40}/,
+    'git lacks the old content of a file: add `--git-history`, or see the warning at the submission'
   ],
+  [/not a git repository|InvalidGitRepositoryError/, 'the job has no `.git`: add `--repository`'],
   [
     /\bBdbQuit\b.*no debugger attached/,
     'the program stopped at a breakpoint: run it in a terminal, attach with `swarm job debug JOB` while it waits, or skip `breakpoint()` with `--env PYTHONBREAKPOINT=0`'

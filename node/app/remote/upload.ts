@@ -94,6 +94,8 @@ export class Upload {
   readonly leftOut = new Set<string>()
   readonly warnings = new Set<string>()
   readonly #local: LocalFiles
+  /** The relative targets of absolute links into the project, which lies elsewhere on the host. */
+  readonly #linkTargets = new Map<string, string>()
   readonly #root: string
   readonly #signal: AbortSignal | undefined
 
@@ -167,6 +169,10 @@ export class Upload {
     // Include `.swarmignore` files even if git ignores them, because the host needs their `!` patterns.
     const folders = ['', ...selection.entries.flatMap(({ type, path }) => (type === 'folder' ? path : []))]
     const ignoreFiles = folders.map((path) => join(dir, path, '.swarmignore')).filter((file) => existsSync(file))
+    for (const { path, target } of selection.entries)
+      if (target !== undefined) this.#linkTargets.set(join(dir, path), target)
+    if (repository?.stateFile !== undefined)
+      repository.stateFile = join(await this.#snapshot([], [repository.stateFile]), repository.stateFile)
     return join(await this.#snapshot([dir], [...paths, ...ignoreFiles], false), workingDir)
   }
 
@@ -248,6 +254,7 @@ export class Upload {
     }))
     for (const path of new Set(paths)) {
       const entry = await this.#local.describe(path, isData)
+      if (entry?.type === 'link') entry.target = this.#linkTargets.get(path) ?? entry.target
       if (entry !== undefined) entries.push(entry)
       if (entry?.type === 'file') this.files.add(path)
     }

@@ -165,7 +165,10 @@ const SubmitFields = z.object({
       subdir: InnerPath,
       head: z
         .object({ commit: z.string().regex(/^([0-9a-f]{40}|[0-9a-f]{64})$/), branch: InnerPath, object: z.base64() })
-        .optional()
+        .optional(),
+      hasHistory: z.boolean().optional(),
+      stateFile: z.string().startsWith('/').optional(),
+      problem: z.string().optional()
     })
     .optional()
     .describe('upload the git repository of which the working directory is `subdir`, with this commit object'),

@@ -9,6 +9,7 @@ import { uploadRoot } from '../../files/archive/upload-root.ts'
 import { jobAddress } from '../../files/data/address.ts'
 import type { FoundProject } from '../../lease/environment/project/packages.ts'
 import { isMpiLocal, mpiWarning } from '../../lease/mpi/command.ts'
+import { homeWarnings } from './home-datasets.ts'
 import { scratchWarning } from './job/differences.ts'
 import { mountWarnings } from './job/outdated-mounts.ts'
 import { type ProjectFields, withProject } from './job/packages.ts'
@@ -66,23 +67,29 @@ export async function describeJob(request: JobRequest): Promise<Described<Submis
   const warnings = [
     ...commandWarnings(parsed, dir, parsed.env),
     ...mountWarnings(parsed),
+    ...homeWarnings(parsed, env),
     ...nameWarnings(fields, parsed)
   ]
   const excluded = [...(recipe.without ?? []), parsed.output]
   const body = {
-    ...(await withIncluded({ ...job, ...program }, { dir, map: request.map, env: parsed.env }, excluded, env)),
+    ...(await withExtraFiles({ ...job, ...program }, { dir, map: request.map, env: parsed.env }, excluded, env)),
     recipe,
     ...(isDefaultOutput && { reserveOutput: true })
   }
   return { body, project, notes, warnings }
 }
 
-async function withIncluded<Job extends IncludeFields & Pick<Submission, 'command'>>(
-  job: Job,
+/** Adds what `--repository` and `--include` send. */
+async function withExtraFiles<Job extends IncludeFields & Pick<Submission, 'command'>>(
+  parsed: Job,
   work: { dir: string; map?: MapInputs | undefined; env: Submission['env'] },
   excluded: string[],
   env: NodeJS.ProcessEnv
 ): Promise<Job> {
+  const job =
+    parsed.repository === undefined
+      ? parsed
+      : await (await import('./git-state.ts')).withGitState(parsed, work.dir, excluded, env)
   if ((job.include ?? []).length === 0) return job
   const inputs = await (await import('./shell/map-inputs.ts')).pieceFiles(work.map, job.command, work.env)
   return await (await import('./shell/include.ts')).withIncluded(job, work.dir, [...excluded, ...inputs], env)
@@ -125,11 +132,15 @@ export async function describeWorkload<
   return {
     body: {
       ...parsed,
-      job: await withIncluded(job, parsed, [parsed.without ?? [], parsed.output ?? []].flat(), env)
+      job: await withExtraFiles(job, parsed, [parsed.without ?? [], parsed.output ?? []].flat(), env)
     },
     project,
     notes,
-    warnings: [...commandWarnings(parsed.job, parsed.dir, parsed.env), ...mountWarnings(parsed.job)]
+    warnings: [
+      ...commandWarnings(parsed.job, parsed.dir, parsed.env),
+      ...mountWarnings(parsed.job),
+      ...homeWarnings(parsed.job, env)
+    ]
   }
 }
 

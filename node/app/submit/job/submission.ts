@@ -107,7 +107,9 @@ export function readSubmission(
   const hasNoWorkingDir = flags.workingDir === undefined ? userCommand.length === 0 : isNone(flags.workingDir)
   const namedDir = hasNoWorkingDir ? '' : workingFolder(flags.workingDir ?? directory, label('workingDir'))
   const dir = flags.repository === true && namedDir !== '' ? realpathSync(namedDir) : namedDir
-  const repository = flags.repository === true ? readRepository(dir, env) : undefined
+  if (flags.gitHistory === true && flags.repository !== true)
+    throw new UsageError('--git-history applies to the repository, but the job does not upload it', 'add --repository')
+  const repository = flags.repository === true ? readRepository(dir, env, flags.gitHistory) : undefined
   const root = uploadRoot(dir, { repository })
   const placed =
     image === undefined
