@@ -20,7 +20,7 @@ import {
   subjectText
 } from '../../submit/shell/consent.ts'
 import type { Finding } from '../../submit/shell/find.ts'
-import { type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
+import { isGitHistory, type Missing, type ShellProject, withMissing } from '../../submit/shell/missing.ts'
 import { summaryLines } from '../../submit/shell/summary.ts'
 import { withheldVariables } from '../../submit/shell/variables.ts'
 import { type Output, type Sink, warn } from '../../terminal/output.ts'
@@ -74,7 +74,7 @@ export async function decide(
     output.err.line(`also sending to ${whoOf(remembered)}: ${what.join(', ')}; see \`swarm consent\``)
   }
   const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
-  if (open.length > 0 && isAsking) {
+  if (open.some((item) => item.isOptional !== true) && isAsking) {
     const newAnswers = await ask(terminal.err, open)
     answers.push(...newAnswers)
     if (newAnswers.length > 0)
@@ -83,7 +83,9 @@ export async function decide(
       )
   }
   const chosen = jobs.map((items) => allowedOf(items, answers))
-  const unsent = jobs.map((items, index) => items.filter((item) => chosen[index]?.includes(item) !== true))
+  const unsent = jobs.map((items, index) =>
+    items.filter((item) => item.isOptional !== true && chosen[index]?.includes(item) !== true)
+  )
   const refused = unsent.flat().filter((item) => item.isInherited)
   if (refused.length > 0)
     throw new UsageError(
@@ -137,7 +139,7 @@ async function itemsOf(
   if (recipients === undefined) return []
   // A re-run already has these fields, but its audience may have grown.
   const groups = Map.groupBy(inherited, ({ kind, name }) =>
-    kind === 'path' || kind === 'variable' ? `${kind} ${name}` : kind
+    kind === 'path' || kind === 'variable' || isGitHistory({ kind, name }) ? `${kind} ${name}` : kind
   )
   const exceeded = [...groups.values()]
     .filter((group) => group.every((answer) => isAllowed(answers, { ...answer, ...recipients }) !== true))
@@ -148,6 +150,7 @@ async function itemsOf(
 
 function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: ShellProject): boolean {
   if (kind === 'environment') return isLocal(fields.requirements ?? [])
+  if (isGitHistory({ kind, name })) return fields.gitHistory === true
   if (kind === 'repository') return fields.repository === true
   if (kind === 'variable') return [fields.shellEnv].flat().includes(name)
   return [fields.include ?? []].flat().some((path) => resolve(dir, path) === resolve(root, name.replace(/ -> .*/, '')))
@@ -155,7 +158,9 @@ function isSentBy(fields: RunFlags, { kind, name }: Answer, { dir, root }: Shell
 
 /** What lies above the working directory stays here if the repository does. */
 function allowedOf(items: readonly Item[], answers: readonly Answer[]): Item[] {
-  const lacksRepository = items.some((item) => item.kind === 'repository' && isAllowed(answers, item) !== true)
+  const lacksRepository = items.some(
+    (item) => item.kind === 'repository' && !isGitHistory(item) && isAllowed(answers, item) !== true
+  )
   return items.filter(
     (item) => isAllowed(answers, item) === true && !(lacksRepository && item.fields.repository === true)
   )

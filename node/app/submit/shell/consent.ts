@@ -8,6 +8,7 @@ import { makeFolderSync } from '../../../core/disk/folder.ts'
 import type { Stored } from '../../../core/state/schemas.ts'
 import { readState, writeState } from '../../../core/state/state-files.ts'
 import { ANYONE } from '../../../core/text/only.ts'
+import { isGitHistory } from './missing.ts'
 
 export type Answer = Stored<'consent'>['answers'][number]
 export type Subject = Omit<Answer, 'isAllowed' | 'expiresAt'>
@@ -60,6 +61,7 @@ export function audienceText(audiences: readonly Audience[]): string {
 }
 
 export function subjectText({ kind, name }: Subject): string {
+  if (isGitHistory({ kind, name })) return 'the git history'
   if (kind === 'repository') return name === '.git' ? 'the git commit' : 'the repository'
   return kind === 'environment' ? `the environment ${name}` : name
 }

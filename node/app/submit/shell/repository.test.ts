@@ -37,10 +37,12 @@ async function upload(t: ExecutionContext, dir: string) {
 
 async function offered(dir: string, env = {}): Promise<string[]> {
   const missing = await missingRepository({ dir, root: projectRoot(dir, env), fields: {}, command: [], env })
-  return missing.map(({ label }) => label)
+  return missing.map(
+    ({ label, isOptional, fields }) => (fields.gitHistory ? 'history' : label) + (isOptional ? '?' : '')
+  )
 }
 
-test('git names the commit of a clone or worktree, has no history or remotes, and refuses to compare', async (t) => {
+test('for an older client, git names the commit, has no history or remotes, and refuses to compare', async (t) => {
   const root = project(t)
   const commit = commitFiles(root, { 'more.txt': '' })
   runGit(root, 'remote', 'add', 'origin', 'https://example.invalid/private')
@@ -92,16 +94,15 @@ test('a changed file above repeats a map, and a commit of unused code does not',
   t.not(await digestAfter({ 'data.txt': '2' }), first)
 })
 
-test('the repository is offered for files above, or for code that asks for its commit', async (t) => {
+test('the repository is optional, unless there are files above or the code asks for its commit', async (t) => {
   const root = project(t, { '.gitignore': 'scratch/*\ntmp', 'scratch/a.py': '', 'tmp/a.py': '' })
   t.deepEqual(await offered(join(root, 'src'), { HOME: root }), [])
-  t.regex((await offered(join(root, 'src'))).join(), /^the repository \(.*\.\.\/tools\/\)$/)
-  for (const dir of [root, join(root, 'scratch'), join(root, 'tmp'), join(CODE_FOLDER, 'testnet/examples')])
+  t.regex((await offered(join(root, 'src'))).join(), /^the repository \(.*\.\.\/tools\/\),history\?$/)
+  for (const dir of [join(root, 'scratch'), join(root, 'tmp'), join(CODE_FOLDER, 'testnet/examples')])
     t.deepEqual(await offered(dir), [], dir)
-  commitFiles(root, { 'src/log.py': 'sha = repo.head.object.hexsha' })
-  t.deepEqual(await offered(root), ['the git commit'])
-  commitFiles(root, { 'src/check.py': 'repo.is_dirty()' })
-  t.deepEqual(await offered(root), [])
+  t.deepEqual(await offered(root), ['the git commit?', 'history?'])
+  commitFiles(root, { 'src/log.py': 'sha = repo.head.object.hexsha; repo.is_dirty()' })
+  t.deepEqual(await offered(root), ['the git commit', 'history?'])
 })
 
 test('the password check and the snapshot for --on cover the repository', async (t) => {

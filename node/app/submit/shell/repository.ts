@@ -6,7 +6,7 @@ import { someNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { askGit, git, isRepository } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
-import type { Missing, ShellProject } from './missing.ts'
+import { GIT_HISTORY, type Missing, type ShellProject } from './missing.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 
@@ -14,22 +14,35 @@ const MAX_NAMES = 3
 const BUILD_PRODUCT = /(\/(build|dist)|\.egg-info)\/$/
 /** Valid both in JavaScript and as an extended regular expression. */
 const ASKS_FOR_COMMIT = `rev-parse|git["', ]+(describe|log|show)|head\\.(object|commit)|\\.git/HEAD`
-/** Such code may run without a repository, and fail with one that has only the commit. */
-const COMPARES_FILES = `is_dirty|--dirty|git["',. ]+(diff|status)|(import|from) sacred`
 const CODE_FILES = ['*.py', '*.sh', '*.sbatch', '*.slurm', 'Makefile']
 /** These ask git when a project is built or documented, not when it runs. */
 const TOOLING = ['setup.py', 'versioneer.py', '*/_version.py', 'doc/', 'docs/', '.*']
 
+const HISTORY: Missing = {
+  kind: 'repository',
+  name: GIT_HISTORY,
+  label: 'git history (old content of changed files, commits since the last tag)',
+  fields: { repository: true, gitHistory: true },
+  isOptional: true
+}
+
 export async function missingRepository(project: ShellProject): Promise<Missing[]> {
-  if (project.fields.repository !== undefined || !isRepository(project.root)) return []
+  const { repository, gitHistory } = project.fields
+  if (repository === false || !isRepository(project.root)) return []
   const dir = await realpath(project.dir)
   const root = await realpath(project.root)
   if ([INSTALLED_IN, CODE_FOLDER].some((own) => isWithin(dir, own))) return []
+  const hasCommit = askGit(root, 'rev-parse', '--verify', 'HEAD') !== undefined
+  const history = hasCommit && gitHistory === undefined ? [HISTORY] : []
+  if (repository === true) return history
   const above = await namesAbove(root, dir)
-  if (above === undefined || (above.length === 0 && !(await asksForCommit(root, project.command)))) return []
+  if (above === undefined) return []
+  // A library may ask git too, which no search of the project's code can tell.
+  const isOptional = above.length === 0 && !(hasCommit && (await asksForCommit(root, project.command)))
   const label = root === dir ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES) || 'for its commit'})`
   // Consent to the commit is no consent to the other directories.
-  return [{ kind: 'repository', name: root === dir ? '.git' : '.', label, fields: { repository: true } }]
+  const name = root === dir ? '.git' : '.'
+  return [{ kind: 'repository', name, label, fields: { repository: true }, isOptional }, ...history]
 }
 
 /**
@@ -58,10 +71,7 @@ async function namesAbove(root: string, dir: string): Promise<string[] | undefin
 }
 
 async function asksForCommit(root: string, command: readonly string[]): Promise<boolean> {
+  if (new RegExp(ASKS_FOR_COMMIT).test(command.join(' '))) return true
   const paths = [...CODE_FILES, ...TOOLING.map((pattern) => `:!${pattern}`)]
-  const has = async (pattern: string): Promise<boolean> =>
-    new RegExp(pattern).test(command.join(' ')) ||
-    (await git(root, ['grep', '-qIE', '--untracked', pattern, '--', ...paths]).then(Boolean, () => false))
-  const isAsked = (await has(ASKS_FOR_COMMIT)) && !(await has(COMPARES_FILES))
-  return isAsked && askGit(root, 'rev-parse', '--verify', 'HEAD') !== undefined
+  return await git(root, ['grep', '-qIE', '--untracked', ASKS_FOR_COMMIT, '--', ...paths]).then(Boolean, () => false)
 }
