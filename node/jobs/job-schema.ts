@@ -6,7 +6,7 @@ import { all, Count } from '../core/schema.ts'
 import { KnownAsSchema } from './people/schema.ts'
 import { IdleSchema, MemberUsageSchema } from '../core/usage/schema.ts'
 import { JobDataSchema } from '../files/data/schema.ts'
-import { LogPartSchema, ResultUploadSchema, UnsharedField } from '../files/output-schema.ts'
+import { LogPartSchema, ResultUploadSchema, UnsharedField, WrittenOutsideSchema } from '../files/output-schema.ts'
 import { PairSchema } from '../network/paths/schema.ts'
 import { JobPhase } from './phase.ts'
 import {
@@ -296,6 +296,9 @@ const ProviderResultSchema = z.object({
     .string()
     .optional()
     .describe('what did not fit of the working directory; the result is complete without it'),
+  writtenOutside: WrittenOutsideSchema.optional().describe(
+    'what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp`'
+  ),
   keptUntilAt: z
     .number()
     .optional()

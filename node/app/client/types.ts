@@ -325,6 +325,13 @@ export interface ProgramJob {
           | undefined
       }
     | undefined
+  /** the real paths of the upload and of the home directory on the user's machine */
+  localPaths?:
+    | {
+        project: string
+        home: string
+      }
+    | undefined
   modulesIn?: Array<string> | undefined
   data?:
     | Array<{
@@ -686,6 +693,8 @@ export interface JobState {
   preparing?: string | undefined
   /** with `--repository`: the git commit, from which the files may differ */
   commit?: string | undefined
+  /** whether it runs at the local paths of its project and home directory */
+  inPlace?: boolean | undefined
   /** the command as typed, such as `uv run train.py`, if providers run a different one */
   typedCommand?: Array<string> | undefined
   /** how its environment differs from the project's, such as `python 3.11 instead of 3.12` */
@@ -712,7 +721,7 @@ export interface JobState {
   /** what the program did that can make its result wrong, even with exit code 0 */
   hazards?:
     | Array<{
-        /** `never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes */
+        /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes */
         code: string
         path?: string | undefined
         warning: string
@@ -3920,7 +3929,7 @@ export interface Operations {
       /** what the program did that can make its result wrong, even with exit code 0 */
       hazards?:
         | Array<{
-            /** `never-connected`, `shared-sqlite` or `repeated-rows`; newer versions may add codes */
+            /** `never-connected`, `shared-sqlite`, `repeated-rows` or `local-path`; newer versions may add codes */
             code: string
             path?: string | undefined
             warning: string
@@ -3936,6 +3945,15 @@ export interface Operations {
         missing: boolean
         /** what did not fit of the working directory; the result is complete without it */
         leftBehind?: string | undefined
+        /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */
+        writtenOutside?:
+          | Array<{
+              /** a top-level file or directory, such as `~/logs` or `/tmp/model.pt` */
+              path: string
+              files: number
+              sizeBytes: number
+            }>
+          | undefined
         /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
         keptUntilAt?: number | undefined
         /** with an empty `folder`: where the result was last downloaded; it may have changed since */
@@ -3953,6 +3971,15 @@ export interface Operations {
             missing: boolean
             /** what did not fit of the working directory; the result is complete without it */
             leftBehind?: string | undefined
+            /** what the program wrote outside of its results, the largest first; `inPlace` returns what is in `~` and `/tmp` */
+            writtenOutside?:
+              | Array<{
+                  /** a top-level file or directory, such as `~/logs` or `/tmp/model.pt` */
+                  path: string
+                  files: number
+                  sizeBytes: number
+                }>
+              | undefined
             /** until when the provider keeps the result for later jobs; `folder` is empty if it was not downloaded */
             keptUntilAt?: number | undefined
             /** with an empty `folder`: where the result was last downloaded; it may have changed since */

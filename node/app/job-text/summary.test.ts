@@ -4,7 +4,7 @@ import type { JobResult } from '../../jobs/job.ts'
 import { judgeClocks } from '../../network/clocks.ts'
 import { jobOf, OTHER, statusOf } from '../http/_samples.ts'
 import { DONE } from '../cli/_ended-job.ts'
-import { printJobFailure, resultNotices } from './summary.ts'
+import { printJobFailure, printLeftBehind, resultNotices } from './summary.ts'
 
 test('a wrong clock is named after the ends that it can cause, and only after those', async (t) => {
   const printed = async (cause: EndCause, aheadMs: number): Promise<string> => {
@@ -35,5 +35,24 @@ test('a loss that makes the result incomplete is named once', (t) => {
   t.deepEqual(resultNotices('train', result), [
     'the result of train is incomplete: ben: its newest files in out/ are lost; run the job again',
     'train lost the provider cleo: its newest files in data/ are lost'
+  ])
+})
+
+test('files outside of the results are named once, with the flag only if it returns them', (t) => {
+  const printed = (leftBehind: string, ...paths: string[]): string[] => {
+    const writtenOutside = paths.map((path) => ({ path, files: 1, sizeBytes: 8 }))
+    const result = { providers: [{ name: 'ben', leftBehind, writtenOutside }] } as JobResult
+    const lines: string[] = []
+    const colors = new Proxy({}, { get: () => (text: string) => text })
+    printLeftBehind({ line: (text = '') => lines.push(text), colors } as never, result)
+    return lines
+  }
+  t.deepEqual(printed('', '~/logs', '/tmp/model.pt'), [
+    'written outside the results: ben: ~/logs (8 B), /tmp/model.pt (8 B)',
+    '→ to get these files, run with --in-place'
+  ])
+  t.deepEqual(printed("/opt: written outside of /work, $SWARM_OUTPUT and the image's WORKDIR /app", '/opt'), [
+    'written outside the results: ben: /opt (8 B)',
+    '→ to get these files, write them to the working directory'
   ])
 })

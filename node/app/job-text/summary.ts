@@ -22,9 +22,10 @@ import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLi
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
-import { splitLeftBehind } from '../../core/text/left-behind.ts'
+import { splitLeftBehind, withoutImageDirectories } from '../../core/text/left-behind.ts'
 import { formatTotal } from '../../core/text/money.ts'
 import { costText } from '../format/cost.ts'
+import { outsideAdvice, outsideLines } from './written-outside.ts'
 
 /** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
 export function missingOutputs(result: JobResult | undefined): string[] {
@@ -59,6 +60,7 @@ export function resultNotices(job: string, result: JobResult | undefined): strin
   return [
     ...missingOutputs(result).map((line) => `the result of ${job} is incomplete: ${line}`),
     ...droppedLines(result).map((line) => `${job} lost the provider ${line}`),
+    ...outsideLines(result).map((line) => `${job} wrote outside its results on ${line}; ${outsideAdvice(result)}`),
     ...runWarnings(result)
   ]
 }
@@ -97,7 +99,10 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
   for (const dropped of droppedLines(result)) line(`${colors.yellow('lost provider:')} ${dropped}`)
   for (const key of result?.upload?.skipped ?? [])
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
-  const rows = (result?.providers ?? []).map(({ name, leftBehind = '' }) => ({ name, ...splitLeftBehind(leftBehind) }))
+  const rows = (result?.providers ?? []).map(({ name, leftBehind = '', writtenOutside }) => {
+    const { missing, deleted } = splitLeftBehind(leftBehind)
+    return { name, missing: writtenOutside === undefined ? missing : withoutImageDirectories(missing), deleted }
+  })
   for (const { name, missing, deleted } of rows) {
     if (deleted !== '') line(`${colors.yellow('deleted in the job, but not here:')} ${plain(name)}: ${plain(deleted)}`)
     if (missing !== '') line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(missing)}`)
@@ -106,6 +111,9 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
     line(
       `${colors.dim('→')} while a job runs, \`swarm job copy JOB:/work/DIR .\` downloads any file; files in $SWARM_OUTPUT have priority`
     )
+  const outside = outsideLines(result)
+  for (const each of outside) line(`${colors.yellow('written outside the results:')} ${each}`)
+  if (outside.length > 0) line(`${colors.dim('→')} ${outsideAdvice(result)}`)
 }
 
 export function printPackageChanges(err: Sink, changes: readonly string[] = []): void {

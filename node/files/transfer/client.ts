@@ -11,7 +11,6 @@ import { BlobError } from '../blob/errors.ts'
 import type { FetchEvent } from '../blob/fetch-types.ts'
 import { StreamSource } from '../blob/stream-source.ts'
 import { fetchFile } from '../blob/fetch-file.ts'
-import type { KeptResult } from '../data/kept-result.ts'
 import { parseSetProgress, type SetProgress } from '../data/progress.ts'
 import type { Metrics } from '../../core/events/metrics.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
@@ -23,7 +22,7 @@ import { TransferError, TransferErrorCode } from './errors.ts'
 import { requestDeletion, type DeletionResponse, type DeletionScope } from './deletion.ts'
 import { duplexOf } from './bridge.ts'
 import { forgetLocalJob, requireLocalLease, type LocalResources } from './local.ts'
-import { requestKeepResult } from './kept-results.ts'
+import { type KeepResponse, requestKeepResult } from './kept-results.ts'
 import { requestLockFile } from './lock.ts'
 import { checkPairs } from './pair-feed.ts'
 import { type KeepRequest, MAX_JSON_BYTES, type StepSpan, type TransferRequest, type UploadRequest } from './wire.ts'
@@ -176,7 +175,7 @@ export class TransferClient {
   }
 
   /** Asks a provider to keep an attempt's result for a later job. Rejects if it cannot. */
-  async keepResult(provider: PeerId, request: Omit<KeepRequest, 'kind'>, signal: AbortSignal): Promise<KeptResult> {
+  async keepResult(provider: PeerId, request: Omit<KeepRequest, 'kind'>, signal: AbortSignal): Promise<KeepResponse> {
     const keep = { kind: 'keep', ...request } as const
     const send = async (): Promise<unknown> =>
       provider === this.#network.self

@@ -15,16 +15,19 @@ import { buildManifest, type SourceFile } from '../blob/chunker.ts'
 import { parseKeptResult, type KeptResult, MAX_NOTE_LENGTH } from '../data/kept-result.ts'
 import { leftOutOfResult } from '../data/result-notes.ts'
 import { scan } from '../data/scan.ts'
+import { ReportedOutside, type WrittenOutside } from '../output-schema.ts'
 import { pollUntilReady } from './ask.ts'
 import { attemptOwner, type BlobStore } from './blobs.ts'
 import { TransferError, TransferErrorCode } from './errors.ts'
-import { refuseRestored } from './output-folder.ts'
+import { refuseRestored, writtenOutsideOf } from './output-folder.ts'
 import type { KeepRequest } from './wire.ts'
 
 /** How long a request is held open while the result is unpacked. Shorter than the client's idle timeout. */
 const LONG_POLL_MS = 10_000
 /** How long the response is cached for requesters that retry. */
 const RESPONSE_CACHE_MS = 60_000
+
+export type KeepResponse = KeptResult & { writtenOutside?: WrittenOutside }
 
 export interface KeptResultsOptions {
   cache: BlobCache
@@ -38,7 +41,7 @@ export interface KeptResultsOptions {
 export class KeptResults {
   readonly #options: KeptResultsOptions
   /** Cached responses, keyed by job and archive digest. Each job's result can be deleted separately. */
-  readonly #responses = new Map<string, Promise<KeptResult>>()
+  readonly #responses = new Map<string, Promise<KeepResponse>>()
   readonly #pending = new Set<KeepRequest>()
   /** Unpacks one result at a time, since all of them compete for the same free space. */
   readonly #unpackQueue = new Queue()
@@ -51,7 +54,7 @@ export class KeptResults {
    * Stores a result. Rejects with `busy` if it is still being unpacked, so that the requester retries, and with other
    * errors if it cannot be stored.
    */
-  async keep(request: KeepRequest): Promise<KeptResult> {
+  async keep(request: KeepRequest): Promise<KeepResponse> {
     const { job, attempt, sha256 } = request
     const key = `${job} ${sha256}`
     const { blobs } = this.#options
@@ -74,7 +77,7 @@ export class KeptResults {
     return [...this.#pending].some((request) => request.job === job)
   }
 
-  async #keep(request: KeepRequest): Promise<KeptResult> {
+  async #keep(request: KeepRequest): Promise<KeepResponse> {
     const { sha256, keepMs } = request
     const { cache, blobs, clock, addrs } = this.#options
     const tempDir = await mkdtemp(join(cache.dir, '.unpacking-'))
@@ -84,7 +87,11 @@ export class KeptResults {
       // A small archive can expand enough to fill the disk before its size is known.
       const maxUnpackedBytes = await cache.roomToKeep(blobs.sizeOf(sha256) ?? 0)
       const limits = { maxBytes: Infinity, maxUnpackedBytes, unsafe: 'leaveOut' as const }
-      await unpackArchive(blobs.path(sha256), folder, limits)
+      let writtenOutside: WrittenOutside | undefined
+      await unpackArchive(blobs.path(sha256), folder, {
+        ...limits,
+        onTrailer: (trailer) => (writtenOutside = writtenOutsideOf(trailer))
+      })
       await refuseRestored(folder)
       // Anyone who knows the manifest's digest may fetch the files. A random salt prevents deriving the digest from
       // guessed content.
@@ -99,7 +106,8 @@ export class KeptResults {
         sizeBytes: resultManifest.sizeBytes,
         untilAt,
         addrs: addrs(),
-        ...(leftOut.length === 0 ? {} : { leftOut })
+        ...(leftOut.length === 0 ? {} : { leftOut }),
+        ...(writtenOutside && { writtenOutside })
       }
     } catch (cause) {
       // This error type passes the reason on to the requester.
@@ -123,10 +131,15 @@ async function filesIn(folder: string): Promise<SourceFile[]> {
 /**
  * Retries the request until the provider has unpacked the result. Rejects with the reason if it cannot be stored there.
  */
-export async function requestKeepResult(sendRequest: () => Promise<unknown>, signal: AbortSignal): Promise<KeptResult> {
+export async function requestKeepResult(
+  sendRequest: () => Promise<unknown>,
+  signal: AbortSignal
+): Promise<KeepResponse> {
   const shouldRetry = (error: unknown): boolean =>
     error instanceof TransferError && error.code === TransferErrorCode.busy
-  const kept = parseKeptResult(await pollUntilReady(sendRequest, shouldRetry, signal))
-  if (kept !== undefined) return kept
-  throw new TransferError(TransferErrorCode.badRequest, 'the answer does not describe a result')
+  const response = await pollUntilReady(sendRequest, shouldRetry, signal)
+  const kept = parseKeptResult(response)
+  if (kept === undefined) throw new TransferError(TransferErrorCode.badRequest, 'the answer does not describe a result')
+  const writtenOutside = ReportedOutside.parse((response as KeepResponse).writtenOutside)
+  return { ...kept, ...(writtenOutside && { writtenOutside }) }
 }

@@ -6,7 +6,6 @@ import { OLD_RESULT_BYTES } from '../../../protocol/messages/gang.ts'
 import type { Blob, JobId, Output } from '../../../protocol/messages/messages.ts'
 import { formatMib } from '../archive/limits.ts'
 import type { Clock } from '../../core/clock.ts'
-import type { KeptResult } from '../data/kept-result.ts'
 import { diskSpace } from '../../core/disk/disk-space.ts'
 import type { EmitTo } from '../../network/interpreter/world.ts'
 import type { BlobStore } from './blobs.ts'
@@ -79,9 +78,11 @@ export class OutputFetcher {
     }
     // A result from several providers must be assembled here, so only a single output can stay with its provider. With
     // `comesToo`, it is downloaded as well.
-    const kept = isSingleOutput(record, outputs) ? await this.#keep(effect, output, record, signal) : undefined
+    const { kept, ...reported } = isSingleOutput(record, outputs)
+      ? await this.#keep(effect, output, record, signal)
+      : {}
     if (kept !== undefined && record.keep?.comesToo !== true)
-      return { row: { ...baseRow, sizeBytes: kept.sizeBytes, kept }, isRetryable: false }
+      return { row: { ...baseRow, sizeBytes: kept.sizeBytes, kept, ...reported }, isRetryable: false }
     try {
       if (blob.sizeBytes > maxBytes * (1 + ARCHIVE_OVERHEAD))
         throw new Error(`it has ${formatMib(blob.sizeBytes)}, but --max-result allows ${formatMib(maxBytes)} here`)
@@ -112,23 +113,25 @@ export class OutputFetcher {
     }
   }
 
-  /** Leaves the result with its provider if a later job needs it. Returns undefined if it must be downloaded. */
+  /** Leaves the result with its provider if a later job needs it. Returns no `kept` if it must be downloaded. */
   async #keep(
     { job, attempt }: FetchResult,
     { peer, blob }: Output,
     { keep }: JobRecord,
     signal: AbortSignal
-  ): Promise<KeptResult | undefined> {
+  ): Promise<Pick<UnpackedOutput, 'kept' | 'writtenOutside'>> {
     const { client, emit, reconciler, hasSucceeded = () => true } = this.#options
     // The output of a failed program is for the user, not for later jobs.
-    if (keep === undefined || !hasSucceeded(job) || reconciler?.hasLostWorkers(job) === true) return undefined
+    if (keep === undefined || !hasSucceeded(job) || reconciler?.hasLostWorkers(job) === true) return {}
     const request = { job, attempt, sha256: blob.sha256, keepMs: keep.ms }
     try {
-      return await client.keepResult(peer, request, AbortSignal.any([signal, AbortSignal.timeout(KEEP_TIMEOUT_MS)]))
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(KEEP_TIMEOUT_MS)])
+      const { writtenOutside, ...kept } = await client.keepResult(peer, request, deadline)
+      return { kept, ...(writtenOutside && { writtenOutside }) }
     } catch (error) {
       // The result is empty, or its provider is out of space, too old or offline. Other members may have the archive.
       emit({ event: 'result:not-kept', job, attempt, peer, reason: (error as Error).message })
-      return undefined
+      return {}
     }
   }
 

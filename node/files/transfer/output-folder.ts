@@ -3,12 +3,14 @@ import { constants, cp, lstat, open, rm } from 'node:fs/promises'
 import { join, parse } from 'node:path'
 import type { Output } from '../../../protocol/messages/messages.ts'
 import { joinLeftBehind } from '../../core/text/left-behind.ts'
+import { tryParseJsonObject } from '../../core/text/json.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { LOG_NAME } from './job-files.ts'
 import { copyLogFile } from '../logs/log-segments.ts'
 import { moveIntoPlace, syncAll } from '../../core/disk/sync.ts'
 import { makeFolder } from '../../core/disk/folder.ts'
 import { checkGranted } from '../../core/disk/granted.ts'
+import { ReportedOutside, type WrittenOutside } from '../output-schema.ts'
 import { type ListedFile, listingOf } from './unshared/listing.ts'
 
 export type Provider = Pick<Output, 'peer' | 'name'>
@@ -58,6 +60,11 @@ async function summarizeLeftBehind(folder: string): Promise<string> {
 /** The lines of the note about deleted files. */
 export async function readDeleted(folder: string): Promise<string[]> {
   return (await readNote(folder, DELETED_NOTE)).split('\n').filter((line) => line !== '')
+}
+
+/** What the program wrote outside of its results. `pack.py` names it after the end of the archive. */
+export function writtenOutsideOf(trailer: Buffer): WrittenOutside | undefined {
+  return ReportedOutside.parse(tryParseJsonObject(trailer.toString())?.['writtenOutside'])
 }
 
 function summarize(allLines: readonly string[], noteNames: string): string {
@@ -171,6 +178,7 @@ export interface UnpackedFolder {
   reason: string
   /** A summary of the working directory's files that were not returned. Absent if there are none. */
   leftBehind?: string
+  writtenOutside?: WrittenOutside
   listing: ListedFile[]
 }
 
@@ -240,15 +248,23 @@ export async function unpackInto(
 ): Promise<Omit<UnpackedFolder, 'folder'>> {
   const { unpackArchive } = await import('../archive/unpack.ts')
   const limits = { maxBytes: Infinity, maxUnpackedBytes: MAX_SPARSE_RATIO * maxBytes, maxDataBytes: maxBytes }
+  let writtenOutside: WrittenOutside | undefined
   const { entries, unpackedBytes, leftOut, renamed } = await unpackArchive(archive, tempDir, {
     ...limits,
     ...(signal && { signal }),
     unsafe: 'leaveOut',
-    keepsModes: true
+    keepsModes: true,
+    onTrailer: (trailer) => (writtenOutside = writtenOutsideOf(trailer))
   })
   const reason = await summarizeMissing(tempDir, leftOut)
   const leftBehind = await summarizeLeftBehind(tempDir)
   await addToNote(tempDir, LEFT_OUT_NOTE, leftOut)
   await addToNote(tempDir, RENAMED_NOTE, renamed)
-  return { sizeBytes: unpackedBytes, reason, listing: listingOf(entries), ...(leftBehind === '' ? {} : { leftBehind }) }
+  return {
+    sizeBytes: unpackedBytes,
+    reason,
+    listing: listingOf(entries),
+    ...(leftBehind === '' ? {} : { leftBehind }),
+    ...(writtenOutside && { writtenOutside })
+  }
 }

@@ -283,6 +283,21 @@ test('the log and the folders of a result have one number, whichever of an earli
   t.deepEqual(await namesAfter('honest', 'log-2.txt'), ['honest-3', 'log-3.txt'])
 })
 
+test('the trailer of an archive names files outside of the result, and a malformed one is ignored', async (t) => {
+  const { dir } = await setUp(t)
+  const unpack = async (trailer: string) => {
+    const archive = writeArchive(
+      join(dir, 'archive'),
+      Buffer.concat([rawTar([{ path: 'fine' }]), Buffer.from(trailer)])
+    )
+    return await unpackToNewFolder(archive, join(dir, 'out'), 'alice')
+  }
+  const writtenOutside = [{ path: '~/logs', files: 2, sizeBytes: 7 }]
+  t.like(await unpack(JSON.stringify({ writtenOutside })), { reason: '', writtenOutside })
+  for (const trailer of ['', '\0\0', '{"writtenOutside":[{"path":3}]}', 'x'.repeat(2_000_000)])
+    t.false('writtenOutside' in (await unpack(trailer)))
+})
+
 test('what is left out on either side is named in the reason', async (t) => {
   const { dir } = await setUp(t)
   const unpack = async (parts: Parameters<typeof rawTar>[0]): Promise<string> =>

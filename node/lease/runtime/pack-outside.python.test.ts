@@ -79,7 +79,7 @@ write("tmp/run/c"); link(root + "/tmp/run", "work/run"); write("~/d"); link("~/d
 
 test('a home that is the working directory, or lies outside of the root, is not looked at', (t) => {
   t.deepEqual(
-    resultOf(t, 'write("~/a")', (root) => ({ home: `${root}/work`, returnsOutside: true })),
+    resultOf(t, 'write("~/a")', (root) => ({ home: `${root}/work` })),
     { files: { a: 'x' }, named: [] }
   )
   const home = mkdtempSync(join(tmpdir(), 'swarm-home-'))

@@ -45,7 +45,7 @@ VOLUMES = volumes.mount_points()
 aliases = Aliases(given["output"], WORK, WORKDIR, HOME, given.get("projectPath", ""))
 prepared.add_names(aliases.resolve)
 # This can fail, as for a home that is a loop of links, so it is called where errors are caught.
-find_outside = functools.partial(outside.Outside, given["output"], WORK, given["tmp"], WORKDIR, HOME, aliases)
+find_outside = functools.partial(outside.Outside, given["output"], WORK, given["tmp"], WORKDIR, HOME, aliases, RETURNS_OUTSIDE)
 
 
 def own_name(name):

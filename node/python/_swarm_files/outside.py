@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 # The names of both in a result and in a backup, and as the program knows them.
 HOME, TMP = "swarm-home", "swarm-tmp"
 LABELS = {HOME: "~", TMP: "/tmp"}
+OUTPUT = f"{ROOT}/ray/output"
 
 # Most tools keep compiled code and downloads in `~/.cache`, which `changes.is_cache` knows. These do not.
 _CACHES = {
@@ -48,7 +49,9 @@ _MEASURE_S = 2
 
 
 class Outside:
-    def __init__(self, output: str, work: str, tmp: str, workdir: str, home: str, aliases: Aliases) -> None:
+    def __init__(
+        self, output: str, work: str, tmp: str, workdir: str, home: str, aliases: Aliases, is_in_place: bool = False
+    ) -> None:
         """`workdir` is the WORKDIR of the job's image. An empty `home` is the sandbox's own."""
         scratch = os.path.dirname(output)
         self._aliases, self._scratch = aliases, os.path.realpath(scratch)
@@ -59,6 +62,9 @@ class Outside:
         self.folders: dict[str, str] = {}
         for area, path in ((TMP, tmp), (HOME, home or scratch)):
             folder = aliases.resolve(image.real_path(path, (output, work)) if workdir else os.path.realpath(path))
+            if area == HOME and is_in_place:
+                # This is the user's home, also if the job has another `$HOME`.
+                folder = f"{self._scratch}/home"
             is_returned = any(is_within(folder, other) for other in self._others) or _is_in_workdir(folder, workdir)
             # Without a mount namespace, anything outside of the sandbox's root is the host's.
             is_own = is_within(folder, os.path.realpath(os.path.dirname(tmp))) and folder not in ("/", image.ROOT)
@@ -135,8 +141,8 @@ def largest(tops: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 def of_this_job() -> Outside:
     """For a process that has the program's variables, in a job without an image."""
-    output, home = f"{ROOT}/ray/output", os.environ.get("HOME", "")
-    return Outside(output, changes.WORK, f"{ROOT}/tmp", "", home, Aliases(output, changes.WORK, "", home))
+    home = os.environ.get("HOME", "")
+    return Outside(OUTPUT, changes.WORK, f"{ROOT}/tmp", "", home, Aliases(OUTPUT, changes.WORK, "", home))
 
 
 def mark_prepared() -> None:

@@ -62,8 +62,9 @@ class Places:
         prepared.add_names(self._aliases.resolve)
         if has_ray_results and (experiments := ray_results.folder(output, work, workdir, home, self._aliases)):
             self._areas[ray_results.NAME] = experiments
-        self._outside = outside.Outside(output, work, tmp, workdir, home, self._aliases) if returns_outside else None
-        if self._outside:
+        self._outside = None
+        if returns_outside:
+            self._outside = outside.Outside(output, work, tmp, workdir, home, self._aliases, is_in_place=True)
             self._areas.update(self._outside.folders)
         # Links in /proc name the files of programs in an image by their paths in the sandbox.
         roots = ("", image.ROOT) if workdir else ("",)

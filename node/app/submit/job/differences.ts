@@ -12,9 +12,9 @@ const PROBE_TIMEOUT_MS = 30_000
  */
 const SCRATCH_PATH = /(?:^|=|--[\w-]+ +)["']?((?:\/tmp|\/var\/tmp|\/dev\/shm|~(?=\/)|\$HOME)(?:\/[^\s"']*)?)(?![^\s"'])/
 
-export function scratchWarning(command: readonly string[], hasResults = true): string | undefined {
+export function scratchWarning(command: readonly string[], hasResults = true, inPlace = false): string | undefined {
   const path = command.map((word) => SCRATCH_PATH.exec(word)?.[1]).find(Boolean)
-  if (path === undefined) return undefined
+  if (path === undefined || (inPlace && !path.startsWith('/dev/shm'))) return undefined
   if (!hasResults) return `${path} is not uploaded; if the program needs your files there, pass them with --data`
   return `${path} is neither uploaded nor downloaded; to get what the program writes there, use a relative path`
 }

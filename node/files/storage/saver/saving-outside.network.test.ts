@@ -5,10 +5,9 @@ import { run } from './_saver.ts'
 const START = `
 def in_place(name, attempt=1):
     root = os.path.join(os.environ["ROOT"], name)
-    # A member empties its root, but looks for these folders as it starts.
-    home, tmp = f"{root}-outside/tmp/home", f"{root}-outside/tmp"
-    os.makedirs(home)
-    member = Member(name, attempt, places={"returns_outside": True, "home": home, "tmp": tmp, "project_path": f"{home}/project"})
+    home, tmp = f"{root}/home", f"{root}/tmp"
+    places = {"returns_outside": True, "home": home, "tmp": tmp, "project_path": f"{home}/project"}
+    member = Member(name, attempt, uploads=["../home/.cache/a", "../tmp/ray/a"], places=places)
     member.home, member.tmp = home, tmp
     return member
 `
@@ -18,7 +17,7 @@ test('with --in-place, the home and /tmp are saved and restored, without caches 
 one = in_place("one")
 one.write("model", "1"); one.write(f"{one.home}/.tool/state", "2"); one.write(f"{one.tmp}/rows", "3")
 one.write(f"{one.home}/ray_results/run/state")
-for path in "project/model", ".cache/a", ".triton/a", "../torchinductor_job/a": one.write(f"{one.home}/{path}")
+for path in "project/model", ".triton/a", "../tmp/torchinductor_job/a": one.write(f"{one.home}/{path}")
 one.rest()
 print(*one.names())
 two = in_place("two", 2)

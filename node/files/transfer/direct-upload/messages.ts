@@ -8,6 +8,7 @@ import * as z from 'zod'
 import { SLOWEST_FETCH_BYTES_PER_MS } from '../../../../protocol/limits.ts'
 import { Queue } from '../../../core/queues.ts'
 import { ARCHIVE_LIMITS, MAX_PATH_BYTES } from '../../archive/limits.ts'
+import { ReportedOutside } from '../../output-schema.ts'
 import { guardStream } from '../ask.ts'
 import { sendBytes, type StreamReader } from '../wire.ts'
 import { AreaSchema } from '../unshared/listing.ts'
@@ -23,7 +24,8 @@ export const Listing = z.object({
     .array(z.object({ key: PATH, sizeBytes: COUNT, area: AreaSchema.optional().catch(undefined) }))
     .max(ARCHIVE_LIMITS.maxEntries),
   skipped: z.array(PATH).max(ARCHIVE_LIMITS.maxEntries),
-  leftBehind: TEXT.optional()
+  leftBehind: TEXT.optional(),
+  writtenOutside: ReportedOutside
 })
 export type Listing = z.infer<typeof Listing>
 

@@ -133,13 +133,14 @@ export class DirectUploads {
   ): Promise<{ files: LocalFile[]; listing: Listing }> {
     // Running jobs need this disk too.
     const maxBytes = Math.floor(((await diskSpace(this.#blobs.dir)).freeMib / 2) * 2 ** 20)
-    const { reason, leftBehind, listing } = await unpackInto(this.#blobs.path(sha256), folder, maxBytes, signal)
+    const archive = this.#blobs.path(sha256)
+    const { reason, leftBehind, writtenOutside, listing } = await unpackInto(archive, folder, maxBytes, signal)
     if (reason !== '') throw new Error('the result is incomplete')
     await refuseRestored(folder)
     const { files, skipped } = await findFiles([{ folder, prefix: '' }])
     const areas = new Map(listing.map(({ path, area }) => [path, area]))
     const listed = files.map(({ key, sizeBytes }) => ({ key, sizeBytes, area: areas.get(key) }))
-    return { files, listing: { files: listed, skipped, leftBehind } }
+    return { files, listing: { files: listed, skipped, leftBehind, writtenOutside } }
   }
 }
 

@@ -3,6 +3,7 @@
  * as for local files, and begins, completes and checks each object itself. Providers only send the bytes.
  */
 import type { JobId, Output } from '../../../../protocol/messages/messages.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import type { S3Client } from '../../buckets/s3-client.ts'
 import { type SourceFile, type UploadedFiles, uploadFiles, type UploadOptions } from '../../buckets/upload.ts'
 import { sendTransferRequest, type Dialler } from '../ask.ts'
@@ -47,7 +48,7 @@ export async function uploadFromProviders(
       )
       signal.throwIfAborted()
       const messages = cleanup.use(new Messages(reader, signal))
-      const { files, skipped, leftBehind } = await messages.receive(Listing)
+      const { files, skipped, leftBehind, writtenOutside } = await messages.receive(Listing)
       const sizeBytes = files.reduce((sum, file) => sum + file.sizeBytes, 0)
       if (sizeBytes > MAX_SPARSE_RATIO * maxBytes) throw new Error('the result exceeds --max-result')
       await onListing(
@@ -57,7 +58,7 @@ export async function uploadFromProviders(
       const requestPart = createPartRequester(messages)
       const row = { peer, name, folder: '', sha256, sizeBytes, missing: false, reason: '' }
       return {
-        row: leftBehind === undefined ? row : { ...row, leftBehind },
+        row: { ...row, ...omitUndefined({ leftBehind, writtenOutside }) },
         skipped: skipped.map((key) => prefix + key),
         files: files.map((file, index) =>
           remoteFile(client, { ...file, key: prefix + file.key, index }, requestPart, signal)

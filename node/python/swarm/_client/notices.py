@@ -108,6 +108,8 @@ def of_absent_files(job: str, result: Mapping[str, Any]) -> Iterator[str]:
     for each in result["providers"]:
         if each["missing"] or each["reason"]:
             yield f"the result of {job} is incomplete: {why(each)}"
+        if paths := [top["path"] for top in each.get("writtenOutside", ()) if top["path"].isprintable()]:
+            yield f"{job} wrote outside its results, to {', '.join(paths[:3])}: write to the working directory to get such files"
     for each in result.get("dropped", ()):
         yield f"{job} lost the provider {why(each)}"
 

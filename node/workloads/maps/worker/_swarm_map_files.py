@@ -64,6 +64,7 @@ class Workspace:
         self._folders: set[str] = set()
         # Each kind of loss is named once, or it would crowd out other warnings.
         self._has_named_folders = self._has_named_caches = self._has_named_outside = False
+        self._pieces = 0
 
     def place(self, source: str, name: str, is_executable: bool = False, mtime_ns: str | None = None) -> None:
         """Moves an input file to where the program looks for it."""
@@ -217,6 +218,15 @@ class Workspace:
                     f"files outside the image's WORKDIR are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
                     "write results to the working directory or to $SWARM_OUTPUT"
                 )
+        self._pieces += 1
+        # A setup script may have filled the home, so it is searched only after 1, 2, 4, 8 and so on pieces.
+        is_due = self._pieces & (self._pieces - 1) == 0
+        if is_due and not self._has_named_outside and (outside := self._in_home_and_tmp()):
+            self._has_named_outside = True
+            warnings.append(
+                f"files in ~ and /tmp are not returned, such as {', '.join(outside[:MAX_NAMED])}: "
+                "write results to the working directory or to $SWARM_OUTPUT"
+            )
         made = sorted(self._new_folders())
         empty = [name for name, path in made if not os.path.basename(path).startswith(".") and _is_empty(path)]
         if empty and not self._has_named_folders:
@@ -228,6 +238,17 @@ class Workspace:
             warnings.append(
                 f"caches are not returned, such as {', '.join(caches[:MAX_NAMED])}: write results to another directory"
             )
+
+    def _in_home_and_tmp(self) -> list[str]:
+        try:
+            from _swarm_files import outside
+        except ImportError:
+            return []
+        # In an image, /tmp has files of its own. Outside of a sandbox, both folders are the host's.
+        if self._workdir or self._output != os.path.realpath(outside.OUTPUT):
+            return []
+        places = outside.of_this_job()
+        return [top["path"] for top in outside.largest([top for area in places.folders for top in places.measure(area)])]
 
     def _new_folders(self) -> Iterator[tuple[str, str]]:
         """The names and paths of those that this piece has made. A layer is quicker to search, since it has only what was written."""
