@@ -115,7 +115,7 @@ function nameWarnings(fields: RunFlags, { name, command, data = [] }: Submission
   return [`this job is named ${name} too, so ${jobAddress(name)} will mean it from now on: choose a name with --name`]
 }
 
-type Program = Pick<Submission, 'command' | 'needs'> & Pick<ProjectFields, 'repository'>
+type Program = Pick<Submission, 'command' | 'needs' | 'inPlace'> & Pick<ProjectFields, 'repository'>
 
 /** Like `describeJob`, for a study or pipeline step already parsed by `readSubmission`. @throws UsageError */
 export async function describeWorkload<
@@ -151,7 +151,7 @@ export function workingDirOf({ source }: Submission): string {
 
 /** @param hasResults false for a service, whose files are not downloaded */
 export function commandWarnings(
-  { command, needs, repository }: Program,
+  { command, needs, repository, inPlace }: Program,
   dir: string,
   variables: Submission['env'],
   hasResults = true
@@ -159,5 +159,5 @@ export function commandWarnings(
   const root = uploadRoot(dir, { repository })
   const mpi =
     needs.nodes > 1 && !isMpiLocal(variables) ? mpiWarning(command, dir, needs.perNode === true, root) : undefined
-  return [mpi, scratchWarning(command, hasResults)].filter((warning) => warning !== undefined)
+  return [mpi, scratchWarning(command, hasResults, inPlace)].filter((warning) => warning !== undefined)
 }
