@@ -3,7 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 import type { ExecutionContext } from 'ava'
+import { inTerminal } from '../../node/app/terminal/_terminal.ts'
+import { shellWord } from '../../node/core/text/shell-word.ts'
 import { Running } from '../../testnet/local/_running.ts'
 import { inNamespace, testnetEnvironment } from '../../testnet/local/process.ts'
 import { ROOT } from '../root.ts'
@@ -21,6 +24,20 @@ export function clone(t: ExecutionContext): string {
   writeFileSync(join(folder, 'bin', 'sudo'), '#!/bin/sh\nexec "$@"\n')
   chmodSync(join(folder, 'bin', 'sudo'), 0o755)
   return folder
+}
+
+/** Gives each `swarm run` in these commands a terminal, where it prints less than into a log. */
+export function withTerminal(commands: string): string {
+  const terminal = inTerminal([]).map(shellWord).join(' ')
+  return commands.replaceAll(/^swarm run /gm, (start) => `${terminal} ${start}`)
+}
+
+/** What stays on the screen: the text without colours and without progress lines that were erased. */
+export function onScreen(output: string): string {
+  return output
+    .split(/\r?\n/)
+    .map((line) => stripVTControlCharacters(line.slice(line.lastIndexOf('\r') + 1)))
+    .join('\n')
 }
 
 /** Runs commands in a shell, which has a process group of its own. */

@@ -10,7 +10,7 @@ import { NEEDS, test as it } from '../../testnet/local/_stage.ts'
 import type { NodePlan } from '../../testnet/local/plan.ts'
 import { Testnet } from '../../testnet/local/testnet.ts'
 import { ROOT } from '../root.ts'
-import { clone, shell } from './_shell.ts'
+import { clone, onScreen, shell, withTerminal } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'
 import { commandsOf, readmeBlock } from './readme.ts'
 import { missingLines } from './transcript.ts'
@@ -69,16 +69,16 @@ it(`${NEEDS} with the README's commands two machines offer GPUs, and a friend ru
   const commands = commandsOf(readmeBlock(/^swarm join/m)).filter((command) => command !== 'npm ci')
   const run = adapt(t, commands, [
     [/^swarm join swarm-friend-…$/, invitations.map((text) => `swarm join ${text}`).join('\n')],
-    ['swarm run ', 'swarm run --accept-claimed ']
+    ['swarm run ', 'swarm run --accept-claimed --yes ']
   ])
-  const ran = shell(folder, ['exec 2>&1', ...run], user.env, user.namespace)
+  const ran = shell(folder, ['exec 2>&1', ...run.map(withTerminal)], user.env, user.namespace)
   const { code, stdout } = await withTimeout(
     ran.ended,
     () => `the script to end; the output was:\n${ran.stdout}\n${ran.stderr}`
   )
   t.is(code, 0, stdout)
   const shown = codeBlocks(readFileSync(join(ROOT, 'README.md'), 'utf8')).find(({ language }) => language === 'text')
-  t.deepEqual(missingLines(shown?.text ?? 'no output', stdout, ['ben', one.name, two.name]), [], stdout)
+  t.deepEqual(missingLines(shown?.text ?? 'no output', onScreen(stdout), ['ben', one.name, two.name]), [], stdout)
   const results = readdirSync(join(folder, 'swarm-results'), { recursive: true }).map(String)
   t.is(results.filter((name) => name.endsWith('weights.npy')).length, 1)
   t.regex(

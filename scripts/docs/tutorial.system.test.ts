@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { NEEDS, test as it } from '../../testnet/local/_any-sandbox.ts'
 import { Watchdog } from '../../testnet/local/watchdog.ts'
 import { ROOT } from '../root.ts'
-import { clone, shell } from './_shell.ts'
+import { clone, onScreen, shell, withTerminal } from './_shell.ts'
 import { codeBlocks } from './markdown.ts'
 import { missingLines } from './transcript.ts'
 
@@ -31,7 +31,7 @@ it(`${NEEDS} the tutorial works as printed`, async (t) => {
   t.teardown(async () => await run(['scripts/swarm-testnet down']))
 
   // The steps between the one that opens a shell and the last one are typed in that shell.
-  const typed = steps.map(({ commands }) => `echo '${SEPARATOR}'\n${commands.trimEnd()}`)
+  const typed = steps.map(({ commands }) => `echo '${SEPARATOR}'\n${withTerminal(commands.trimEnd())}`)
   const opening = typed.findIndex((commands) => OPENS_SHELL.test(commands))
   const inside = join(folder, 'inside.sh')
   writeFileSync(inside, [`export TMPDIR=${folder}`, ...typed.slice(opening + 1, -1)].join('\n'))
@@ -42,7 +42,7 @@ it(`${NEEDS} the tutorial works as printed`, async (t) => {
   ])
 
   t.is(code, 0, stdout)
-  const outputs = stdout.split(SEPARATOR).slice(1)
+  const outputs = onScreen(stdout).split(SEPARATOR).slice(1)
   t.is(outputs.length, steps.length)
   for (const [at, { shown }] of steps.entries())
     t.deepEqual(missingLines(shown, outputs[at] ?? '', PROVIDERS), [], outputs[at])
