@@ -4,7 +4,6 @@ import { dirname, join, relative } from 'node:path'
 import { EndCause, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { peekText, readTextFile } from '../../core/disk/text-file.ts'
 import { failureReasonIn } from '../../core/text/last-words.ts'
-import { projectRoot } from '../../files/archive/upload-root.ts'
 import { isLocal } from '../../jobs/fields/kinds.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { normalName } from '../../lease/environment/packages/requirements.ts'
@@ -21,6 +20,9 @@ import { missingVariables } from '../submit/shell/variables.ts'
 import { lineEndingsAdvice } from './line-endings.ts'
 import { type LocalFiles, missingFileAdvice } from './missing-file.ts'
 import { NUMPY_1_BUILD } from './program-advice.ts'
+import { projectRoot } from '../../files/archive/upload-root.ts'
+import { realPathOf } from '../../files/data/disk-files.ts'
+import { recentRecords } from '../apply/record.ts'
 import { verifiedRecipe } from '../connection/own-recipes.ts'
 import { reasonCodeOf } from '../../../protocol/older-texts.ts'
 
@@ -60,13 +62,14 @@ export async function localAdviceFor(client: ApiClient, view: JobView): Promise<
     return FAILED_PACKAGES.has(reasonCodeOf(outcome)) && !lacksTool ? environmentAdvice(dir, [], env) : undefined
   }
   const { jobs } = await responseJson(client.jobs.$get({ query: { limit: '50' } }))
+  // Applying another project's job would not bring the file here.
+  const project = flags['repository'] === true ? projectRoot(dir) : dir
+  const ownJobs = new Set(recentRecords(await realPathOf(project)).map((record) => record.job))
   return await localAdvice(failureReasonIn(outcome?.lastLines ?? []) ?? '', {
     dir,
     command,
     datasets: Array.isArray(data) ? data.map((pair) => pair.replace(/=.*/s, '')) : [],
-    earlier: jobs.filter(
-      (each) => each.outcome?.cause === EndCause.succeeded && each.nodes === 1 && each.dryRun !== true
-    ),
+    earlier: jobs.filter((each) => each.outcome?.cause === EndCause.succeeded && ownJobs.has(each.job)),
     unsent: Object.keys(process.env).filter((name) => !variables.includes(name)),
     shell: process.env,
     hasRepository: flags['repository'] === true,

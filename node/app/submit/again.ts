@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
+import { isWithin } from '../../core/text/only.ts'
 import { isBelow } from '../../files/data/library.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import { isUploadFolder } from '../../files/uploads.ts'
@@ -44,6 +45,7 @@ export async function repeatOf(stored: EarlierSubmission, caller: Caller): Promi
   const { flags: fields, label } = withFlags({ flags, label: (key) => `${flagLabel(key)} of ${job}` }, caller.typed)
   // A new rule replaces the setting, as it does for a first run.
   if (caller.typed.only !== undefined && caller.typed.withinSetting === undefined) delete fields.withinSetting
+  refuseWiderInPlace(stored, fields, caller)
   // Variables add up, as those of `--env` do.
   if (flags.shellEnv && caller.typed.shellEnv)
     fields.shellEnv = [...new Set([...flags.shellEnv, ...caller.typed.shellEnv])]
@@ -80,7 +82,9 @@ export async function repeatedJob(
     match: async (hashes) => await node.matchVariables(job, hashes),
     commandWith: (flags) => `swarm job again ${job} ${flags}`
   })
-  const request = { ...options, fields: changedFields(fields, change), command: earlier.command, env }
+  // Only the CLI applies a result, and only its user can agree to show her paths.
+  const { inPlace: _, ...repeated } = fields
+  const request = { ...options, fields: changedFields(repeated, change), command: earlier.command, env }
   const described = { ...(await describeJob(request)), differences }
   if (described.body.reserveOutput !== true) return described
   const siblingOutput = join(dirname(output), basename(outputFolder(undefined, name, new Date())))
@@ -113,6 +117,17 @@ function refuseUnrepeatableJob(earlier: EarlierSubmission): void {
       `${job} is a fine-tuning, whose memory is estimated for each run`,
       `repeat its \`swarm finetune\` command, or continue it if it was stopped: swarm finetune --resume ${job}`
     )
+}
+
+/** The setting may have turned `--in-place` on, which holds only for the providers that the earlier job allowed. */
+function refuseWiderInPlace({ job, flags }: EarlierSubmission, fields: RunFlags, { typed }: Caller): void {
+  const { only } = flags as RunFlags
+  if (fields.inPlace !== true || typed.inPlace !== undefined || only === undefined) return
+  if (fields.only !== undefined && isWithin(fields.only, only)) return
+  throw new UsageError(
+    `${job} ran in place with --only ${only}, and this re-run would show your paths to others`,
+    'add --in-place or --no-in-place'
+  )
 }
 
 function refuseLostUpload({ job, flags }: EarlierSubmission, { typed }: Caller): void {

@@ -138,6 +138,13 @@ export function list<T extends string>(
   }
 }
 
+/** Directories, which become absolute, or the word `all`. */
+export const projects: Kind<string[]> = list(
+  z.string().transform((value) => (value === 'all' ? value : expandPath(value))),
+  'all, or directories separated by commas',
+  'all|DIR,…'
+)
+
 /** Package indexes that jobs may choose. */
 export const packageIndexes: Kind<string[]> = list(
   z.string().refine(isIndexEntry),

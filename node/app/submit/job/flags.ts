@@ -76,6 +76,8 @@ export function addRunFlags<C extends Command>(run: C): C {
     .option('--no-per-node', 'run the program only once, even if the job file sets perNode')
     .optionsGroup(FIELD_HEADINGS.packages)
     .option('--no-strict', 'only report differences from the project, even if the job file or the setting says strict')
+    .optionsGroup(FIELD_HEADINGS.results)
+    .option('--no-in-place', 'do not run in place, even if the setting or the earlier job says so')
     .optionsGroup(FIELD_HEADINGS.common)
     .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
     .option('--dry-run', 'show the plan without running anything')

@@ -38,6 +38,11 @@ export const jobs = {
     default: false,
     description: "Fail this node's jobs if their packages or Python differ from what their project declares"
   }),
+  inPlace: setting<string[]>({
+    kind: kinds.projects,
+    default: [],
+    description: 'The directories in and below which `swarm run` uses `--in-place` by default, or `all`'
+  }),
   retentionMs: setting<number>({
     kind: quantities.duration(MINUTE_MS),
     default: MAX_RETENTION_MS,

@@ -1,0 +1,109 @@
+/** Applies a result and reports on it, for `swarm job apply` and `swarm run --in-place`. */
+import { isDiskFull } from '../../../core/disk/disk-space.ts'
+import { readDeleted } from '../../../files/transfer/output-folder.ts'
+import type { JobView } from '../../../jobs/job.ts'
+import { type Answer, applyResult, isMissed } from '../../apply/apply.ts'
+import { statOf } from '../../apply/disk.ts'
+import { type Decision, planApply, type Question } from '../../apply/plan.ts'
+import { applyCommand, type JobRecord } from '../../apply/record.ts'
+import { survey } from '../../apply/survey.ts'
+import { CliError, UsageError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import type { ApiClient } from '../../http/client.ts'
+import type { Output, Sink } from '../../terminal/output.ts'
+import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+import { type LocalResult, localResult } from './result.ts'
+import { printChanges, printDone, printKept, printWhereKept, questionLines } from './text.ts'
+
+const PROMPT_TIMEOUT_MS = 10 * 60_000
+
+export interface ApplyRequest {
+  client: ApiClient
+  dataDir: string
+  record: JobRecord
+  view: JobView
+  env: NodeJS.ProcessEnv
+  output: Output
+  /** Where the question and the warnings go if `--quiet` suppresses `output`. */
+  terminal?: Output | undefined
+  /** Whether a flag has answered this question with yes. */
+  isAnswered: (question: Question) => boolean
+  isDryRun: boolean
+  /** Aborts when the user presses Ctrl+C. */
+  left: AbortSignal
+}
+
+/** `--json` prints this. */
+export interface Applied {
+  /** False if the result is incomplete, or if a file of the project was not applied. */
+  complete: boolean
+  files: Array<Pick<Decision, 'path' | 'from' | 'type' | 'action' | 'reason' | 'error' | 'questions'>>
+  /** The uploaded files that the job deleted, relative to its working directory. They are not deleted here. */
+  deleted: string[]
+}
+
+/** @throws CliError */
+export async function applyAndReport(request: ApplyRequest): Promise<Applied & Pick<LocalResult, 'result'>> {
+  const { client, record, view, output, isDryRun } = request
+  if (statOf(record.workingDir)?.isDirectory() !== true)
+    throw new UsageError(
+      `${record.job} was submitted from ${record.workingDir}, which is no longer a directory`,
+      `move the project back, or copy the files from ${record.output}`
+    )
+  const { result, folders, doubts } = await localResult(client, record, view)
+  const files = await decisionsOf(request, { folders, doubts })
+  if (!isDryRun) printApplied(request, files)
+  else if (!output.json) printChanges(output.out, files, record)
+  if (files.every(({ action }) => action === 'same')) output.err.line('nothing to apply')
+  return {
+    result,
+    complete: !doubts.includes('incomplete') && !files.some((file) => isMissed(file, record)),
+    files: files.map(({ version: _version, local: _local, mode: _mode, mtimeMs: _mtimeMs, ...file }) => file),
+    deleted: [...new Set((await Promise.all(folders.map(readDeleted))).flat())]
+  }
+}
+
+async function decisionsOf(request: ApplyRequest, found: Omit<LocalResult, 'result'>): Promise<Decision[]> {
+  const { dataDir, record, env, output, left, isDryRun } = request
+  const result = { ...found, dataDir, record, env, signal: left }
+  try {
+    if (isDryRun) return planApply(await survey(result))
+    const confirm = async (files: readonly Decision[]): Promise<Answer> => await answerFor(request, files)
+    return await applyResult({ ...result, confirm, onWait: (pid) => printWait(output.err, pid) })
+  } catch (cause) {
+    if (!left.aborted && !isDiskFull(cause)) throw cause
+    throw new CliError(
+      ExitCode.badResult,
+      left.aborted ? 'ERR_APPLY_INTERRUPTED' : 'ERR_APPLY_DISK_FULL',
+      `${left.aborted ? 'interrupted' : 'the disk is full'}, so the result is not fully applied`,
+      `${left.aborted ? 'continue with' : 'free some space, and run'}: ${applyCommand(record)}`,
+      { cause }
+    )
+  }
+}
+
+export function printWait(err: Sink, pid: number): void {
+  err.line(`waiting for another command that applies a result${pid === 0 ? '' : ` (pid ${pid})`} …`)
+}
+
+async function answerFor(request: ApplyRequest, files: readonly Decision[]): Promise<Answer> {
+  const { record, isAnswered, left, output, terminal = output } = request
+  if (files.every(({ questions }) => questions.every(isAnswered))) return true
+  for (const line of questionLines(files, record)) terminal.err.line(line)
+  if (!canAsk(terminal)) return false
+  const signal = AbortSignal.any([left, AbortSignal.timeout(PROMPT_TIMEOUT_MS)])
+  const isMixed = new Set(files.map(({ questions }) => questions.includes('outside'))).size > 1
+  const question = isMixed ? 'Apply these? p means only in the project [y/N/p]' : 'Apply these? [y/N]'
+  const choices: Record<string, Answer> = isMixed ? { ...YES_NO, p: 'project' } : YES_NO
+  return (await askConsent<Answer>(terminal.err, question, choices, false, signal)) ?? false
+}
+
+function printApplied({ record, output, terminal = output }: ApplyRequest, files: readonly Decision[]): void {
+  const command = applyCommand(record)
+  printDone(output.err, files, record)
+  if (files.some(({ action }) => action === 'replace'))
+    output.err.line(output.err.colors.dim(`undo: ${command} --undo`))
+  printKept(terminal.err, 'not applied', files, record)
+  const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
+  if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)
+}

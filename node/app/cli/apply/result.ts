@@ -1,0 +1,69 @@
+/** Finds a job's result on this machine, and what speaks against trusting it. */
+import { join } from 'node:path'
+import { realPathOf } from '../../../files/data/disk-files.ts'
+import type { JobResult, JobView } from '../../../jobs/job.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { statOf } from '../../apply/disk.ts'
+import type { Doubt } from '../../apply/plan.ts'
+import type { JobRecord } from '../../apply/record.ts'
+import { CliError } from '../../command/errors.ts'
+import { ExitCode } from '../../command/exit-codes.ts'
+import { type ApiClient, responseJson } from '../../http/client.ts'
+import { missingOutputs } from '../../job-text/summary.ts'
+
+export interface LocalResult {
+  result: JobResult
+  folders: string[]
+  doubts: Doubt[]
+}
+
+/** Downloads the result if it has stayed on its provider, and unpacks it again if it was deleted. */
+export async function localResult(client: ApiClient, record: JobRecord, view: JobView): Promise<LocalResult> {
+  const request = async (json: { output?: string; folder?: string }): Promise<JobResult> =>
+    await responseJson(client.jobs[':job'].result.$post({ param: { job: record.job }, json }))
+  let result = await request({})
+  let folders = await foldersOf(result, record)
+  if (folders === undefined) {
+    result = await request({ output: record.output, folder: record.workingDir })
+    folders = await foldersOf(result, record)
+  }
+  if (folders === undefined)
+    throw new CliError(
+      ExitCode.badResult,
+      'ERR_APPLY_NO_RESULT',
+      `the result of ${record.job} is not in ${record.output}`,
+      `see where it is: swarm job result ${record.job}`
+    )
+  const doubts: Doubt[] = []
+  if (await hasStranger(client, view, result)) doubts.push('stranger')
+  if (missingOutputs(result).length > 0) doubts.push('incomplete')
+  return { result, folders, doubts }
+}
+
+/**
+ * Undefined unless all lie in the recorded result directory. A confined node, or the host of `--on`, could name any
+ * directory of this machine.
+ */
+async function foldersOf({ providers }: JobResult, { output }: JobRecord): Promise<string[] | undefined> {
+  const named = providers.flatMap(({ folder, downloadedTo = '', missing }) => (missing ? [] : folder || downloadedTo))
+  const folders = await Promise.all(named.map(async (folder) => folder && (await realPathOf(join('/', folder)))))
+  const isInOutput = (folder: string): boolean =>
+    folder !== output && isWithin(folder, output) && statOf(folder)?.isDirectory() === true
+  return folders.every(isInOutput) ? folders : undefined
+}
+
+/** One stranger is enough, since members exchange files, and a restart restores those of earlier members. */
+async function hasStranger(client: ApiClient, { members }: JobView, result: JobResult): Promise<boolean> {
+  const isStranger = ({ relation = 'stranger', isNetworkMember }: JobView['members'][number]): boolean =>
+    relation === 'stranger' && isNetworkMember !== true
+  if (members.some(isStranger)) return true
+  const former = [...result.providers, ...(result.dropped ?? [])].filter(
+    ({ peer }) => !members.some((member) => member.peer === peer)
+  )
+  if (former.length === 0) return false
+  const { peer: self, networkMark } = await responseJson(client.status.$get())
+  if (networkMark !== undefined) return false
+  const { friends } = await responseJson(client.people.$get())
+  const known = friends.flatMap(({ machines }) => machines.map(({ peer }) => peer))
+  return former.some(({ peer }) => peer !== self && !known.includes(peer))
+}

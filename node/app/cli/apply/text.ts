@@ -1,0 +1,105 @@
+/** The sentences of `swarm job apply`. File names are a provider's text. */
+import { dirname, relative } from 'node:path'
+import { someNames } from '../../../core/text/some-names.ts'
+import { shownName } from '../../../files/archive/byte-names.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
+import type { Decision, KeepReason, Question } from '../../apply/plan.ts'
+import type { JobRecord } from '../../apply/record.ts'
+import type { Undone } from '../../apply/writer.ts'
+import { plain } from '../../format/text.ts'
+import { count } from '../../format/units.ts'
+import { shortPath } from '../../job-text/summary.ts'
+import type { Sink } from '../../terminal/output.ts'
+
+const MAX_NAMES = 8
+
+const REASONS: Readonly<Record<KeepReason, string>> = {
+  git: 'it belongs to git',
+  virtualenv: 'it belongs to a Python environment',
+  swarm: "it is one of Swarm's own files",
+  'home-hidden': 'it is a hidden file of your home',
+  'home-library': 'it is in ~/Library',
+  'search-path': 'it is in a directory on PATH',
+  changed: 'you have a newer version',
+  conflict: 'the providers returned different versions',
+  'through-link': 'it would be written through a link',
+  'other-type': 'one side has a directory where the other has a file',
+  'other-owner': 'it belongs to another user',
+  unsafe: 'it is unreadable, or a link that leaves the result',
+  unconfirmed: 'it needs your yes',
+  failed: 'it could not be written'
+}
+
+const QUESTIONS: Readonly<Record<Question, string>> = {
+  stranger: "comes from a stranger's machine",
+  incomplete: 'is incomplete',
+  source: 'replaces uploaded files',
+  code: 'writes code',
+  executable: 'writes executables',
+  link: 'writes links',
+  hidden: 'writes hidden files',
+  outside: 'writes outside the project'
+}
+
+type Outcome = Pick<Undone, 'path' | 'reason' | 'error'> & { action: string; questions?: readonly Question[] }
+
+function shownPath(path: string, { project, home }: JobRecord): string {
+  const short = isWithin(path, project) && isWithin(process.cwd(), project) ? relative('.', path) || '.' : path
+  return plain(shownName(short === path && isWithin(path, home) ? `~/${relative(home, path)}` : short))
+}
+
+/** Names directories instead of their files, as far up as it takes to keep the list short. */
+function listOf(paths: readonly string[], record: JobRecord): string {
+  let names = paths.map((path) => shownPath(path, record))
+  const depthOf = (name: string): number => name.replace(/^(~|\.\.)?\/|\/$/g, '').split('/').length
+  for (let depth = names.reduce((most, name) => Math.max(most, depthOf(name)), 1); depth > 1; depth--) {
+    if (names.length <= MAX_NAMES) break
+    names = [...new Set(names.map((name) => (depthOf(name) === depth ? `${dirname(name)}/` : name)))]
+  }
+  return someNames(names, MAX_NAMES)
+}
+
+export function questionLines(files: readonly Decision[], record: JobRecord): string[] {
+  const lines = Object.entries(QUESTIONS).flatMap(([question, text]) => {
+    const paths = files.flatMap(({ path, questions }) => (questions.includes(question as Question) ? path : []))
+    return paths.length === 0 ? [] : `  ${text}: ${listOf(paths, record)}`
+  })
+  return [`The result of ${record.job}`, ...lines]
+}
+
+function reasonText({ reason = 'failed', error }: Outcome): string {
+  return error === undefined ? REASONS[reason] : `${REASONS[reason]} (${plain(error)})`
+}
+
+/** One line for each file, for `--dry-run`. */
+export function printChanges(out: Sink, files: readonly Outcome[], record: JobRecord): void {
+  for (const file of files.filter(({ action }) => action !== 'same')) {
+    const { action, path, questions = [] } = file
+    const asks = questions.length === 0 ? '' : `asks: ${questions.join(', ')}`
+    const note = action === 'keep' ? reasonText(file) : asks
+    out.line(`${action.padEnd(7)}  ${shownPath(path, record)}${note && `  ${out.colors.dim(`(${note})`)}`}`)
+  }
+}
+
+/** One line for each action that was done, such as `added 2 files: a, b`. */
+export function printDone(err: Sink, files: readonly Outcome[], record: JobRecord): void {
+  const verbs = { add: 'added', replace: 'replaced', restore: 'restored', remove: 'removed' }
+  for (const [action, verb] of Object.entries(verbs)) {
+    const paths = files.flatMap((file) => (file.action === action ? file.path : []))
+    if (paths.length > 0) err.line(`${verb} ${count(paths.length, 'file')}: ${listOf(paths, record)}`)
+  }
+}
+
+/** One line for each reason. @param label such as `not applied` */
+export function printKept(err: Sink, label: string, files: readonly Outcome[], record: JobRecord): void {
+  const kept = files.filter(({ action }) => action === 'keep')
+  for (const [reason, group] of Map.groupBy(kept, reasonText)) {
+    const paths = group.map(({ path }) => path)
+    err.line(`${err.colors.yellow(`${label}, because ${reason}:`)} ${listOf(paths, record)}`)
+  }
+}
+
+export function printWhereKept(err: Sink, { output }: JobRecord, command: string, isUnconfirmed: boolean): void {
+  const advice = isUnconfirmed ? `; check it with \`${command} --dry-run\`, and apply it with \`${command} --yes\`` : ''
+  err.line(`${err.colors.dim('→')} the rest stays in ${plain(shortPath(output))}${advice}`)
+}
