@@ -22,6 +22,7 @@ function saveProject({ at }: Reader): void {
 
 page('docs/guides/run-a-program.md')
 page('docs/guides/results.md', { prepare: saveProject })
+page('docs/guides/in-place.md')
 page('docs/guides/secrets.md', { prepare: saveProject })
 page('docs/guides/volumes.md')
 page('docs/guides/egress.md', {
