@@ -66,7 +66,7 @@ test('each way in which a job lacks a file or variable has its own fix', async (
   const { root, dir, advice } = desk(t, files)
   t.regex(await advice(notFound('big.pt')), /`--include big\.pt`/)
   t.true((await advice('cat: ../table.csv: No such file or directory')).includes(`--data input=${root}/table.csv`))
-  t.regex(await advice(notFound('out/ckpt.pt')), /--data earlier=job:j-1 --setup 'cp .*earlier\/out \.'/)
+  t.regex(await advice(notFound('out/ckpt.pt')), /run `swarm job apply j-1` first/)
   t.regex(await advice(notFound(join(dir, 'a.py'))), /a path of this machine.*use `a\.py`/)
   for (const path of ['/corpus/a.txt', '$SWARM_DATA/corpus']) t.regex(await advice(notFound(path)), /single quotes/)
   t.regex(await advice("KeyError: 'API_KEY'"), /--shell-env API_KEY/)

@@ -58,7 +58,7 @@ async function adviceFor(errorPath: string, local: LocalFiles): Promise<string |
   if (isAbsolute(errorPath) && path === resolve(errorPath) && dir !== SandboxPaths.work)
     return `${errorPath} is a path of this machine, and the job runs in ${SandboxPaths.work}: use \`${relativePath || '.'}\``
   if (existsSync(path)) return await unsentFileAdvice(path, root, local)
-  return pathBelow(dir, path) === undefined ? undefined : earlierResultAdvice(relativePath, earlier)
+  return pathBelow(dir, path) === undefined ? undefined : applyAdvice(relativePath, earlier)
 }
 
 /**
@@ -146,11 +146,10 @@ async function exclusionOf(dir: string, inner: string, isFile: boolean): Promise
   return exclusion
 }
 
-function earlierResultAdvice(relativePath: string, earlier: LocalFiles['earlier']): string | undefined {
+function applyAdvice(relativePath: string, earlier: LocalFiles['earlier']): string | undefined {
   const hasFile = (output: string): boolean =>
     existsSync(output) && readdirSync(output).some((provider) => existsSync(join(output, provider, relativePath)))
   const job = earlier.find(({ output }) => hasFile(output))?.job
   if (job === undefined) return undefined
-  const copy = `cp -r --no-preserve=mode $SWARM_DATA/earlier/${shellWord(relativePath.split('/')[0] ?? '')} .`
-  return `${relativePath} is a result of an earlier job, and not in the working directory: add \`--data earlier=job:${job} --setup ${shellWord(copy)}\``
+  return `${relativePath} is a result of an earlier job, and not in the working directory: run \`swarm job apply ${job}\` first`
 }

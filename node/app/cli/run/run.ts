@@ -45,6 +45,8 @@ import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../conn
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
+import { recordSubmission } from '../apply/in-place.ts'
+import { withInPlaceSetting } from '../apply/setting.ts'
 import { detachedPrices } from '../../job-text/price-notes.ts'
 
 /** After Ctrl+C during a submission, wait this long for the job's ID, since the node may already have accepted it. */
@@ -57,7 +59,8 @@ export async function run(rawInvocation: Invocation<RunFlags>): Promise<number> 
   const { flags, output } = invocation
   const warning = inputWarning(flags.quiet === true && !output.err.isTerminal)
   if (warning !== undefined) warn(output.err, warning)
-  return await submitAndFollow({ ...invocation, ...liftVariables(flags, invocation.args) }, file)
+  const lifted = { ...invocation, ...liftVariables(flags, invocation.args) }
+  return await submitAndFollow({ ...lifted, flags: await withInPlaceSetting(lifted) }, file)
 }
 
 /** Submission options that do not come from command-line flags. */
@@ -169,6 +172,9 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const { job, archive, image, apt } = submitted
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
+  const context = { client, dataDir: node.dataDir, flags, env, output, terminal, left: interrupt.signal }
+  const inPlace =
+    options.hasOwnProgram === true ? undefined : await recordSubmission({ ...context, submission, submitted, sinceAt })
   await options.onSubmitted?.(job)
   const { needs } = submission
   warnOfAptModules(err, apt)
@@ -184,6 +190,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     for (const line of lines) err.line(line)
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
     printJobDetached(err, job)
+    inPlace?.printCommand()
     return ExitCode.ok
   }
   if (err.isBrief !== true) err.line(`job ${err.colors.bold(job)}`)
@@ -218,6 +225,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     sinceAt,
     asks: shouldConfirm,
     needs,
+    inPlace,
     ownsJob: true
   }
   return await (options.follow ?? watchJob)({

@@ -4,7 +4,9 @@
  */
 import type { LogEvent } from '../../../../core/events/events.ts'
 import type { JobView } from '../../../../jobs/job.ts'
-import { ExitCode } from '../../../command/exit-codes.ts'
+import type { InPlace } from '../../apply/in-place.ts'
+import { hasRun } from '../../../job-text/outcome.ts'
+import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
@@ -29,6 +31,8 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   ownsJob?: boolean
   /** Whether to print the log exactly as the program wrote it. By default, each line is prefixed with its provider. */
   isRawLog?: boolean
+  /** Set if the result is applied when the job has ended. */
+  inPlace?: InPlace | undefined
   /** Called after an event was shown. */
   onEvent?: (event: LogEvent, view: JobView) => void
   /** Called when the user detaches, and resolves with the exit code. The default prints how to reattach. */
@@ -115,6 +119,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
     if (options.ownsJob === true && isCtrlC(interruptSignal) && (await deferral.cancel())) return INTERRUPT_EXIT_CODE
     if (options.onLeft !== undefined) return await options.onLeft()
     printJobDetached(output.err, job)
+    options.inPlace?.printCommand()
     if (output.json) printJson(output, { job, output: latest?.output, detached: true })
     return INTERRUPT_EXIT_CODE
   } finally {
@@ -127,6 +132,12 @@ async function finish(options: WatchOptions, view: JobView, wasCanceledAsUnreach
   const { output } = options
   const end = await readEnd(options, view, wasCanceledAsUnreachable)
   await printEnd(options, end)
-  if (output.json) printJson(output, endJson(end))
+  const applied = hasRun(end.view) ? await options.inPlace?.apply(end.view) : undefined
+  // If the job failed, its own exit code takes precedence.
+  if (applied?.complete === false && end.exitCode === ExitCode.ok) {
+    end.exitCode = ExitCode.badResult
+    end.exit = exitCodeName(ExitCode.badResult)
+  }
+  if (output.json) printJson(output, { ...endJson(end), applied })
   return end.exitCode
 }
