@@ -8,7 +8,7 @@ import { versionLine } from '../../core/installation.ts'
 import { callOperation } from './client.ts'
 import { VERSION_HEADER } from './version.ts'
 
-test('a job with shared directories or a range never reaches a node that would ignore them', async (t) => {
+test('a job with newer fields never reaches a node that would ignore them', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-fields-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const socket = join(dir, 'api')
@@ -34,8 +34,15 @@ test('a job with shared directories or a range never reaches a node that would i
     steps: { steps: [{ job: range }] }
   }))
     await t.throwsAsync(post(route, body), { message: /has no autoscaling/ })
+  await t.throwsAsync(post('jobs', { inPlace: true }), { message: /has no --in-place/ })
   t.is(posts, 0)
-  await post('jobs', { name: 'shared', env: { shared: '1' }, shared: [] })
+  await post('jobs', {
+    name: 'shared',
+    env: { shared: '1' },
+    shared: [],
+    inPlace: false,
+    localPaths: { project: '/a' }
+  })
   version = versionLine()
   await post('jobs', job)
   t.is(posts, 2)

@@ -23,7 +23,7 @@ test('fields have the wire format of 0.4.0', (t) => {
     {
       ...fields,
       aliases: undefined,
-    localMounts: undefined,
+      localMounts: undefined,
       declared: undefined,
       pathVariables: [],
       placed: [],

@@ -16,8 +16,7 @@ test('a job can have the usual places of projects and home directories', (t) => 
 })
 
 test("neither path can cover the system's or Swarm's directories", (t) => {
-  const taken =
-    '/ /tmp /var /var/tmp /run /usr /usr/src/x /etc/x /proc/1 /dev/shm /work /work/x /data/ann /ray/output'
+  const taken = '/ /tmp /var /var/tmp /run /usr /usr/src/x /etc/x /proc/1 /dev/shm /work /work/x /data/ann /ray/output'
   for (const path of taken.split(' ')) {
     t.regex(localMountsProblem({ project: path }) ?? '', /^the project .*, which the sandbox uses$/, path)
     t.regex(localMountsProblem({ project: '/srv/a', home: path }) ?? '', /^the home directory .* uses$/, path)

@@ -26,3 +26,8 @@ test('other prices at a second submission repeat no work', (t) => {
   const identity = (more: object) => identityOf({ job: { needs: {}, ...more }, env: {}, code: '' } as unknown as Parts)
   t.is(identity({ prices: [{ currency: 'USD', lowestMicro: 1, highestMicro: 2 }] }), identity({}))
 })
+
+test('the place of the project does not change the identity', (t) => {
+  const identity = (more: object) => identityOf({ job: { needs: {}, ...more }, env: {}, code: '' } as unknown as Parts)
+  t.is(identity({ localPaths: { project: '/home/ann/project', home: '/home/ann' } }), identity({}))
+})

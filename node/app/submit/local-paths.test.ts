@@ -1,0 +1,45 @@
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { ProgramJobSchema, StepJobSchema, SubmitSchema } from '../schema/jobs.ts'
+import { readSubmission } from './job/submission.ts'
+import { localPathsOf } from './local-paths.ts'
+import { describeMap } from './map.ts'
+
+/** A home directory with `project/sub`, and a link to it. */
+function makeHome(t: ExecutionContext): { home: string; link: string } {
+  const dir = realpathSync(mkdtempSync(join(tmpdir(), 'swarm-local-paths-')))
+  t.teardown(() => rmSync(dir, { recursive: true }))
+  mkdirSync(join(dir, 'home/project/sub'), { recursive: true })
+  symlinkSync('home', join(dir, 'link'))
+  return { home: join(dir, 'home'), link: join(dir, 'link') }
+}
+
+test('the local paths have no links, and name the root of the upload', (t) => {
+  const { home, link } = makeHome(t)
+  const paths = localPathsOf(join(link, 'project/sub'), { repository: { subdir: 'sub' } }, { HOME: link })
+  t.deepEqual(paths, { project: join(home, 'project'), home })
+  t.is(localPathsOf('', {}, { HOME: link }), undefined)
+})
+
+test('a job cannot run in place in the home directory itself', (t) => {
+  const { home } = makeHome(t)
+  const read = (inPlace: boolean) => readSubmission({ workingDir: home, inPlace }, ['true'], { HOME: home }, false)
+  t.notThrows(() => read(false))
+  t.throws(() => read(true), { message: /^--in-place: the project \S+ is the home directory/ })
+})
+
+test('only a single job runs in place', async (t) => {
+  const { home } = makeHome(t)
+  const request = {
+    fields: { workingDir: join(home, 'project'), inPlace: true },
+    command: ['true'],
+    env: { HOME: home }
+  }
+  const job = readSubmission(request.fields, request.command, request.env, false)
+  t.like(SubmitSchema.parse(job), { inPlace: true, localPaths: { home } })
+  for (const schema of [ProgramJobSchema, StepJobSchema])
+    t.regex(schema.safeParse(job).error?.message ?? '', /only a single job/)
+  await t.throwsAsync(describeMap(request, { inputs: ['a'] }), { message: /^--in-place: only a single job/ })
+})

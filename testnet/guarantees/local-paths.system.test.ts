@@ -1,0 +1,124 @@
+/** A job has its user's paths. `TEST_ROWS='in place'` runs only the rows whose titles match. */
+import { chmodSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import ava, { type ExecutionContext } from 'ava'
+import { commitFiles } from '../../node/files/archive/git/_repository.ts'
+import type { JobView } from '../../node/jobs/job.ts'
+import { NEEDS, test } from '../rootless/_test.ts'
+import { missingSitePrerequisites } from '../rootless/site.ts'
+import { SANDBOXES } from './_columns.ts'
+import { Network, type Placement } from './_network.ts'
+
+const TIMEOUT_MS = 600_000
+
+interface Row extends Placement {
+  promise: keyof typeof CHECKS
+}
+
+const CHECKS = {
+  'writes to the local path': writesToLocalPath,
+  'runs in place': runsInPlace,
+  'is told that it lacks the path': lacksLocalPath
+}
+const WITH_MOUNTS = SANDBOXES.filter((sandbox) => sandbox !== 'process')
+const ALL_ROWS: Row[] = [
+  ...WITH_MOUNTS.flatMap((sandbox): Row[] => [
+    { workload: 'job', sandbox, promise: 'writes to the local path' },
+    { workload: 'job', sandbox, promise: 'runs in place' }
+  ]),
+  ...(['step', 'trial', 'map', 'service'] as const).map(
+    (workload): Row => ({ workload, sandbox: 'userns', promise: 'writes to the local path' })
+  ),
+  { workload: 'per-node', sandbox: 'full', promise: 'runs in place' },
+  { workload: 'job', sandbox: 'process', promise: 'is told that it lacks the path' }
+]
+const titleOf = ({ workload, sandbox, promise }: Row): string => `${workload}, ${sandbox}: ${promise}`
+const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '').test(titleOf(row)))
+
+let network: Network
+
+if (missingSitePrerequisites().length === 0) {
+  ava.before(async (t) => {
+    t.timeout(TIMEOUT_MS)
+    network = new Network()
+    await network.up(ROWS)
+  })
+  ava.after.always(async () => await network.down())
+}
+
+for (const [at, row] of ROWS.entries())
+  test(`${NEEDS} ${titleOf(row)}`, async (t) => {
+    t.timeout(TIMEOUT_MS)
+    await CHECKS[row.promise](t, row, `p${String(at).padStart(2, '0')}`)
+  })
+
+async function writesToLocalPath(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const project = network.folderOf(name)
+  // Reads through one path what it wrote through the other.
+  const script = `echo "$(pwd) $(cat ${project}/input.txt)" > ${project}/seen.txt; cat seen.txt; echo reported`
+  writeFiles(project, { 'input.txt': 'input', 'run.sh': `${script}; [ ${row.workload} != service ] || sleep 600` })
+  const stderr = await network.start(row, { name, command: 'sh run.sh', fields: { ray: 'none' } })
+  if (row.workload === 'job' && row.sandbox !== 'image') t.notRegex(stderr, /the local path/)
+  const { job } = await network.until(async () => (await network.jobs(name))[0])
+  // A map's log lacks the output of its pieces, and a step's result stays at its provider.
+  if (row.workload === 'step' || row.workload === 'service') {
+    await network.until(async () => (await network.log(job)).includes('reported') || undefined)
+    t.regex(await network.log(job), /^\/work input$/m)
+    return
+  }
+  const [seen = ''] = await network.until(async () => results(project, '**/seen.txt'))
+  t.is(seen, '/work input\n')
+}
+
+async function runsInPlace(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const project = network.folderOf(name)
+  const { home } = network.requester.place
+  commitFiles(project, {
+    'sub/own.txt': 'own\n',
+    run: `#!/bin/sh
+echo "$0 $(pwd -P) $HOME $(cat prepared.txt ~/prepared.txt /work/sub/own.txt)" > seen.txt
+echo cached > cache/file; cat /work/sub/cache/file >> seen.txt
+echo shared > common/$$-$SWARM_NODE_RANK; cat /work/sub/common/$$-$SWARM_NODE_RANK >> seen.txt
+echo notes > ~/notes.txt`
+  })
+  const setup = 'pwd -P > prepared.txt; echo home > ~/prepared.txt'
+  const fields = { ray: 'none', setup, volume: `${name}:./cache`, shared: 'common', inPlace: true } as const
+  const command = `${project}/run`
+  chmodSync(command, 0o755)
+  await network.start(row, { name, command, fields, subdir: 'sub' })
+  const view = await ended(name)
+  t.is(view.outcome?.cause, 'succeeded', await network.log(view.job))
+  const seen = `${command} ${project}/sub ${home} ${project}/sub\nhome\nown\ncached\nshared\n`
+  const forEachMember = (text: string): string[] => view.members.map(() => text)
+  t.deepEqual(results(`${project}/sub`, '**/seen.txt'), forEachMember(seen))
+  t.deepEqual(results(`${project}/sub`, '**/swarm-home/*'), forEachMember('notes\n'))
+}
+
+async function lacksLocalPath(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const project = network.folderOf(name)
+  writeFiles(project, { 'run.sh': `echo ${project}/out` })
+  const work = { command: 'sh run.sh', fields: { ray: 'none' } }
+  await network.start(row, { ...work, name })
+  t.regex((await ended(name)).hazards?.[0]?.warning ?? '', /^the local path \S+ is in run\.sh/)
+
+  const inPlace = `in-place-${name}`
+  writeFiles(network.folderOf(inPlace), { 'run.sh': 'true' })
+  await network.start(row, { ...work, name: inPlace }, ['--in-place'])
+  const { stderr } = await network.requester.swarm('job', 'wait', (await ended(inPlace)).job)
+  t.regex(stderr, /cannot give a job your paths.*without --in-place/)
+}
+
+async function ended(name: string): Promise<JobView> {
+  return await network.until(async () => (await network.jobs(name)).find(({ phase }) => phase === 'ended'))
+}
+
+function writeFiles(folder: string, files: Record<string, string>): void {
+  mkdirSync(folder, { recursive: true })
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
+}
+
+/** The contents of the matching result files, or undefined if there are none yet. */
+function results(folder: string, pattern: string): string[] | undefined {
+  const files = globSync(join(folder, 'swarm-results', pattern))
+  return files.length === 0 ? undefined : files.map((file) => readFileSync(file, 'utf8'))
+}
