@@ -26,7 +26,8 @@ export async function withInPlaceSetting(invocation: Invocation<RunFlags>): Prom
   const { recipientsOf } = await import('../../connection/shell/recipients.ts')
   const hasProjectKey = node.config.projectKey !== undefined
   const { others, only } = await recipientsOf(client, env['SWARM_ON'] ?? '', flags.only, hasProjectKey)
-  if (others === undefined && only !== undefined) return { ...flags, inPlace: true, only }
+  if (others === undefined && only !== undefined)
+    return { ...flags, inPlace: true, only, ...(flags.only === undefined && { withinSetting: true }) }
   warn(
     output.err,
     'this job does not run in place, because strangers could learn your paths; add --only friends, or allow it with --in-place'
