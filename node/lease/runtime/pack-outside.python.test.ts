@@ -99,7 +99,8 @@ write("tmp/rows", "newer")`
 test('with --in-place, the home and /tmp return without their caches', (t) => {
   const script = `${CACHES}
 write("~/runs/3/model", "m"); link("3", "~/runs/latest"); link("~/runs/3/model", "~/best"); write("~/.tool/db", "d")
-write("~/output/a", "a"); write("tmp/done", ""); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")`
+write("~/output/a", "a"); write("tmp/done", ""); write("~/ray_results/run/b", "b"); write("work/swarm-home/own", "o")
+write("work/ray_results/own", "r")`
   const { files, named } = resultOf(t, script, inPlace)
   delete files['swarm-home/runs/latest/model']
   t.deepEqual(named, [])
@@ -111,6 +112,7 @@ write("~/output/a", "a"); write("tmp/done", ""); write("~/ray_results/run/b", "b
     'swarm-home/output/a': 'a',
     'swarm-tmp/done': '',
     'ray_results/run/b': 'b',
+    'program-ray_results/own': 'r',
     'program-swarm-home/own': 'o'
   })
 })

@@ -49,8 +49,9 @@ find_outside = functools.partial(outside.Outside, given["output"], WORK, given["
 
 
 def own_name(name):
-    """A folder of the program must not pass for its home or for /tmp."""
-    is_taken = RETURNS_OUTSIDE and name.partition("/")[0] in outside.LABELS
+    """A folder of the program must not pass for one that `--in-place` applies elsewhere."""
+    areas = (*outside.LABELS, ray_results.NAME, *([ABOVE] if SUBDIR else []))
+    is_taken = RETURNS_OUTSIDE and name.partition("/")[0] in areas
     return f"program-{name}" if is_taken else result_notes.own_name(name)
 
 
@@ -292,7 +293,7 @@ def pack_work(out, folder, aside, tops):
     So a data set that the program has fetched cannot take the place of its model.
     """
     label = f"{outside.LABELS[aside]}/" if aside in outside.LABELS else ""
-    aside = aside if label else free_name(aside, tops, out.names)
+    aside = aside if label or (RETURNS_OUTSIDE and aside == ABOVE) else free_name(aside, tops, out.names)
     taken, real_folder = dict(out.names), os.path.realpath(folder)
     for top, found in sorted(tops.items(), key=lambda item: sum(size for _, _, size in item[1])):
         left = Left()
