@@ -54,7 +54,7 @@ export interface EndOptions {
   stderr?: Sink | undefined
 }
 
-/** `--json` prints these fields. */
+/** See `endJson` for the fields that `--json` prints. */
 export interface JobEnd {
   job: string
   exitCode: number
@@ -67,6 +67,8 @@ export interface JobEnd {
   unfinished: Awaited<ReturnType<typeof unfinishedAdapter>>
   examples: ExampleCounts | undefined
   holders: HolderView[]
+  /** When the program ended. The job ends later, once its result has arrived. */
+  finishedAt: number | undefined
 }
 
 /** Waits for the result of a job that has ended. Prints nothing. */
@@ -79,7 +81,7 @@ export async function readEnd(
   if (outcome === undefined) throw new Error(`${job} ended without an outcome`)
   const param = { job }
   const result = await responseJson(client.jobs[':job'].result.$post({ param, json: {} })).catch(() => undefined)
-  const { receipts, view: latest } = await responseJson(client.jobs[':job'].story.$get({ param }))
+  const { receipts, events, view: latest } = await responseJson(client.jobs[':job'].story.$get({ param }))
   // Use the latest cost, since a receipt can arrive after the job has ended.
   const view = { ...endedView, cost: latest.cost }
   const { holders } = await waitForDeletions(async () => await holdersOf(client, job), left)
@@ -96,7 +98,8 @@ export async function readEnd(
   const exit = isBadResult ? exitCodeName(exitCode) : exitNameOf(effectiveOutcome, started)
   const unfinished = await unfinishedAdapter(view, result)
   const examples = await exampleCounts(view, result)
-  return { job, exitCode, exit, outcome, view, result, receipts, unfinished, examples, holders }
+  const finishedAt = events.findLast(({ event }) => event === 'job:finishing')?.t ?? view.endedAt
+  return { job, exitCode, exit, outcome, view, result, receipts, unfinished, examples, holders, finishedAt }
 }
 
 function missingOf(view: JobView, result: JobResult | undefined): string[] {
@@ -104,7 +107,7 @@ function missingOf(view: JobView, result: JobResult | undefined): string[] {
 }
 
 /** Lists the providers that store the job only if it asked them to delete it. */
-export function endJson({ holders, ...end }: JobEnd): object {
+export function endJson({ holders, finishedAt: _, ...end }: JobEnd): object {
   return deletionLines(holders) === '' ? end : { ...end, holders }
 }
 
@@ -134,13 +137,13 @@ function painter({ colors }: Sink, { cause }: Outcome): (text: string) => string
 }
 
 /** `the program exited with 0 on anna  after 3 min, cost 0.02 USD` */
-function outcomeLine(err: Sink, { view, outcome }: JobEnd): string {
-  const { startedAt, endedAt } = view
+function outcomeLine(err: Sink, { view, outcome, finishedAt }: JobEnd): string {
+  const { startedAt } = view
   const cost = costText(view)
   const facts = [
-    ...(startedAt === undefined || endedAt === undefined
+    ...(startedAt === undefined || finishedAt === undefined
       ? []
-      : [`after ${duration(Math.max(0, endedAt - startedAt))}`]),
+      : [`after ${duration(Math.max(0, finishedAt - startedAt))}`]),
     ...(cost === '' ? [] : [`cost ${cost}`])
   ]
   const text = painter(err, outcome)(outcomeText(view, outcome))
