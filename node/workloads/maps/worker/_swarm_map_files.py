@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import shutil
 import stat
@@ -142,6 +143,16 @@ class Workspace:
             path = os.path.join(self._workdir, name)
             if self._in_image.setdefault(path, None) != info.st_ctime_ns:
                 yield Written(name, path, info)
+
+    def resolve(self, path: str) -> str:
+        """The upload can also be mounted at its local path. This names such a file by its path in the working directory."""
+        folder = os.path.dirname(path)
+        while folder.startswith("/") and folder != "/":
+            with contextlib.suppress(OSError):
+                if os.path.samefile(folder, self._work):
+                    return self._work + path[len(folder) :]
+            folder = os.path.dirname(folder)
+        return path
 
     def unfinished(self, open_files: dict[str, bool]) -> list[str]:
         """The names of those open files that are results. A sent file can look unchanged while its new end is in a buffer."""

@@ -167,7 +167,7 @@ class Runner:
 
     def _close_files(self, program: Program, turn: Turn) -> str:
         """Lets a program that keeps results open run to its end. Returns what went wrong, if anything."""
-        open_files = program.open_files()
+        open_files = {self._workspace.resolve(path): only for path, only in program.open_files().items()}
         self._logs = [path for path in self._logs if path in open_files]
         names = self._workspace.unfinished({path: only for path, only in open_files.items() if path not in self._logs})
         if not names:
@@ -210,7 +210,7 @@ class Runner:
                     self._workspace.keep_setup()
             turn = self._turn
             if turn is not None and turn.status is not None:
-                turn.has_moved_on, self._logs = True, logs
+                turn.has_moved_on, self._logs = True, list(map(self._workspace.resolve, logs))
                 self._changed.notify_all()
             while self._program is program and not self._is_loop_over:
                 turn = self._turn
