@@ -1,0 +1,60 @@
+/** Files in a job's home directory and in `/tmp` are named, or return with `--in-place`. */
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { stage } from '../local/_shared-stage.ts'
+import { NEEDS, test as it } from '../local/_stage.ts'
+
+const FLAGS = ['--memory', '400MB', '--ray', 'none']
+
+/** Writes to both, and waits. It ends if it finds its files. */
+const PROGRAM = `import os, pathlib, sys, time
+files = [pathlib.Path.home() / "runs/state", pathlib.Path("/tmp/rows")]
+if all(file.exists() for file in files): sys.exit(print("resumed"))
+for file in files:
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(file.name)
+print("written")
+time.sleep(float(sys.argv[1]))
+`
+
+it(`${NEEDS} without a flag they are named, and the result has no further file`, async (t) => {
+  const output = stage.output()
+  const flags = [...FLAGS, '--output', output, '--working-dir', stage.folder(PROGRAM)]
+  const { code, stderr } = await stage.swarm(stage.requester, 'run', ...flags, '--', 'python', 'main.py', '0')
+  t.is(code, 0, stderr)
+  t.regex(stderr, /written outside the results: \S+ ~\/runs \(5 B\), \/tmp\/rows \(4 B\)\n.*--in-place/)
+  t.deepEqual(filesIn(output), [])
+})
+
+it(`${NEEDS} with --in-place they are restored on another provider, and arrive once`, async (t) => {
+  const { requester } = stage
+  const output = stage.output()
+  const home = stage.output()
+  mkdirSync(home, { recursive: true })
+  const flags = [...FLAGS, '--in-place', '--min-nodes', '1', '--output', output]
+  const args = ['run', ...flags, '--', 'python', 'main.py', '600']
+  const running = stage.start(requester, args, stage.folder(PROGRAM), { HOME: home })
+  const job = await running.job()
+  await running.waitFor('stdout', /written/)
+  const [{ name = '' } = {}] = (await stage.view(requester, job)).members
+  await stage.event(
+    stage.providers.find((provider) => provider.name === name)!,
+    (event) => event.event === 'saving:saved' && event.job === job && event['files'] === 2,
+    'the backup of both files'
+  )
+  const replaced = await stage.swarm(requester, 'job', 'replace', job, name, '--now')
+  t.is(replaced.code, 0, replaced.stderr)
+  await running.waitFor('stdout', /resumed|from the beginning|none of its files/)
+  t.regex(running.stdout, /resumed/)
+  t.is((await running.ended).code, 0, running.stderr)
+  t.deepEqual(filesIn(output), ['swarm-home/runs/state: state', 'swarm-tmp/rows: rows'])
+})
+
+/** The path and content of each file that any provider has returned. */
+function filesIn(output: string): string[] {
+  return readdirSync(output, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.parentPath !== output)
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .map((file) => `${file.slice(file.indexOf('/', output.length + 1) + 1)}: ${readFileSync(file, 'utf8')}`)
+    .sort()
+}
