@@ -1,6 +1,6 @@
 /** Every command with a project asks before it sends more of the user's shell, and takes the flags that do the same. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { MAIN, start, swarm } from '../../cli/_harness.ts'
@@ -73,6 +73,7 @@ for (const { line, file } of COMMANDS)
     const { stderr } = await piped(lineFor('flagged', `-d ${FLAGS}`))
     t.like(await sentAs('flagged'), EVERYTHING, stderr)
     t.notRegex(stderr, /your shell has more/)
+    t.true(existsSync((await sentAs('flagged'))?.repository?.stateFile ?? ''))
     const said = await typed(lineFor('asked', '-d'), 'y\r')
     t.regex(said, /^ {2}data\/ .*^ {2}RUN_MODE\r?\nStrangers may receive.*Also send these to anyone\?/ms)
     t.like(await sentAs('asked'), EVERYTHING, said)

@@ -30,12 +30,14 @@ export async function readOldContent(
   const sizeOf = ({ id }: Version): number => sizes.get(id) ?? Infinity
   const filtered = await filteredPaths(reader, versions)
   const ignores = createIgnoreCheck(root)
+  // A dataset or an output directory around the project excludes nothing of it.
+  const inner = excluded.filter((path) => !isWithin(root, path))
   const reasons = new Map<string, string>()
   const wanted: Version[] = []
   let roomBytes = MAX_BYTES
   for (const version of versions.toSorted((a, b) => sizeOf(a) - sizeOf(b))) {
     const { path } = version
-    if (excluded.some((each) => isWithin(join(root, path), each)) || (await ignores(path)))
+    if (inner.some((each) => isWithin(join(root, path), each)) || (await ignores(path)))
       reasons.set(path, 'is excluded from the upload')
     // The job lacks the filter, so its git would compare a pointer of Git LFS with the file itself.
     else if (filtered.has(path)) reasons.set(path, 'needs a filter, such as Git LFS')

@@ -2,15 +2,18 @@
 import { lstatSync } from 'node:fs'
 import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../byte-names.ts'
+import { linkEscapes } from '../include/links.ts'
 import type { Repository } from '../upload-root.ts'
 import { NO_COMMIT, readCommit, readHistory } from './history.ts'
 import { readOldContent, type Version } from './old-content.ts'
 import { GitReader } from './reader.ts'
-import { type GitState, SUBMODULE_MODE, type TrackedFile } from './state.ts'
+import type { GitState, TrackedFile } from './state.ts'
 
 /** These decide whether git takes a file for changed. No other setting of the repository is sent. */
 const COPIED_SETTINGS = ['core.autocrlf', 'core.eol', 'core.filemode', 'core.symlinks']
 const MAX_NAMES = 5
+const LINK_MODE = 0o120000
+const SUBMODULE_MODE = 0o160000
 
 /** A line of `git status`. */
 interface Change {
@@ -58,13 +61,17 @@ export async function readGitState(
 
 /** Git lists a split or sparse index like any other. */
 async function readIndex(reader: GitReader): Promise<TrackedFile[]> {
-  return (await reader.records(['ls-files', '-z', '--stage', '-v'])).map((record) => {
+  const files: TrackedFile[] = []
+  for (const record of await reader.records(['ls-files', '-z', '--stage', '-v'])) {
     const tabAt = record.indexOf('\t')
     const [tag, mode = '', id = '', stage] = record.slice(0, tabAt).split(' ')
     const file = { path: record.slice(tabAt + 1), mode: Number.parseInt(mode, 8), id, stage: Number(stage) }
-    if (tag !== 'H') return { ...file, status: 'unchecked' }
-    return { ...file, status: 'clean', seen: seenOf(pathIn(reader.root, file.path)) }
-  })
+    // The upload rewrites such a link, or leaves it out.
+    const isRewritten = file.mode === LINK_MODE && (await linkEscapes(reader.root, file.path))
+    if (tag !== 'H' || isRewritten) files.push({ ...file, status: 'unchecked' })
+    else files.push({ ...file, status: 'clean', seen: seenOf(pathIn(reader.root, file.path)) })
+  }
+  return files
 }
 
 function seenOf(file: string | Buffer): TrackedFile['seen'] {

@@ -45,5 +45,3 @@ export const GitStateSchema = z.object({
 export type TrackedFile = z.infer<typeof TrackedFileSchema>
 export type GitObject = z.infer<typeof GitObjectSchema>
 export type GitState = z.infer<typeof GitStateSchema>
-
-export const SUBMODULE_MODE = 0o160000

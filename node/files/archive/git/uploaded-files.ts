@@ -47,7 +47,7 @@ export class UploadedFiles {
   async #fitClean(file: TrackedFile): Promise<TrackedFile> {
     const entry = this.#entries.get(file.path)
     // It is the upload that differs from the commit, and not the user's work.
-    if (entry === undefined || entry.target !== undefined) return { ...file, status: 'unchecked', seen: undefined }
+    if (entry === undefined) return { ...file, status: 'unchecked', seen: undefined }
     if (file.seen === undefined) return file
     const info = entry.info ?? (await lstat(pathIn(this.#dir, file.path)).catch(() => undefined))
     const isUnchanged =
