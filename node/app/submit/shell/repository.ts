@@ -4,19 +4,20 @@ import { join, relative } from 'node:path'
 import { CODE_FOLDER, INSTALLED_IN } from '../../../core/installation.ts'
 import { someNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
-import { askGit, git, isRepository } from '../../../files/archive/git-repository.ts'
+import { askGit, isRepository } from '../../../files/archive/git-repository.ts'
 import { readRules } from '../../../files/archive/ignore-files.ts'
+import { readCommand, shellTextOf } from '../../../files/project/command.ts'
+import { listCode, readCode } from '../../../files/project/listing.ts'
 import { GIT_HISTORY, type Missing, type ShellProject } from './missing.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { RESULTS_FOLDER } from '../../../files/ignored-results.ts'
 
 const MAX_NAMES = 3
 const BUILD_PRODUCT = /(\/(build|dist)|\.egg-info)\/$/
-/** Valid both in JavaScript and as an extended regular expression. */
-const ASKS_FOR_COMMIT = `rev-parse|git["', ]+(describe|log|show)|head\\.(object|commit)|\\.git/HEAD`
-const CODE_FILES = ['*.py', '*.sh', '*.sbatch', '*.slurm', 'Makefile']
+const ASKS_FOR_COMMIT = /rev-parse|git["', ]+(describe|log|show)|head\.(object|commit)|\.git\/HEAD/
+const PROGRAM_FILE = /\.(py|sh|sbatch|slurm)$|^Makefile$/
 /** These ask git when a project is built or documented, not when it runs. */
-const TOOLING = ['setup.py', 'versioneer.py', '*/_version.py', 'doc/', 'docs/', '.*']
+const TOOLING = /^(setup\.py$|versioneer\.py$|docs?\/|\.)|\/_version\.py$/
 
 const HISTORY: Missing = {
   kind: 'repository',
@@ -38,7 +39,7 @@ export async function missingRepository(project: ShellProject): Promise<Missing[
   const above = await namesAbove(root, dir)
   if (above === undefined) return []
   // A library may ask git too, which no search of the project's code can tell.
-  const isOptional = above.length === 0 && !(hasCommit && (await asksForCommit(root, project.command)))
+  const isOptional = above.length === 0 && !(hasCommit && (await asksForCommit(project.command, dir, root)))
   const label = root === dir ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES) || 'for its commit'})`
   // Consent to the commit is no consent to the other directories.
   const name = root === dir ? '.git' : '.'
@@ -70,8 +71,11 @@ async function namesAbove(root: string, dir: string): Promise<string[] | undefin
   return names.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
-async function asksForCommit(root: string, command: readonly string[]): Promise<boolean> {
-  if (new RegExp(ASKS_FOR_COMMIT).test(command.join(' '))) return true
-  const paths = [...CODE_FILES, ...TOOLING.map((pattern) => `:!${pattern}`)]
-  return await git(root, ['grep', '-qIE', '--untracked', ASKS_FOR_COMMIT, '--', ...paths]).then(Boolean, () => false)
+async function asksForCommit(command: readonly string[], dir: string, root: string): Promise<boolean> {
+  if (ASKS_FOR_COMMIT.test(shellTextOf(readCommand(command, dir, root)))) return true
+  // The upload reports a directory that cannot be listed.
+  const paths = await listCode(root).catch(() => [])
+  return paths.some(
+    (path) => PROGRAM_FILE.test(path) && !TOOLING.test(path) && ASKS_FOR_COMMIT.test(readCode(join(root, path)))
+  )
 }
