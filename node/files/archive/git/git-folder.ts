@@ -1,5 +1,5 @@
 /** The `.git` of a job. It is written anew, so it has no remotes, hooks or other branches. */
-import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { deflateSync } from 'node:zlib'
 import { pacer } from '../../../core/disk/file-calls.ts'
@@ -52,7 +52,7 @@ export async function writeGitFolder(
 
 function readState(file: string): GitState | undefined {
   try {
-    return GitStateSchema.parse(JSON.parse(readFileSync(file, 'utf8')))
+    return statSync(file).isFile() ? GitStateSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined
   } catch {
     return undefined
   }
