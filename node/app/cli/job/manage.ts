@@ -67,6 +67,7 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
   const {
     submittedAt,
     phase,
+    inPlace,
     needsConfirmation = false
   } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   // Until its first worker exists, a map's name still finds an older job.
@@ -74,7 +75,7 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
   if (workloads.some(({ kind, name, isActive }) => kind === 'map' && isActive && name === invocation.args[0]))
     return await watchMap()
   using interrupt = listenForInterrupt()
-  return await watchJob({
+  const exitCode = await watchJob({
     client,
     socket,
     output,
@@ -85,6 +86,8 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
     // Prompt for confirmation here, because the command that submitted the job may have exited without an answer.
     asks: needsConfirmation && canAsk(output)
   })
+  if (inPlace === true) output.err.line(`waiting does not apply the result; to do that, run: swarm job apply ${job}`)
+  return exitCode
 }
 
 /** Parses `--output` as `swarm run` does. */
