@@ -7,8 +7,8 @@ import test, { type ExecutionContext } from 'ava'
 import type { FieldFlags } from '../../../jobs/fields/parts.ts'
 import { linesIn, projectFolder } from '../../../lease/environment/project/_project.ts'
 import { indexFiles, venvFiles } from '../../../lease/environment/project/local/_environment.ts'
-import { readExtras } from './extras.ts'
-import { type ProjectFields, withProject } from './packages.ts'
+import { readExtras } from '../job/extras.ts'
+import { type ProjectFields, withProject } from '../job/packages.ts'
 
 const INSTALLED = [
   { name: 'pandas', version: '2.0' },
