@@ -216,7 +216,8 @@ test.serial('a full disk changes nothing', async (t) => {
   const { writeFileSync } = fs
   t.teardown(() => Object.assign(fs, { writeFileSync }))
   fs.writeFileSync = (file, content) => {
-    if (String(content) === 'too much') throw Object.assign(new Error('full'), { code: 'ENOSPC' })
+    if (Buffer.isBuffer(content) && content.includes('too much'))
+      throw Object.assign(new Error('full'), { code: 'ENOSPC' })
     writeFileSync(file, content)
   }
   await t.throwsAsync(job.apply(), { code: 'ENOSPC' })

@@ -1,6 +1,7 @@
 /** Finds uploaded files of which a recent job has returned a newer version. */
 import { realpathSync, type Stats } from 'node:fs'
-import { join, relative } from 'node:path'
+import { basename, join, relative } from 'node:path'
+import { someNames } from '../../core/text/some-names.ts'
 import { shownName } from '../../files/archive/byte-names.ts'
 import { type IncludingJob, includedOf } from '../../files/archive/include/included.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
@@ -12,6 +13,8 @@ import { applyCommand, type JobRecord, recentRecords } from './record.ts'
 
 /** Larger files are compared by their times, since a submission must not wait for checkpoints to be read. */
 const MAX_COMPARED_BYTES = 1 << 20
+/** Further small files are compared by their sizes. */
+const MAX_COMPARED_FILES = 200
 const MAX_NAMED_FILES = 3
 
 export interface Upload {
@@ -23,27 +26,26 @@ export interface Upload {
 interface Rewritten {
   path: string
   from: string
+  local: Stats
 }
 
-/** Reads nothing of the project unless a result has a file that exists there too. */
+/** Lists the project only if a result has another version of one of its files. */
 export async function unappliedWarning(upload: Upload): Promise<string | undefined> {
   const workingDir = realpathSync(upload.dir)
   const project = uploadRoot(workingDir, upload.job)
-  let isSent: ((path: string) => boolean) | undefined
-  for (const record of recentRecords(project)) {
-    const outdated = new Set<string>()
-    for (const file of rewrittenFiles(record)) {
-      isSent ??= await sentTest(project, upload)
-      if (isSent(file.path) && (await differs(file))) outdated.add(shownName(relative(workingDir, file.path)))
-      if (outdated.size > MAX_NAMED_FILES) break
-    }
-    if (outdated.size === 0) continue
-    const names = [...outdated]
-    const listed = names.slice(0, MAX_NAMED_FILES).join(', ')
-    const files = names.length > MAX_NAMED_FILES ? `${listed} and more` : listed
-    return `this sends your old ${files}, but ${record.job} returned a newer version; to use that, first run: ${applyCommand(record)}`
-  }
-  return undefined
+  const outdated: Array<{ path: string; record: JobRecord }> = []
+  let compared = 0
+  for (const record of recentRecords(project))
+    for (const file of rewrittenFiles(record))
+      if (await differs(file, ++compared <= MAX_COMPARED_FILES)) outdated.push({ path: file.path, record })
+  if (outdated.length === 0) return undefined
+  const isSent = await sentTest(project, upload, new Set(outdated.map(({ path }) => basename(path))))
+  const sent = outdated.filter(({ path }) => isSent(path))
+  const record = sent[0]?.record
+  if (record === undefined) return undefined
+  const names = sent.flatMap((file) => (file.record === record ? shownName(relative(workingDir, file.path)) : []))
+  const files = someNames([...new Set(names)], MAX_NAMED_FILES)
+  return `this sends your old ${files}, but ${record.job} returned a newer version; to use that, first run: ${applyCommand(record)}`
 }
 
 /** The returned files whose local version is from before the submission. */
@@ -55,21 +57,28 @@ function* rewrittenFiles(record: JobRecord): Generator<Rewritten> {
   const queue = members
     .filter((folder) => isOfJob(statOf(folder)) && !isWithin(project, folder))
     .flatMap((folder) => [...placesOf(folder, record)].map(([name, path]) => ({ path, from: join(folder, name) })))
+    .filter(({ path }) => isWithin(path, project))
   for (const { path, from } of queue) {
-    const local = isWithin(path, project) ? statOf(path) : undefined
-    const returned = local && statOf(from)
-    if (local === undefined || returned === undefined) continue
-    if (local.isDirectory() && returned.isDirectory())
-      for (const name of namesIn(from)) queue.push({ path: join(path, name), from: join(from, name) })
-    else if (!local.isDirectory() && !returned.isDirectory() && local.mtimeMs < submittedAt) yield { path, from }
+    const local = statOf(path)
+    if (local === undefined) continue
+    if (local.isDirectory() && statOf(from)?.isDirectory() === true)
+      for (const name of namesIn(from)) queue.push({ path: `${path}/${name}`, from: `${from}/${name}` })
+    else if (!local.isDirectory() && local.mtimeMs < submittedAt) yield { path, from, local }
   }
 }
 
-async function sentTest(project: string, { dir, without, job }: Upload): Promise<(path: string) => boolean> {
+/** @param names only files with these names are examined */
+async function sentTest(
+  project: string,
+  { dir, without, job }: Upload,
+  names: ReadonlySet<string>
+): Promise<(path: string) => boolean> {
   const { selectEntries } = await import('../../files/archive/select.ts')
   const { entries } = await selectEntries(project, {
     maxEntries: ARCHIVE_LIMITS.maxEntries,
     isListing: true,
+    filePattern:
+      names.size > MAX_COMPARED_FILES ? undefined : new RegExp(`(^|/)(${[...names].map(RegExp.escape).join('|')})$`),
     without,
     repository: job.repository,
     included: includedOf(realpathSync(dir), job)
@@ -80,11 +89,10 @@ async function sentTest(project: string, { dir, without, job }: Upload): Promise
   return (path) => packed.has(path) || datasets.some((dataset) => isWithin(path, dataset))
 }
 
-async function differs({ path, from }: Rewritten): Promise<boolean> {
-  const local = statOf(path)
+async function differs({ path, from, local }: Rewritten, mayRead: boolean): Promise<boolean> {
   const returned = statOf(from)
-  if (local === undefined || returned === undefined) return false
+  if (returned === undefined || returned.isDirectory()) return false
   if (local.size !== returned.size) return true
   if (local.size > MAX_COMPARED_BYTES) return Math.abs(local.mtimeMs - returned.mtimeMs) >= 1
-  return (await versionOf(path, local)) !== (await versionOf(from, returned))
+  return mayRead && (await versionOf(path, local)) !== (await versionOf(from, returned))
 }
