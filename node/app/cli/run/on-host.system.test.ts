@@ -205,3 +205,13 @@ withSshd('other commands, and hosts without a current Swarm, are refused by name
   write(dir, { 'host-bin/swarm': '#!/bin/sh\nexec no-such-program' })
   t.regex((await run(120, 'ps')).stderr, /Swarm is not installed on lab/)
 })
+
+withSshd("a result is applied to the laptop's paths [needs root, sshd]", async (t) => {
+  const { workDir, run, startHost, read } = laptopAndHost(t)
+  startHost()
+  await run(0, 'run', ...SMALL, '--in-place', '--', 'pwd >where')
+  t.deepEqual(read('where'), [`${workDir}\n`])
+  await run(0, 'run', ...SMALL, '--name', 'kept', '--result', 'provider', '--', 'echo new >model')
+  await run(0, 'job', 'apply', 'kept')
+  t.deepEqual(read('model'), ['new\n'])
+})
