@@ -218,6 +218,7 @@ export interface JobNeeds {
 export interface ProgramJob {
   shared?: string | Array<string> | undefined
   only?: string | undefined
+  withinSetting?: boolean | undefined
   image?: string | undefined
   apt?: string | undefined
   strict?: boolean | undefined
@@ -323,6 +324,9 @@ export interface ProgramJob {
               object: string
             }
           | undefined
+        hasHistory?: boolean | undefined
+        stateFile?: string | undefined
+        problem?: string | undefined
       }
     | undefined
   /** the real paths of the upload and of the home directory on the user's machine */
