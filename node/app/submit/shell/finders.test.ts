@@ -3,16 +3,18 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { mentionsRay } from '../../../jobs/ray-hints.ts'
+import { commitFiles } from '../../../files/archive/git/_repository.ts'
 import { selectEntries } from '../../../files/archive/select.ts'
 import { linesIn, projectFolder } from '../../../lease/environment/project/_project.ts'
 import { LaunchScripts } from '../../../lease/environment/project/local/launch-scripts.ts'
 import { findProject } from '../../../lease/environment/project/packages.ts'
 import { mpiLaunches } from '../../../lease/mpi/command.ts'
 import { unusedFiles } from '../../../workloads/base/reruns/unused-files.ts'
+import { missingRepository } from './repository.ts'
 import { missingVariables } from './variables.ts'
 
 /** One line with something for each finder. */
-const LINE = 'mpirun gpu/bin/python train.py $EPOCHS'
+const LINE = 'mpirun gpu/bin/python train.py $EPOCHS && git rev-parse HEAD'
 const RECIPE = `\t@${LINE.replace('$', () => '$$')}`
 const SCRIPT = `#!/bin/sh\n${LINE}`
 const PROJECT = {
@@ -44,9 +46,12 @@ const WAYS: Array<[command: string[], files: Record<string, string>]> = [
 
 for (const [command, files] of WAYS)
   test(`all finders follow ${command.join(' ')} with ${Object.keys(files).join(', ') || 'no file'}`, async (t) => {
-    const dir = projectFolder(t, { ...PROJECT, ...files })
+    const dir = projectFolder(t, {})
+    commitFiles(dir, { ...PROJECT, ...files })
+    const project = { dir, root: dir, fields: {}, command, env: { EPOCHS: '3' } }
     const { entries } = await selectEntries(dir, { maxEntries: 100 })
-    const variables = await missingVariables({ dir, root: dir, fields: {}, command, env: { EPOCHS: '3' } })
+    const variables = await missingVariables(project)
+    const [repository] = await missingRepository(project)
     t.deepEqual(
       {
         packages: linesIn(await findProject(dir, command)),
@@ -54,9 +59,10 @@ for (const [command, files] of WAYS)
         mpi: mpiLaunches(command, dir).length > 0,
         virtualenv: new LaunchScripts(dir, command, {}).aliases(false)?.path,
         variables: variables.map(({ name }) => name),
+        commit: repository?.isOptional === false,
         unused: await unusedFiles({ dir, entries, command, given: [] })
       },
-      { packages: ['tqdm'], ray: true, mpi: true, virtualenv: 'gpu', variables: ['EPOCHS'], unused: [] }
+      { packages: ['tqdm'], ray: true, mpi: true, virtualenv: 'gpu', variables: ['EPOCHS'], commit: true, unused: [] }
     )
 
     // The real tools confirm that the command runs the line.
