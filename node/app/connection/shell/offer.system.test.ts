@@ -75,7 +75,7 @@ for (const { line, file } of COMMANDS)
     t.notRegex(stderr, /your shell has more/)
     t.true(existsSync((await sentAs('flagged'))?.repository?.stateFile ?? ''))
     const said = await typed(lineFor('asked', '-d'), 'y\r')
-    t.regex(said, /^ {2}data\/ .*^ {2}RUN_MODE\r?\nStrangers may receive.*Also send these to anyone\?/ms)
+    t.regex(said, /^ {2}data\/ .*^ {2}RUN_MODE\r?\nStrangers may receive.*Also send these to anyone\b/ms)
     t.like(await sentAs('asked'), EVERYTHING, said)
   })
 

@@ -186,9 +186,9 @@ test('a provider places files only in directories of the upload', async (t) => {
 test('the inputs of a map are not offered, however many, unless its command names one', async (t) => {
   const from = project(t, { '.gitignore': 'in/\n', ...numbered(3100, (at) => `in/${at}.wav`) })
   const names = async (...command: string[]) =>
-    (await findMissing({ fields: { workingDir: from }, command, map: { inputs: ['in/*'], from } }, {}))?.missing.map(
-      ({ name }) => name
-    )
+    (
+      await findMissing({ fields: { workingDir: from }, command, map: { inputs: ['in/*'], from } }, {})
+    )?.missing.flatMap(({ kind, name }) => (kind === 'path' ? name : []))
   t.deepEqual(await names('cat', '{}'), [])
   t.deepEqual(await names('diff', '{}', 'in/0.wav'), ['in'])
 })
