@@ -35,8 +35,8 @@ async function upload(t: ExecutionContext, dir: string) {
   return { ...packed, work, repository }
 }
 
-async function offered(dir: string, env = {}): Promise<string[]> {
-  const missing = await missingRepository({ dir, root: projectRoot(dir, env), fields: {}, command: [], env })
+async function offered(dir: string, env = {}, fields = {}): Promise<string[]> {
+  const missing = await missingRepository({ dir, root: projectRoot(dir, env), fields, command: [], env })
   return missing.map(
     ({ label, isOptional, fields }) => (fields.gitHistory ? 'history' : label) + (isOptional ? '?' : '')
   )
@@ -118,4 +118,10 @@ test('the password check and the snapshot for --on cover the repository', async 
     ['install.sh', 'src/train.py', 'tools/x.py'].map((path) => join(root, path))
   )
   t.regex(source.dir, /^\/host\/.*\/src$/)
+})
+
+test('a job in place causes a question about the commit, also if only a library may read it', async (t) => {
+  const root = project(t)
+  t.deepEqual(await offered(root), ['the git commit?', 'history?'])
+  t.deepEqual(await offered(root, {}, { inPlace: true }), ['the git commit', 'history?'])
 })

@@ -28,7 +28,7 @@ const HISTORY: Missing = {
 }
 
 export async function missingRepository(project: ShellProject): Promise<Missing[]> {
-  const { repository, gitHistory } = project.fields
+  const { repository, gitHistory, inPlace } = project.fields
   if (repository === false || !isRepository(project.root)) return []
   const dir = await realpath(project.dir)
   const root = await realpath(project.root)
@@ -38,8 +38,9 @@ export async function missingRepository(project: ShellProject): Promise<Missing[
   if (repository === true) return history
   const above = await namesAbove(root, dir)
   if (above === undefined) return []
-  // A library may ask git too, which no search of the project's code can tell.
-  const isOptional = above.length === 0 && !(hasCommit && (await asksForCommit(project.command, dir, root)))
+  // A library may ask git too, which no search of the project's code can tell. So a job in place always asks.
+  const isOptional =
+    inPlace !== true && above.length === 0 && !(hasCommit && (await asksForCommit(project.command, dir, root)))
   const label = root === dir ? 'the git commit' : `the repository (${someNames(above, MAX_NAMES) || 'for its commit'})`
   // Consent to the commit is no consent to the other directories.
   const name = root === dir ? '.git' : '.'
