@@ -56,6 +56,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/requester': [...PROVIDER_LOSS_TESTS, ...local('users'), ...cli('strangers'), UNRESPONSIVE_PEER_TEST],
   'protocol/requester/payment': [...local('payment'), GUARANTEE_TESTS],
 
+  'node/app/apply': cli('apply/in-place', 'job/apply'),
   'node/app/backup': cli('backup/backup'),
   'node/app/browser': [...local('dashboard', 'machines'), 'node/app/client', 'node/app/dashboard'],
   'node/app/cli': [...local('job', 'users'), REFUSAL_TEST],
@@ -197,6 +198,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_conda': local('conda'),
   'node/python/_swarm_debug': local('debug'),
   'node/python/_swarm_dev': local('dev'),
+  'node/python/_swarm_files': [differential('run'), TRANSFER_TEST, 'testnet/guarantees/outside.system.test.ts'],
   'node/python/_swarm_project.py': local('project', 'volumes'),
   'node/python/_swarm_ray': [...RAY_TESTS, ...rootless('demo')],
   'node/python/_swarm_lead': [differential('ray-files')],
