@@ -22,7 +22,9 @@ export function summaryLines(items: readonly Described[]): string[] {
   const distinct = [...new Map(items.map((item) => [item.label, item])).values()]
   const groups = Map.groupBy(distinct, (item) => topDirectory(item.groupable?.path ?? '') ?? item)
   return [...groups.values()].flatMap((group) =>
-    group.length === 1 ? group.map(({ label }) => plain(label)) : groupLine(group.flatMap((item) => item.groupable ?? []))
+    group.length === 1
+      ? group.map(({ label }) => plain(label))
+      : groupLine(group.flatMap((item) => item.groupable ?? []))
   )
 }
 
