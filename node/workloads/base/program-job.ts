@@ -35,14 +35,14 @@ export function withListingsOf<Job extends ProgramJob>(job: Job, others: readonl
 }
 
 /**
- * Removes `needs.packed` (whether the job may share a unit with others), for comparing jobs. It does not affect
- * results, and in 0.3.0 the same command did not set it.
+ * Removes `needs.packed` (whether the job may share a unit with others) and where the project lies, for comparing jobs.
+ * They do not affect results, and in older releases the same command did not set them.
  */
 export function withoutPacking(job: ProgramJob): ProgramJob {
-  const needs = { ...job.needs, packed: undefined }
-  if (job.repository === undefined) return { ...job, needs }
+  const compared = { ...job, needs: { ...job.needs, packed: undefined }, localPaths: undefined }
+  if (job.repository === undefined) return compared
   // The name of the git state changes with the times of the files.
-  return { ...job, needs, repository: { ...job.repository, stateFile: undefined, problem: undefined } }
+  return { ...compared, repository: { ...job.repository, stateFile: undefined, problem: undefined } }
 }
 
 /**

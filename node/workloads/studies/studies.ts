@@ -188,8 +188,7 @@ export class Studies extends Runs<StudyRun, StudySetup, StudyView> {
 
 /** Serializes the settings of a running study, other than its program, for comparison. */
 function settingsKey(setup?: StudySetup): string {
-  const job = setup && withoutPacking({ ...setup.job, localPaths: undefined })
-  return JSON.stringify([setup?.plan, job, setup?.reportTimeoutMs])
+  return JSON.stringify([setup?.plan, setup && withoutPacking(setup.job), setup?.reportTimeoutMs])
 }
 
 function priceTermsOf({ job }: StudySetup): string {

@@ -56,9 +56,8 @@ export function identityOf({ job, env, code }: RunParts, ...extraParts: unknown[
   const needs = { ...job.needs, maxPriceMicroPerGpuHour, limitUnit: undefined }
   // A new commit of the same files repeats nothing.
   const repository = job.repository?.subdir ? { subdir: job.repository.subdir } : undefined
-  // Nor does a moved project.
   const fields = Object.entries(withoutHints(withoutPacking({ ...job, needs, repository }))).filter(
-    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro', 'localPaths'].includes(name)
+    ([name]) => ![...SCHEDULING_FIELDS, ...PATH_FIELDS, 'maxCostMicro'].includes(name)
   )
   const variables = Object.entries(env).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return digestOf([Object.fromEntries(fields), contents.requirements, contents.data, variables, code, ...extraParts])

@@ -153,16 +153,5 @@ class Program:
                     with contextlib.suppress(OSError):
                         mode = entry.stat(follow_symlinks=False).st_mode
                         if mode & stat.S_IWUSR:
-                            found[_in_work(os.readlink(entry.path))] = not mode & stat.S_IRUSR
+                            found[os.readlink(entry.path)] = not mode & stat.S_IRUSR
         return found
-
-
-def _in_work(path: str) -> str:
-    """A program may have opened a file of /work at the project's local path, which is a second mount of it."""
-    folder = path
-    while folder.startswith("/") and folder != "/":
-        folder = os.path.dirname(folder)
-        with contextlib.suppress(OSError):
-            if os.path.samefile(folder, "/work"):
-                return "/work" + path[len(folder) :]
-    return path
