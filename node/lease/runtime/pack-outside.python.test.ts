@@ -46,8 +46,8 @@ function resultOf(t: ExecutionContext, script: string, optionsOf: Options = () =
 }
 
 const CACHES = `
-for name in ".cache/pip/a", ".triton/cache/a", ".nv/ComputeCache/a", ".keras/datasets/a", ".swarm-mounted": write(f"~/{name}")
-for name in "torchinductor_job/a", "ray/session/a", "torchelastic_x1/a", ".swarm-debug/a", "swarm-hostfile-abcd_123": write(f"tmp/{name}")
+for name in ".cache/pip/a", ".triton/cache/a", ".nv/ComputeCache/a", ".keras/datasets/a", ".vscode-server/bin/a", ".swarm-mounted": write(f"~/{name}")
+for name in "torchinductor_job/a", "ray/session_1/a", "torchelastic_x1/a", ".swarm-debug/a", "swarm-hostfile-abcd_123": write(f"tmp/{name}")
 write("tmp/tmpabcd_123/_remote_module_non_scriptable.py")
 write("~/build/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55"); write("~/code/__pycache__/a.pyc")
 os.makedirs("tmp/empty/folder"); os.mkfifo("tmp/pipe")
@@ -56,13 +56,15 @@ os.makedirs("tmp/empty/folder"); os.mkfifo("tmp/pipe")
 test('what a program wrote to its home and to /tmp is named by its top, and adds no file', (t) => {
   const script = `
 write("work/model"); write("~/logdir/a/b", "12345"); write("~/logdir/c", "67"); write("~/.tool/runs.db", "123")
-write("tmp/export/weights", "1234"); write("tmp/two\\nlines")`
+write("tmp/export/weights", "1234"); write("tmp/two\\nlines")
+write("tmp/ray/session_1/log"); write("tmp/ray/tune/model", "12")`
   t.deepEqual(resultOf(t, script), {
     files: { model: 'x' },
     named: [
       { path: '~/logdir', files: 2, sizeBytes: 7 },
       { path: '/tmp/export', files: 1, sizeBytes: 4 },
       { path: '~/.tool', files: 1, sizeBytes: 3 },
+      { path: '/tmp/ray', files: 1, sizeBytes: 2 },
       { path: '/tmp/two\\nlines', files: 1, sizeBytes: 1 }
     ]
   })

@@ -244,10 +244,15 @@ def find_ray_results() -> "str | None":
     return ray_results.folder(ROOT, WORK, WORKDIR, HOME, aliases)
 
 
+@functools.cache
+def find_all_in_image() -> list:
+    return list(image.changed(WORKDIR, "/"))
+
+
 def find_elsewhere_in_image(*known):
     """What the program wrote in its image outside of the WORKDIR, `~/ray_results` and the `known` folders."""
     folders = [folder for folder in (image.ROOT + WORKDIR, find_ray_results(), *known) if folder]
-    found = image.changed(WORKDIR, "/")
+    found = find_all_in_image()
     return [(path, info) for path, info in found if not any(is_within(f"{image.ROOT}/{path}", each) for each in folders)]
 
 

@@ -28,7 +28,7 @@ OUTPUT = f"{ROOT}/ray/output"
 # Most tools keep compiled code and downloads in `~/.cache`, which `changes.is_cache` knows. These do not.
 _CACHES = {
     HOME: r"\.(nv|triton|cupy|torch_extensions|conda|mamba|npm|cargo|rustup|keras/(datasets|models)|local/share/uv)"
-    r"|nltk_data|scikit_learn_data",
+    r"|\.(vscode|cursor)-server|nltk_data|scikit_learn_data",
     TMP: r"torchinductor_.*|tmp\w{8}/_remote_module_non_scriptable\.py|__autograph_generated_.*|matplotlib-\w{8}"
     r"|data-gym-cache|node-compile-cache",
 }
@@ -36,7 +36,7 @@ _CACHES = {
 _RUNTIME_FILES = {
     HOME: r"\.swarm-.*|\.ray",
     TMP: r"\.swarm-.*|swarm-((hostfile|model)-\w{8}|[0-9a-f]{10})|slurm-\w{8}|\.graphviz-plugins"
-    r"|ray|torchelastic_.*|ompi\..*|pymp-.*|hsperfdata_.*|uv-.*\.lock",
+    r"|ray/(session_[^/]*|ray_current_cluster|prom_metrics_.*)|torchelastic_.*|ompi\..*|pymp-.*|hsperfdata_.*|uv-.*\.lock",
 }
 # The default home is `/ray`, which has more of them.
 _OWN_IN_RAY = r"t|token|conda|dashboard-wanted|\.(ray|conda|setup|meson|build|collecting|warned|needs|lead|fuse|part)-.*"

@@ -7,7 +7,7 @@ def in_place(name, attempt=1):
     root = os.path.join(os.environ["ROOT"], name)
     home, tmp = f"{root}/home", f"{root}/tmp"
     places = {"returns_outside": True, "home": home, "tmp": tmp, "project_path": f"{home}/project"}
-    member = Member(name, attempt, uploads=["../home/.cache/a", "../tmp/ray/a"], places=places)
+    member = Member(name, attempt, uploads=["../home/.cache/a", "../tmp/ray/session_1/a"], places=places)
     member.home, member.tmp = home, tmp
     return member
 `
