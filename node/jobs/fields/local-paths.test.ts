@@ -1,6 +1,7 @@
+import { pathToFileURL } from 'node:url'
 import test from 'ava'
 import type { Contacts } from '../../../protocol/contacts.ts'
-import { startDir, withProjectPaths } from '../../lease/sandbox/start-dir.ts'
+import { startDir, withProjectPaths, withProjectUrls } from '../../lease/sandbox/start-dir.ts'
 import { decodeFields, encodeFields, withLocalPaths, withoutOptionalPaths } from '../../lease/work/private-fields.ts'
 import { inPlaceProblem } from './in-place.ts'
 import { expectsLocalPath, localMountsOf, mayLearnLocalPath } from './local-paths.ts'
@@ -30,6 +31,12 @@ test('in place, variables and commands name the local path again', (t) => {
   t.like(env, { HOME: home, DB: `sqlite:///${project}/a.db`, PYTHONPATH: `${project}/src:/opt`, OWN: '/work' })
   t.is(startDir(env), `${project}/sub`)
   t.deepEqual(withProjectPaths(['/work/a.py', '/workspace'], env), [`${project}/a.py`, '/workspace'])
+  const url = pathToFileURL(project).href
+  t.deepEqual(withProjectUrls(['-e file:///work/lib', '-e file:///work', 'a @ file:///ray/work/a'], env), [
+    `-e ${url}/lib`,
+    `-e ${url}`,
+    'a @ file:///ray/work/a'
+  ])
 })
 
 test('a provider ignores paths that it may not give', (t) => {

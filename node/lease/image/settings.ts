@@ -30,12 +30,14 @@ const LOADER_FOLDERS = ['lib', 'lib64', 'usr/lib', 'usr/lib64']
 
 /**
  * @param layers the layers' host directories, topmost first
+ * @param home replaces the home directory of the image's user
  * @returns the settings, and the files to add to the image's root file system for this job
  * @throws ImageUseError broken
  */
 export function readSettings(
   text: string,
-  layers: readonly string[]
+  layers: readonly string[],
+  home?: string
 ): { settings: ImageSettings; files: Record<string, string> } {
   const image = imageConfigIn(text)
   const platform = image === undefined ? 'no platform' : `${image.os}/${image.architecture}`
@@ -46,7 +48,7 @@ export function readSettings(
       `the image is for ${platform}, and this provider is ${hostPlatform}`
     )
   const { Env, Entrypoint, Cmd, WorkingDir = '', User } = image.config
-  const { user, files } = generateUserFiles(layers, User)
+  const { user, files } = generateUserFiles(layers, User, home)
   const settings = {
     entrypoint: withoutNul(Entrypoint),
     ...(Cmd === undefined ? {} : { command: withoutNul(Cmd) }),
@@ -91,7 +93,8 @@ function variableOf(text: string): Array<[string, string]> {
  */
 function generateUserFiles(
   layers: readonly string[],
-  userSpec = ''
+  userSpec = '',
+  jobHome?: string
 ): { user: ImageUser; files: Record<string, string> } {
   const [users, groups] = ['passwd', 'group'].map((name) => linesOf(readFromLayers(layers, `etc/${name}`)))
   const [nameOrUid = ''] = userSpec.split(':')
@@ -100,7 +103,7 @@ function generateUserFiles(
     ?.split(':')
   const isRoot = passwdEntry === undefined || passwdEntry[2] === '0'
   const name = isRoot ? 'job' : (passwdEntry[0] ?? 'job')
-  const home = isRoot ? '/root' : passwdEntry[5] || '/'
+  const home = jobHome ?? (isRoot ? '/root' : passwdEntry[5] || '/')
   const shell = passwdEntry?.[6] ?? '/bin/sh'
   const otherEntries = (lines: readonly string[] = []): string[] => lines.filter((line) => !line.startsWith(`${name}:`))
   return {

@@ -47,14 +47,7 @@ export function imageAttachmentSpec(
   const name = isSsh ? 'ssh' : 'image_shell'
   const file = fileURLToPath(new URL(`../../python/_swarm_attach/${name}.py`, import.meta.url))
   const argv = [environment.python, file, ...(isSsh ? [sshPackageFolder(environment)] : [])]
-  return {
-    task: 'serve',
-    argv,
-    env,
-    cwd: isSsh ? homeDir(env, user.home) : startDir(env, folder),
-    inImage: true,
-    stdout: 'pipe'
-  }
+  return { task: 'serve', argv, env, cwd: isSsh ? user.home : startDir(env, folder), inImage: true, stdout: 'pipe' }
 }
 
 /**

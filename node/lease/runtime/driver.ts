@@ -13,7 +13,7 @@ import { shutDown, type StartHelper } from './shutdown.ts'
 import { copyStderr } from './stderr-copy.ts'
 import { lastLines } from './tail.ts'
 import { keepTrimmed } from './log-trim.ts'
-import { startDir } from '../sandbox/start-dir.ts'
+import { PROJECT_VARIABLE, startDir } from '../sandbox/start-dir.ts'
 
 /** How to start a program. */
 export interface DriverOptions {
@@ -234,7 +234,10 @@ const UNSAFE_FOR_RAY_VARIABLES =
 
 /** Returns the job variables that are safe to start Ray's own processes with, so that every worker inherits them. */
 export function rayInheritableVariables(env: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !UNSAFE_FOR_RAY_VARIABLES.test(name)))
+  // What `ray job submit` starts has no job config, and in place its files are results only in the user's home.
+  const isSafe = (name: string): boolean =>
+    name === 'HOME' ? PROJECT_VARIABLE in env : !UNSAFE_FOR_RAY_VARIABLES.test(name)
+  return Object.fromEntries(Object.entries(env).filter(([name]) => isSafe(name)))
 }
 
 /** Whether none of a job's variables can make Python run the job's code at startup. */

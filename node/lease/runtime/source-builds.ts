@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises'
 import { SourceBuilder, type WheelCache } from '../environment/packages/source-builder.ts'
 import { indexVariables } from '../sandbox/index-variables.ts'
 import { SandboxPaths } from '../sandbox/spec.ts'
+import { withProjectUrls } from '../sandbox/start-dir.ts'
 import type { DriverExit } from './driver.ts'
 
 /** The part of the lease's preparation (its steps before the program starts) that builds use. */
@@ -61,7 +62,8 @@ export class LeaseSourceBuilds {
     preparation.add('sources', {
       isWanted: () => this.lines.length > 0,
       hasBuiltInWork: () => this.builder.hasUsedJobFiles,
-      run: async () => await this.builder.install(this.lines, `${root}${SandboxPaths.environment}/bin/python`)
+      run: async (env) =>
+        await this.builder.install(withProjectUrls(this.lines, env), `${root}${SandboxPaths.environment}/bin/python`)
     })
   }
 

@@ -3,6 +3,7 @@
  * With `--in-place`, they start in the second mount of `/work`.
  */
 import { posix } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { pathProblem } from '../../files/archive/names.ts'
 import { SandboxPaths } from './spec.ts'
 
@@ -24,13 +25,19 @@ export function startDir(env: Variables, folder: string = SandboxPaths.work): st
   return subdir === '' ? (project ?? folder) : posix.join(project ?? SandboxPaths.work, subdir)
 }
 
-/** @param folder the home directory of a job that does not run in place */
-export function homeDir(env: Variables, folder: string = SandboxPaths.ray): string {
-  return PROJECT_VARIABLE in env ? (env['HOME'] ?? folder) : folder
+/** The home directory of the sandbox's user. */
+export function homeDir(env: Variables): string {
+  return (PROJECT_VARIABLE in env ? env['HOME'] : undefined) ?? SandboxPaths.ray
 }
 
 /** The requester turns a command's paths into the upload into `/work/…`. A job that runs in place gets them back. */
 export function withProjectPaths(command: readonly string[], env: Variables): string[] {
   const project = env[PROJECT_VARIABLE] ?? SandboxPaths.work
   return command.map((word) => word.replace(/^\/work(?=\/|$)/, () => project))
+}
+
+/** Likewise for the URLs in requirements. The modules of an editable package name their files by that path. */
+export function withProjectUrls(requirements: readonly string[], env: Variables): string[] {
+  const project = pathToFileURL(env[PROJECT_VARIABLE] ?? SandboxPaths.work).href
+  return requirements.map((line) => line.replace(/\bfile:\/\/\/work(?=\/|$)/, () => project))
 }

@@ -110,6 +110,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     fetch: (dataset) => data?.beginImage(dataset),
     workDir: files.workDir,
     dataReady: async () => await data?.ready(context.onPreparing),
+    localHome: async () => (await program.fields()).localMounts?.home,
     onNote: (line) => files.notes.push(line),
     gpuCount: effect.units.filter(isGpu).length
   })
@@ -125,7 +126,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     network,
     openShell: async () => await attachments.open('shell', signals.ended)
   })
-  const program = new LeaseProgram({
+  const program: LeaseProgram = new LeaseProgram({
     ...context,
     image,
     files,

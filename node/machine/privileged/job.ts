@@ -33,6 +33,7 @@ import { writeLibraryCache } from './sandbox/library-cache.ts'
 import { createSandbox, type Sandbox } from './sandbox/sandbox.ts'
 import type { ExecSpec, ImageSpec, OpenStream, PackagesSpec, SandboxProcess, SandboxSpec, VenvLayer } from './verbs.ts'
 import { fillWork } from './sandbox/work-folder.ts'
+import { changeHome } from './system-files.ts'
 import { isAlive } from './host/process-table.ts'
 import { isWithin } from './host/within.ts'
 import { until } from './host/wait.ts'
@@ -294,6 +295,7 @@ export class Job {
     await this.#attachOnce(JOB_HOME, async ({ init }) => {
       const args = [root, project, home, this.#hostPaths(), this.record.uid]
       await this.#host.attacher.call('attach_local_paths', init, ...args)
+      if (home !== '') changeHome(this.names, this.record.uid, home)
     })
   }
 

@@ -2,7 +2,7 @@
  * The system files that a sandbox sees: the host's /usr, the few files of the host's /etc that programs need, and a
  * passwd, group and hosts of its own. All of them are read-only inside.
  */
-import { existsSync, lstatSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, mkdirSync, readlinkSync, truncateSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { hostsText } from './hosts.ts'
 import { readText } from './host/read.ts'
@@ -78,7 +78,7 @@ function hostResolver(): Record<string, string> {
  */
 export function etcFiles(hostname: string, uid: number, nameServer?: string): Record<string, string> {
   return {
-    passwd: `root:x:0:0:root:/:/usr/sbin/nologin\njob:x:${uid}:${uid}:job:/ray:/bin/sh\nnobody:x:65534:65534:nobody:/:/usr/sbin/nologin\n`,
+    passwd: passwdText(uid, '/ray'),
     group: `root:x:0:\njob:x:${uid}:\nnogroup:x:65534:\n`,
     hosts: hostsText(hostname),
     hostname: `${hostname}\n`,
@@ -88,6 +88,19 @@ export function etcFiles(hostname: string, uid: number, nameServer?: string): Re
         ? '# A job has no route to a name server.\n'
         : `nameserver ${nameServer}\noptions timeout:4 attempts:2\n`
   }
+}
+
+/** Changes the home directory in a running sandbox's `/etc/passwd`, which Java and ssh read instead of `$HOME`. */
+export function changeHome(names: Names, uid: number, home: string): void {
+  const file = join(names.folder, 'etc', 'passwd')
+  const text = passwdText(uid, home)
+  // The sandbox has a mount of this very file, and Ray may be reading it, so it is neither replaced nor emptied.
+  writeFileSync(file, text, { flag: 'r+' })
+  truncateSync(file, Buffer.byteLength(text))
+}
+
+function passwdText(uid: number, home: string): string {
+  return `root:x:0:0:root:/:/usr/sbin/nologin\njob:x:${uid}:${uid}:job:${home}:/bin/sh\nnobody:x:65534:65534:nobody:/:/usr/sbin/nologin\n`
 }
 
 /**

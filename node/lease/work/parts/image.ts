@@ -5,7 +5,6 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Feature } from '../../../../protocol/fit/features.ts'
 import { type Dataset, ReasonCode } from '../../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { fileContentKey } from '../../../files/blob/cached-blob.ts'
@@ -43,6 +42,8 @@ export interface LeaseImageOptions
   gpuCount: number
   /** Resolves once the folders of the job's datasets exist. */
   dataReady?: () => Promise<void>
+  /** Resolves with the user's home directory, if the job runs in place. */
+  localHome?: () => Promise<string | undefined>
   /** Called with a line for the program's log. */
   onNote?: (line: string) => void
 }
@@ -113,7 +114,8 @@ export class LeaseImage {
         withProgress(this.#reportProgress, () => this.#fetchImage(layers, requestedImage))
       ))
     const layerDirs = stored.layers.map((key) => join(layers.folder, key)).toReversed()
-    const { settings: imageSettings, files } = readSettings(stored.config, layerDirs)
+    const localHome = await this.#options.localHome?.()
+    const { settings: imageSettings, files } = readSettings(stored.config, layerDirs, localHome)
     if (gpuCount > 0) rejectMuslImage(layerDirs)
     const { isPerNode, members = [] } = info() ?? {}
     if (isPerNode === true && members.length > 1) Object.assign(files, await startupFiles(layerDirs))
@@ -122,7 +124,7 @@ export class LeaseImage {
     signal.throwIfAborted()
     // As with Docker, a job that uploads no files starts in the image's WORKDIR.
     const names = await readdir(workDir)
-    const hasFiles = names.length > 0 || info()?.features?.includes(Feature.inPlace) === true
+    const hasFiles = names.length > 0 || localHome !== undefined
     const bypassesEntrypoint = names.includes(CALL_FOLDER) && !isWrapper(imageSettings, layerDirs)
     if (bypassesEntrypoint && imageSettings.entrypoint.length > 0)
       this.#options.onNote?.("swarm: the function runs without the image's ENTRYPOINT, which is a standalone program")

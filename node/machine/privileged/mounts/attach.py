@@ -413,17 +413,17 @@ def attach_volume(sandbox, source, root, path, host_paths, uid):
 def attach_local_paths(sandbox: list, root: str, project: str, home: str, host_paths: list, uid: int) -> None:
     """Shows /work at `project` too, and the job's home directory at `home`, unless that is empty."""
     os.umask(0o022)
+    if any(is_within(path, folder) for path in (project, home) for folder in host_paths):
+        raise ValueError("bad mount point: the provider's Python is at that path")
     move_into(sandbox, {})
     if root == "/" and os.path.islink("/var/tmp") and any(is_within(path, "/var/tmp") for path in (project, home)):
         bind_var_tmp()
     if home:
-        if any(is_within(home, path) for path in host_paths):
-            raise ValueError("bad mount point: the provider's Python is at the path of the home directory")
         tree = clone_opened(make_folder_below("/", JOB_HOME, uid))
         cover(make_mount_point(root, home, uid, is_closed=True), home, tree, host_paths, uid)
     place = make_mount_point(root, project, uid, is_closed=True)
     may_hide_image = home and root != "/"
-    if not may_hide_image and (os.listdir(place) or any(is_within(project, path) for path in host_paths)):
+    if not may_hide_image and os.listdir(place):
         raise ValueError("bad mount point: the provider has other files at the path of the project")
     work = open_below(root, "/work")
     # Makes the two mounts peers, so that both get the volumes and shared directories that are mounted later.

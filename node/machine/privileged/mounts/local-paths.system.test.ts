@@ -57,9 +57,9 @@ real(`${NEEDS} the provider's Python stays visible in the job's home and in its 
   const { output } = await sandboxes.sh(
     name,
     `cd ${home}; echo a > notes; echo b > .cache/model; cat /ray/home/notes project/train.py ${python}/version
-    touch ${python}/version 2> /dev/null || echo read-only`
+    touch ${python}/version 2> /dev/null || echo read-only; echo ~job`
   )
-  t.is(output, 'a\nprint("work")\n3\nread-only\n')
+  t.is(output, `a\nprint("work")\n3\nread-only\n${home}\n`)
   t.is(readFileSync(join(volume, 'model'), 'utf8'), 'b\n')
 })
 
@@ -69,7 +69,12 @@ real(`${NEEDS} a path is refused if it is reserved, leads through a link, or wou
   await sandboxes.sh(name, 'ln -s /ray /tmp/link')
   for (const project of ['/usr/src/x', '/ray/output', '/tmp', '/srv/../etc', 'srv'])
     await t.throwsAsync(privileged.attachLocalPaths(name, { project }), { code: 'bad-argument' }, project)
-  for (const mounts of [{ project: '/tmp/link/x' }, { project: home }, { project: '/srv/a', home: python }])
+  for (const mounts of [
+    { project: '/tmp/link/x' },
+    { project: home },
+    { project: `${python}/a` },
+    { project: '/srv/a', home: python }
+  ])
     await t.throwsAsync(privileged.attachLocalPaths(name, mounts), { message: /bad mount point/ })
   t.is((await sandboxes.sh(name, `cat ${python}/version; ls /ray`)).output, '3\noutput\n')
 })
