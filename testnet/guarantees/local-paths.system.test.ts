@@ -4,10 +4,9 @@ import { join } from 'node:path'
 import ava, { type ExecutionContext } from 'ava'
 import { commitFiles } from '../../node/files/archive/git/_repository.ts'
 import type { JobView } from '../../node/jobs/job.ts'
-import { NEEDS, test } from '../rootless/_test.ts'
-import { missingSitePrerequisites } from '../rootless/site.ts'
 import { SANDBOXES } from './_columns.ts'
 import { Network, type Placement } from './_network.ts'
+import { canRun, NEEDS, test } from './_test.ts'
 
 const TIMEOUT_MS = 600_000
 
@@ -18,6 +17,7 @@ interface Row extends Placement {
 const CHECKS = {
   'writes to the local path': writesToLocalPath,
   'runs in place': runsInPlace,
+  'returns a file that stays open at the local path': returnsOpenFile,
   'is told that it lacks the path': lacksLocalPath
 }
 const WITH_MOUNTS = SANDBOXES.filter((sandbox) => sandbox !== 'process')
@@ -29,6 +29,7 @@ const ALL_ROWS: Row[] = [
   ...(['step', 'trial', 'map', 'service'] as const).map(
     (workload): Row => ({ workload, sandbox: 'userns', promise: 'writes to the local path' })
   ),
+  { workload: 'map', sandbox: 'full', promise: 'returns a file that stays open at the local path' },
   { workload: 'per-node', sandbox: 'full', promise: 'runs in place' },
   { workload: 'job', sandbox: 'process', promise: 'is told that it lacks the path' }
 ]
@@ -37,7 +38,7 @@ const ROWS = ALL_ROWS.filter((row) => new RegExp(process.env['TEST_ROWS'] ?? '')
 
 let network: Network
 
-if (missingSitePrerequisites().length === 0) {
+if (canRun) {
   ava.before(async (t) => {
     t.timeout(TIMEOUT_MS)
     network = new Network()
@@ -79,7 +80,8 @@ async function runsInPlace(t: ExecutionContext, row: Row, name: string): Promise
 echo "$0 $(pwd -P) $HOME $(cat prepared.txt ~/prepared.txt /work/sub/own.txt)" > seen.txt
 echo cached > cache/file; cat /work/sub/cache/file >> seen.txt
 echo shared > common/$$-$SWARM_NODE_RANK; cat /work/sub/common/$$-$SWARM_NODE_RANK >> seen.txt
-echo notes > ~/notes.txt`
+echo notes > ~/notes.txt
+echo ~job >> seen.txt`
   })
   const setup = 'pwd -P > prepared.txt; echo home > ~/prepared.txt'
   const fields = { ray: 'none', setup, volume: `${name}:./cache`, shared: 'common', inPlace: true } as const
@@ -88,10 +90,21 @@ echo notes > ~/notes.txt`
   await network.start(row, { name, command, fields, subdir: 'sub' })
   const view = await ended(name)
   t.is(view.outcome?.cause, 'succeeded', await network.log(view.job))
-  const seen = `${command} ${project}/sub ${home} ${project}/sub\nhome\nown\ncached\nshared\n`
+  const seen = `${command} ${project}/sub ${home} ${project}/sub\nhome\nown\ncached\nshared\n${home}\n`
   const forEachMember = (text: string): string[] => view.members.map(() => text)
   t.deepEqual(results(`${project}/sub`, '**/seen.txt'), forEachMember(seen))
   t.deepEqual(results(`${project}/sub`, '**/swarm-home/*'), forEachMember('notes\n'))
+}
+
+async function returnsOpenFile(t: ExecutionContext, row: Row, name: string): Promise<void> {
+  const project = network.folderOf(name)
+  const program = `import swarm
+with open('${project}/rows.txt', 'w') as rows:
+    for piece in swarm.pieces():
+        rows.write(piece.word)`
+  writeFiles(project, { 'main.py': program })
+  await network.start(row, { name, command: 'python main.py', fields: { ray: 'none' } })
+  t.deepEqual(await network.until(async () => results(project, '**/rows.txt')), ['piece'])
 }
 
 async function lacksLocalPath(t: ExecutionContext, row: Row, name: string): Promise<void> {

@@ -50,6 +50,44 @@ it(`${NEEDS} with --in-place they are restored on another provider, and arrive o
   t.deepEqual(filesIn(output), ['swarm-home/runs/state: state', 'swarm-tmp/rows: rows'])
 })
 
+it(`${NEEDS} with --in-place, a job that loses one of two members goes on with them`, async (t) => {
+  const { requester } = stage
+  const output = stage.output()
+  const home = stage.output()
+  mkdirSync(home, { recursive: true })
+  const flags = [...FLAGS, '--in-place', '--nodes', '2', '--per-node', '--min-nodes', '1', '--output', output]
+  const args = ['run', ...flags, '--', 'python', 'main.py', '600']
+  const running = stage.start(requester, args, stage.folder(PROGRAM), { HOME: home })
+  const job = await running.job()
+  for (const provider of stage.providers)
+    await stage.event(
+      provider,
+      (event) => event.event === 'saving:saved' && event.job === job && event['files'] === 2,
+      'the backup of both files'
+    )
+  const [first] = (await stage.view(requester, job)).members
+  await stage.testnet.stop(stage.byPeer(first?.peer))
+  await running.waitFor('stdout', /resumed|from the beginning|none of its files/)
+  t.regex(running.stdout, /resumed/)
+  t.is((await running.ended).code, 0, running.stderr)
+  t.deepEqual(filesIn(output), ['swarm-home/runs/state: state', 'swarm-tmp/rows: rows'])
+})
+
+it(`${NEEDS} with --in-place, a task and what Ray's job API starts write to the user's home`, async (t) => {
+  const program = `import os, pathlib, subprocess, ray
+ray.get(ray.remote(lambda: (pathlib.Path.home() / "task").write_text(os.getcwd())).remote())
+subprocess.run(["ray", "job", "submit", "--", "sh", "-c", 'printf %s "$(pwd -P)" > ~/submitted'], check=True)
+`
+  const output = stage.output()
+  const home = stage.output()
+  const project = stage.folder(program)
+  mkdirSync(home, { recursive: true })
+  const args = ['run', '--in-place', '--memory', '1500MB', '--output', output, '--', 'python', 'main.py']
+  const running = stage.start(stage.requester, args, project, { HOME: home })
+  t.is((await running.ended).code, 0, running.stdout + running.stderr)
+  t.deepEqual(filesIn(output), [`swarm-home/submitted: ${project}`, `swarm-home/task: ${project}`])
+})
+
 /** The path and content of each file that any provider has returned. */
 function filesIn(output: string): string[] {
   return readdirSync(output, { recursive: true, withFileTypes: true })

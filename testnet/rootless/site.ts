@@ -28,8 +28,10 @@ export interface MachineOptions {
 }
 
 /** The prerequisites for a site that this host lacks. */
-export function missingSitePrerequisites(): string[] {
-  const programs = ['containerd', 'tini', 'python3'].filter((name) => !existsSync(`/usr/bin/${name}`))
+export function missingSitePrerequisites({ hasContainers = true } = {}): string[] {
+  const programs = [...(hasContainers ? ['containerd', 'tini'] : []), 'python3'].filter(
+    (name) => !existsSync(`/usr/bin/${name}`)
+  )
   return hasPrivilege() ? programs : ['root', ...programs]
 }
 
