@@ -3,11 +3,10 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
-import { applyResult, type ApplyOptions } from './apply.ts'
-import { withJournal } from './journal.ts'
+import { applyResult, type ApplyOptions, undoResult } from './apply.ts'
 import type { Decision } from './plan.ts'
 import { type JobRecord, writeRecord } from './record.ts'
-import { undoChanges, type Undone } from './writer.ts'
+import type { Undone } from './writer.ts'
 
 /** A path's content. `-> X` is a link, `/` a directory, and a text that starts with `#!` an executable. */
 export type Tree = Record<string, string>
@@ -119,7 +118,6 @@ export class Job {
   }
 
   async undo(isDryRun = false): Promise<Undone[]> {
-    const options = { dataDir: this.#machine.dataDir, job: this.record.job, onWait: () => {} }
-    return await withJournal(options, async (journal) => await undoChanges(journal, isDryRun))
+    return await undoResult({ dataDir: this.#machine.dataDir, record: this.record, onWait: () => {} }, isDryRun)
   }
 }

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
 import { type Decision, isWrite, planApply } from './plan.ts'
-import type { JobRecord } from './record.ts'
+import { type JobRecord, setApplied } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
-import { writePlan } from './writer.ts'
+import { undoChanges, type Undone, writePlan } from './writer.ts'
 
 /** `project` is a yes only for the files of the project. */
 export type Answer = boolean | 'project'
@@ -28,8 +28,20 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
   const agreed = plan.map(
     (file): Decision => (isAgreed(file) ? file : { ...file, action: 'keep', reason: 'unconfirmed' })
   )
-  if (!agreed.some(isWrite)) return agreed
-  return await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
+  const files = agreed.some(isWrite)
+    ? await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
+    : agreed
+  if (!files.some((file) => isMissed(file, record))) await setApplied(dataDir, record, true)
+  return files
+}
+
+export async function undoResult(
+  { dataDir, record, onWait }: Pick<ApplyOptions, 'dataDir' | 'record' | 'onWait'>,
+  isDryRun: boolean
+): Promise<Undone[]> {
+  const files = await withJournal({ dataDir, job: record.job, onWait }, (journal) => undoChanges(journal, isDryRun))
+  if (!isDryRun && files.length > 0) await setApplied(dataDir, record, false)
+  return files
 }
 
 /** Whether the project lacks this file, although the local run would have left it there. */

@@ -8,6 +8,7 @@ import { bytesOf, nameOf } from '../../files/archive/byte-names.ts'
 
 const CHUNK_BYTES = 1 << 20
 const LINK_PREFIX = 'link:'
+const READ_FLAGS = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK
 
 export type EntryType = 'file' | 'link' | 'folder' | 'other'
 
@@ -71,10 +72,23 @@ export function targetIn(version: string): string | undefined {
   return version.startsWith(LINK_PREFIX) ? version.slice(LINK_PREFIX.length) : undefined
 }
 
+/** False for a file that cannot be read. */
+export function startsWith(path: string, header: string): boolean {
+  let fd: number | undefined
+  try {
+    fd = fs.openSync(bytesOf(path), READ_FLAGS)
+    const start = Buffer.alloc(header.length)
+    return start.toString('latin1', 0, fs.readSync(fd, start)) === header
+  } catch {
+    return false
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd)
+  }
+}
+
 /** @throws if the path does not lead to a regular file, or leads there through a link */
 export async function readChunks(path: string, onChunk: (chunk: Buffer) => unknown): Promise<void> {
-  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants
-  const fd = fs.openSync(bytesOf(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
+  const fd = fs.openSync(bytesOf(path), READ_FLAGS)
   try {
     const info = fs.fstatSync(fd)
     if (!info.isFile() || isDiverted(fd, path)) throw new Error('it was replaced while it was read')

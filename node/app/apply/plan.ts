@@ -1,6 +1,7 @@
 /** Decides what happens to each file of a result. No IO: `survey.ts` gathers the facts. */
 import { basename, dirname, relative, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
+import { withWholeDatabases } from './databases.ts'
 import { type EntryType, isExecutable, parentsOf, targetIn } from './disk.ts'
 import { fold, type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
@@ -17,7 +18,7 @@ export interface Returned {
   mtimeMs: number
 }
 
-/** What this machine has at a returned path, or above one. */
+/** What this machine has at a returned path, above one, or among the files of its database. */
 export interface Local {
   type: EntryType
   version: string
@@ -26,6 +27,11 @@ export interface Local {
   isChanged: boolean
   /** Whether a submission uploads it without `--include`. */
   isSource: boolean
+  /** Whether `--include` sent it with this job. */
+  isIncluded: boolean
+  isEmpty: boolean
+  /** Whether it is the main file of an SQLite database. */
+  isDatabase: boolean
   /** Whether it is another user's, in the temporary directory that all users share. */
   isForeign: boolean
 }
@@ -38,12 +44,13 @@ export interface Facts extends Surroundings {
 }
 
 export type Doubt = 'stranger' | 'incomplete'
-export type Question = Doubt | 'source' | 'code' | 'executable' | 'link' | 'hidden' | 'outside'
+export type Question = Doubt | 'source' | 'unsent' | 'code' | 'executable' | 'link' | 'hidden' | 'outside'
 
 export type KeepReason =
   | ProtectedReason
   | 'changed'
   | 'conflict'
+  | 'database'
   | 'through-link'
   | 'other-type'
   | 'other-owner'
@@ -78,7 +85,7 @@ export function planApply(facts: Facts): Decision[] {
     (type !== 'folder' && parents.has(path)) ||
     parentsOf(path).some((parent) => byPath.get(parent)?.some((other) => other.type !== 'folder'))
 
-  return [...byPath.values()]
+  const plan = [...byPath.values()]
     .flatMap((versions) => versions.slice(0, 1))
     .map((file): Decision => {
       const local = facts.local.get(file.path)
@@ -90,6 +97,7 @@ export function planApply(facts: Facts): Decision[] {
       if (reason !== undefined) return { ...decision, action: 'keep', reason }
       return { ...decision, action: local === undefined ? 'add' : 'replace', questions: questionsOf(file, facts) }
     })
+  return withWholeDatabases(plan, facts.local)
 }
 
 export function isWrite({ action }: Pick<Decision, 'action'>): boolean {
@@ -118,9 +126,12 @@ function obstacleOf({ path, type }: Returned, facts: Facts): KeepReason | undefi
 
 function questionsOf({ path, type, mode }: Returned, { project, local, doubts }: Facts): Question[] {
   const name = fold(basename(path))
+  const replaced = local.get(path)
   const applies: Array<[Question, boolean]> = [
     ['outside', !isWithin(path, project)],
-    ['source', local.get(path)?.isSource === true],
+    ['source', replaced?.isSource === true],
+    // The local run would have added to it, but the job began an empty one.
+    ['unsent', replaced?.isDatabase === true && !replaced.isSource && !replaced.isIncluded],
     ['code', type !== 'folder' && (CODE_EXTENSION.test(name) || CODE_NAME.test(name))],
     ['executable', type === 'file' && isExecutable(mode)],
     ['link', type === 'link'],

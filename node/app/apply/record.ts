@@ -30,7 +30,11 @@ const RecordSchema = z.object({
   output: RealPath,
   /** The variable PATH, which may be another when the result is applied. */
   searchPath: z.string(),
+  /** The paths and patterns of `--include`. */
+  included: z.array(RealPath).optional(),
   isInPlace: z.boolean(),
+  /** Whether the project has got all of its files from the result. */
+  isApplied: z.boolean().optional(),
   /** The host of `--on`, or empty. */
   host: z.string()
 })
@@ -46,6 +50,11 @@ export async function writeRecord(dataDir: string, record: JobRecord): Promise<v
   await replaceFile(recordFile(dataDir, record.job), JSON.stringify(record))
   const jobs = [record.job, ...recentJobs(dataDir, record.project)].slice(0, MAX_RECENT_JOBS)
   await replaceFile(projectFile(dataDir, record.project), JSON.stringify(jobs), { isDurable: false })
+}
+
+/** Never rejects, since this only decides about a warning. */
+export async function setApplied(dataDir: string, record: JobRecord, isApplied: boolean): Promise<void> {
+  await replaceFile(recordFile(dataDir, record.job), JSON.stringify({ ...record, isApplied })).catch(() => {})
 }
 
 /** Undefined if there is none, or if it is damaged. */

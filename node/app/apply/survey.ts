@@ -1,6 +1,6 @@
 /** Gathers the facts for a plan: what the members returned, and what this machine has in its place. */
 import type { Stats } from 'node:fs'
-import { basename, delimiter, dirname, join, relative, resolve } from 'node:path'
+import { basename, delimiter, dirname, join, matchesGlob, relative, resolve } from 'node:path'
 import { defaultDataDir, stateDir } from '../../core/config/paths.ts'
 import { pacer } from '../../core/disk/file-calls.ts'
 import { cacheFolder } from '../../core/disk/user-folders.ts'
@@ -10,7 +10,8 @@ import { targetProblem } from '../../files/archive/names.ts'
 import { selectEntries } from '../../files/archive/select.ts'
 import { realPathOf } from '../../files/data/disk-files.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { linkVersion, namesIn, parentsOf, stampOf, statOf, targetOf, typeOf, versionOf } from './disk.ts'
+import { DATABASE_HEADER, databasePathOf, journalsOf } from './databases.ts'
+import { linkVersion, namesIn, parentsOf, stampOf, startsWith, statOf, targetOf, typeOf, versionOf } from './disk.ts'
 import { Journal } from './journal.ts'
 import { localPathOf, type Places, placesOf } from './places.ts'
 import type { Doubt, Facts, Local, Returned } from './plan.ts'
@@ -106,17 +107,32 @@ async function localEntries(returned: readonly Returned[], result: ResultToApply
       stamp: stampOf(info),
       isChanged,
       isSource: !info.isDirectory() && (await (sources ??= sourceTest(record.project)))(path),
+      isIncluded: (record.included ?? []).some((pattern) => isIncludedBy(pattern, path)),
+      isEmpty: info.size === 0,
+      isDatabase: info.isFile() && startsWith(path, DATABASE_HEADER),
       isForeign: isInSharedFolder(path, record) && info.uid !== process.getuid?.()
     }
   }
-  for (const { path } of returned)
+  const addWithParents = async (path: string): Promise<void> => {
     for (const step of [...parentsOf(path), path]) {
       signal?.throwIfAborted()
       const info = local.has(step) ? undefined : statOf(step)
       if (info !== undefined) local.set(step, await describe(step, info))
       if (local.get(step)?.type !== 'folder') break
     }
+  }
+  for (const { path } of returned) {
+    await addWithParents(path)
+    const database = databasePathOf(path)
+    if (database !== path) await addWithParents(database)
+    if (local.get(database)?.isDatabase === true) for (const each of journalsOf(database)) await addWithParents(each)
+  }
   return local
+}
+
+function isIncludedBy(pattern: string, path: string): boolean {
+  if (!pattern.includes('*')) return isWithin(path, pattern)
+  return [...parentsOf(path), path].some((step) => matchesGlob(step, pattern))
 }
 
 function isInSharedFolder(path: string, { project, home, tmp }: JobRecord): boolean {

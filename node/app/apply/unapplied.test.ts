@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import test from 'ava'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { Machine, writeTree } from './_machine.ts'
@@ -26,4 +27,27 @@ test.serial('an upload warns of the files that it sends although a job has retur
   t.regex(await warning(), /out\/scores/, 'a later job does not hide it')
   await job.apply()
   t.is(await warning(['model.pt']), '')
+})
+
+test.serial(
+  'applying ends the warning about a large file with equal content, and undoing brings it back',
+  async (t) => {
+    const large = 'x'.repeat(2 << 20)
+    using machine = new Machine({ 'data.npy': large, scores: 'old' })
+    dataDirs.set('socket', machine.dataDir)
+    t.teardown(() => dataDirs.delete('socket'))
+    const job = await machine.run([{ 'data.npy': large, scores: 'new' }])
+    await job.apply()
+    t.is(await unappliedWarning({ dir: machine.project, job: {} }), undefined)
+    await job.undo()
+    t.regex((await unappliedWarning({ dir: machine.project, job: {} })) ?? '', /scores/)
+  }
+)
+
+test.serial('a job from a subdirectory is warned of the result of one that uploaded the whole project', async (t) => {
+  using machine = new Machine({ 'sub/model': 'old', other: 'old' })
+  dataDirs.set('socket', machine.dataDir)
+  t.teardown(() => dataDirs.delete('socket'))
+  await machine.run([{ 'sub/model': 'new', other: 'new' }])
+  t.regex((await unappliedWarning({ dir: join(machine.project, 'sub'), job: {} })) ?? '', /old model, but/)
 })

@@ -1,6 +1,7 @@
 /** Finds uploaded files of which a recent job has returned a newer version. */
 import { realpathSync, type Stats } from 'node:fs'
 import { basename, join, relative } from 'node:path'
+import { withParents } from '../../core/disk/folder.ts'
 import { someNames } from '../../core/text/some-names.ts'
 import { shownName } from '../../files/archive/byte-names.ts'
 import { type IncludingJob, includedOf } from '../../files/archive/include/included.ts'
@@ -35,7 +36,11 @@ export async function unappliedWarning(upload: Upload): Promise<string | undefin
   const project = uploadRoot(workingDir, upload.job)
   const outdated: Array<{ path: string; record: JobRecord }> = []
   let compared = 0
-  for (const record of recentRecords(project))
+  // An earlier job may have uploaded more or less of the repository than this one.
+  const records = withParents(workingDir)
+    .flatMap(recentRecords)
+    .filter(({ isApplied }) => isApplied !== true)
+  for (const record of records.sort((a, b) => b.submittedAt - a.submittedAt))
     for (const file of rewrittenFiles(record))
       if (await differs(file, ++compared <= MAX_COMPARED_FILES)) outdated.push({ path: file.path, record })
   if (outdated.length === 0) return undefined

@@ -11,6 +11,11 @@ export function relationWord({ relation = '', isNetworkMember }: Related): strin
   return relation === 'stranger' && isNetworkMember === true ? 'member' : relation
 }
 
+/** Whether it is the user's own machine, a friend's, or a member of her private network. */
+export function isTrusted(provider: Related): boolean {
+  return ['mine', 'friend', 'member'].includes(relationWord(provider))
+}
+
 /** `friend, attested with v1` */
 export function relationText(provider: Related): string {
   const { attestedImage } = provider

@@ -1,9 +1,12 @@
 /** The part of `swarm run` in applying: it records each submission, and applies the result of `--in-place`. */
+import { resolve } from 'node:path'
 import { isNodeWritten } from '../../../core/disk/node-written.ts'
 import { homeFolder } from '../../../core/disk/user-folders.ts'
+import { includedOf } from '../../../files/archive/include/included.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
 import type { JobView } from '../../../jobs/job.ts'
+import type { Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord, writeRecord } from '../../apply/record.ts'
 import type { Invocation } from '../../command/command.ts'
 import { describeFailure, type ErrorReport, printFailure } from '../../command/errors.ts'
@@ -13,6 +16,9 @@ import { workingDirOf } from '../../submit/describe.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { type Output, warn } from '../../terminal/output.ts'
 import type { Applied } from './apply.ts'
+
+/** The `--yes` of `swarm run` was typed before anybody knew where the job would run, and what it would return. */
+const UNFORESEEN: readonly Question[] = ['stranger', 'incomplete', 'unsent']
 
 export interface Submitted extends Pick<Invocation<RunFlags>, 'flags' | 'env' | 'output'> {
   client: ApiClient
@@ -46,6 +52,11 @@ export async function recordSubmission(options: Submitted): Promise<InPlace | un
     warn(terminal.err, `\`swarm job apply\` will not work for this job: ${plain(error.message)}`)
   )
   if (!record.isInPlace) return undefined
+  if (submission.after !== undefined)
+    warn(
+      terminal.err,
+      `this job gets the project as it is now, without the files of ${plain(submission.after.join(', '))}; if it needs them, submit it once they are applied`
+    )
   return {
     printCommand: () => terminal.err.line(`once it has ended, apply its result with: ${applyCommand(record)}`),
     async apply(view) {
@@ -61,8 +72,7 @@ export async function recordSubmission(options: Submitted): Promise<InPlace | un
           terminal,
           left,
           isDryRun: false,
-          // This `--yes` was typed before anybody knew where the job would run, or how it would end.
-          isAnswered: (question) => flags.yes === true && question !== 'stranger' && question !== 'incomplete'
+          isAnswered: (question) => flags.yes === true && !UNFORESEEN.includes(question)
         })
         return applied
       } catch (error) {
@@ -75,6 +85,7 @@ export async function recordSubmission(options: Submitted): Promise<InPlace | un
 
 async function recordOf({ submission, submitted, sinceAt, env }: Submitted): Promise<JobRecord> {
   const workingDir = await realPathOf(workingDirOf(submission))
+  const { paths, large } = includedOf(workingDir, submission)
   return {
     job: submitted.job,
     submittedAt: sinceAt,
@@ -84,6 +95,7 @@ async function recordOf({ submission, submitted, sinceAt, env }: Submitted): Pro
     tmp: await realPathOf('/tmp'),
     output: await outputOf(submission.output, submitted.output),
     searchPath: env['PATH'] ?? '',
+    included: [...paths, ...large].map((path) => resolve(path)),
     isInPlace: submission.inPlace === true,
     host: env['SWARM_ON'] ?? ''
   }

@@ -1,5 +1,6 @@
 /** Finds a job's result on this machine, and what speaks against trusting it. */
 import { join } from 'node:path'
+import type { LogEvent } from '../../../core/events/events.ts'
 import { realPathOf } from '../../../files/data/disk-files.ts'
 import type { JobResult, JobView } from '../../../jobs/job.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
@@ -8,7 +9,9 @@ import type { Doubt } from '../../apply/plan.ts'
 import type { JobRecord } from '../../apply/record.ts'
 import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
+import { isTrusted } from '../../format/relation.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
+import type { PlanRow } from '../../job-text/plan.ts'
 import { missingOutputs } from '../../job-text/summary.ts'
 
 export interface LocalResult {
@@ -53,10 +56,10 @@ async function foldersOf({ providers }: JobResult, { output }: JobRecord): Promi
 }
 
 /** One stranger is enough, since members exchange files, and a restart restores those of earlier members. */
-async function hasStranger(client: ApiClient, { members }: JobView, result: JobResult): Promise<boolean> {
-  const isStranger = ({ relation = 'stranger', isNetworkMember }: JobView['members'][number]): boolean =>
-    relation === 'stranger' && isNetworkMember !== true
-  if (members.some(isStranger)) return true
+async function hasStranger(client: ApiClient, { job, members }: JobView, result: JobResult): Promise<boolean> {
+  if (!members.every(isTrusted)) return true
+  const { events } = await responseJson(client.jobs[':job'].story.$get({ param: { job } }))
+  if (!earlierMembers(events).every(isTrusted)) return true
   const former = [...result.providers, ...(result.dropped ?? [])].filter(
     ({ peer }) => !members.some((member) => member.peer === peer)
   )
@@ -66,4 +69,13 @@ async function hasStranger(client: ApiClient, { members }: JobView, result: JobR
   const { friends } = await responseJson(client.people.$get())
   const known = friends.flatMap(({ machines }) => machines.map(({ peer }) => peer))
   return former.some(({ peer }) => peer !== self && !known.includes(peer))
+}
+
+/** The chosen providers of the attempts that started before the last one. A lost provider returns no result. */
+export function earlierMembers(events: readonly LogEvent[]): PlanRow[] {
+  const attempts = events.flatMap(({ event, attempt }) => (event === 'job:started' ? [attempt] : [])).slice(0, -1)
+  return events
+    .filter(({ event, attempt }) => event === 'job:planned' && attempts.includes(attempt))
+    .flatMap((planned) => (planned['plan'] ?? []) as PlanRow[])
+    .filter(({ role }) => role === 'member')
 }

@@ -5,6 +5,7 @@ import { isWithin } from '../../../machine/privileged/host/within.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import { findNode } from '../../connection/connect.ts'
+import { findExposure } from '../../connection/strangers.ts'
 import { responseJson } from '../../http/client.ts'
 import { workingFolder } from '../../submit/job/source.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
@@ -23,6 +24,8 @@ export async function withInPlaceSetting(invocation: Invocation<RunFlags>): Prom
   const client = await ensureNode(node, invocation)
   await waitForProviders(client, node, output.err)
   if ((await responseJson(client.status.$get())).networkMark !== undefined) return { ...flags, inPlace: true }
+  // A job with a rule is not compared with SWARM_ONLY, so that must happen before it gets one.
+  await findExposure(client, [{ job: { only: flags.only }, variables: [] }])
   const { recipientsOf } = await import('../../connection/shell/recipients.ts')
   const hasProjectKey = node.config.projectKey !== undefined
   const { others, only } = await recipientsOf(client, env['SWARM_ON'] ?? '', flags.only, hasProjectKey)

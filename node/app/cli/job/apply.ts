@@ -1,7 +1,7 @@
 /** `swarm job apply JOB`: puts a result where the local run would have written it. */
-import { UNDO_DAYS, withJournal } from '../../apply/journal.ts'
+import { undoResult } from '../../apply/apply.ts'
+import { UNDO_DAYS } from '../../apply/journal.ts'
 import { applyCommand, type JobRecord, readRecord } from '../../apply/record.ts'
-import { undoChanges } from '../../apply/writer.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -69,7 +69,7 @@ async function undo({ flags, output }: Invocation<ApplyFlags>, dataDir: string, 
   const { out, err } = output
   const isDryRun = flags.dryRun === true
   const onWait = (pid: number): void => printWait(err, pid)
-  const files = await withJournal({ dataDir, job, onWait }, async (journal) => await undoChanges(journal, isDryRun))
+  const files = await undoResult({ dataDir, record, onWait }, isDryRun)
   const complete = files.every(({ action }) => action !== 'keep')
   const exitCode = complete || isDryRun ? ExitCode.ok : ExitCode.badResult
   if (output.json) printJson(output, { job, exitCode, dryRun: isDryRun, complete, files })

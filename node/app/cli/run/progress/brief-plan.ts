@@ -1,7 +1,8 @@
 /** What a terminal shows of a plan without `--verbose`, and which plans are worth a question. */
+import type { PlannedRange } from '../../../../../protocol/requester/payment/prices.ts'
 import type { LogEvent } from '../../../../core/events/events.ts'
 import { someNames } from '../../../../core/text/some-names.ts'
-import { relationWord } from '../../../format/relation.ts'
+import { isTrusted } from '../../../format/relation.ts'
 import { sandboxText } from '../../../format/sandbox.ts'
 import { plain } from '../../../format/text.ts'
 import { listed } from '../../../format/units.ts'
@@ -17,17 +18,20 @@ export function isFreeAndTrusted(rows: readonly PlanRow[]): boolean {
   return rows.length > 0 && rows.every((row) => isFree(row) && isTrusted(row))
 }
 
+/** Whether a job may start with this plan without a question. Autoscaling adds providers without another plan. */
+export function isHarmless(planned: LogEvent): boolean {
+  const rows = (planned['plan'] ?? []) as PlanRow[]
+  const { highestCost = [] } = (planned['range'] ?? {}) as Partial<PlannedRange>
+  return isFreeAndTrusted(rows) && !hasWeakSandbox(rows) && highestCost.length === 0
+}
+
 /** Whether the job would run in a weaker sandbox on somebody else's machine, which the plan warns about. */
-export function hasWeakSandbox(rows: readonly PlanRow[]): boolean {
+function hasWeakSandbox(rows: readonly PlanRow[]): boolean {
   return rows.some((row) => row.role !== 'reserve' && row.relation !== 'mine' && sandboxText(row.versions) !== '')
 }
 
 function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {
   return priceMicroPerGpuHour === 0 && payment === undefined
-}
-
-function isTrusted(row: PlanRow): boolean {
-  return ['mine', 'friend', 'member'].includes(relationWord(row))
 }
 
 /** The plan's costs and warnings. Before a question, also its providers and its expected time. */
@@ -37,7 +41,7 @@ export function briefPlanLines(
 ): string[] {
   const rows = (planned['plan'] ?? []) as PlanRow[]
   const notes = planNotes(planned, rows.map(withoutStatistics), isElastic)
-  if (!asks || (isFreeAndTrusted(rows) && !hasWeakSandbox(rows))) return notes
+  if (!asks || isHarmless(planned)) return notes
   const chosen = rows.filter(({ role }) => role === 'member')
   return [`plan: run on ${listed(chosen.map(providerText))}`, ...replacementLines(rows), ...notes, timeLine(rows)]
 }

@@ -4,7 +4,7 @@ import type { JobView } from '../../../../jobs/job.ts'
 import { createConfirmer } from './confirm.ts'
 
 /** A job whose plans cost `prices`, one each attempt. While the user thinks about the first, the last one replaces it. */
-async function answersOf(reply: boolean, ...prices: Array<number | object[]>) {
+async function answersOf(reply: boolean, ...prices: Array<number | object[] | { event: string }>) {
   let attempt = 1
   const asked: number[] = []
   const sent: Array<{ attempt: number; accept: boolean }> = []
@@ -29,7 +29,7 @@ async function answersOf(reply: boolean, ...prices: Array<number | object[]>) {
   })
   for (const [at, price] of prices.entries()) {
     const plan = typeof price === 'number' ? [{ role: 'member', priceMicroPerGpuHour: price }] : price
-    const event = { event: 'job:planned', attempt: at + 1, plan }
+    const event = { attempt: at + 1, ...(Array.isArray(plan) ? { event: 'job:planned', plan } : plan) }
     attempt = Math.max(attempt, at + 1)
     await confirm(event as never, view(), new AbortController().signal)
   }
@@ -74,6 +74,7 @@ test('a yes to credits is no yes to money', async (t) => {
 })
 
 const FRIEND = { role: 'member', relation: 'friend', priceMicroPerGpuHour: 0, versions: {} }
+const STARTED = { event: 'job:started' }
 const STRANGER = { ...FRIEND, relation: 'stranger' }
 const WEAK = { versions: { sandbox: 'process', lacks: 'network' } }
 
@@ -95,6 +96,16 @@ for (const [title, [plan, isAsked]] of Object.entries(PLANS))
   })
 
 test('a start without a question is no yes to a stranger after a restart', async (t) => {
-  t.deepEqual((await answersOf(true, [FRIEND], [STRANGER])).asked, [2])
-  t.deepEqual((await answersOf(true, [FRIEND], [{ ...FRIEND, ...WEAK }])).asked, [])
+  t.deepEqual((await answersOf(true, [FRIEND], STARTED, [STRANGER])).asked, [3])
+  t.deepEqual((await answersOf(true, [FRIEND], STARTED, [{ ...FRIEND, ...WEAK }])).asked, [])
+})
+
+test('until the job has started, every plan is judged like the first', async (t) => {
+  t.deepEqual((await answersOf(true, [FRIEND], [FRIEND, { ...STRANGER, role: 'spare' }])).asked, [2])
+})
+
+test('a free start needs a yes if autoscaling may add providers that charge', async (t) => {
+  const growing = (highestCost: object[]) => ({ event: 'job:planned', plan: [FRIEND], range: { highestCost } })
+  t.deepEqual((await answersOf(true, growing([{ currency: 'USD', microPerHour: 1 }]))).asked, [1])
+  t.deepEqual((await answersOf(true, growing([]))).asked, [])
 })

@@ -9,7 +9,7 @@ import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
-import { hasWeakSandbox, isFreeAndTrusted } from './brief-plan.ts'
+import { isFreeAndTrusted, isHarmless } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
 
@@ -27,7 +27,7 @@ const START_AFTER_JOBS_PROMPT = 'Start the job after that, without confirming it
 
 const ACCEPT_ALL = { accept: true, inAdvance: true }
 
-/** Handles one `job:submitted`, `job:planned` or `job:waiting` event. Aborting `signal` cancels the prompt. */
+/** Handles one `job:submitted`, `job:planned`, `job:waiting` or `job:started` event. Aborting `signal` cancels the prompt. */
 export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) => Promise<void>
 
 /** @param ask prompts the user; replaced in tests */
@@ -38,7 +38,7 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
   let mayStart: boolean | undefined
   /** Whether the node confirms plans by itself, so that the job starts even if this command has exited. */
   let isAutoConfirmed = false
-  let isFirstPlan = true
+  let hasStarted = false
   const param = { job }
   const askInAdvance = async (question: string, signal: AbortSignal, isConsent: boolean): Promise<void> => {
     mayStart = await ask(sink, question, true, signal, isConsent)
@@ -46,6 +46,10 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
   return async (event, view, signal) => {
+    if (event.event === 'job:started') {
+      hasStarted = true
+      return
+    }
     if (event.event === 'job:submitted') {
       if (view.waitsFor !== undefined) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
       return
@@ -60,12 +64,10 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     if (isAutoConfirmed) return
     // If the user was slow to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
-    const plan = (event['plan'] ?? []) as PlanRow[]
-    const rows = plan.filter(needsConfirmation)
+    const rows = ((event['plan'] ?? []) as PlanRow[]).filter(needsConfirmation)
     // The user may be away at a restart, so it does not wait for an answer about a sandbox or a free spare.
-    const isHarmless = isFirstPlan ? isFreeAndTrusted(plan) && !hasWeakSandbox(plan) : isFreeAndTrusted(rows)
-    // She was promised the question if she did not let the job start after its wait.
-    const needsNoQuestion = isHarmless && !(isFirstPlan && mayStart === false)
+    // Before the start, she was promised the question if she did not let the job start after its wait.
+    const needsNoQuestion = hasStarted ? isFreeAndTrusted(rows) : isHarmless(event) && mayStart !== false
     const accept =
       needsNoQuestion ||
       mayStart === true ||
@@ -74,7 +76,6 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     if (signal.aborted) return
     if (accept) {
       if (!needsNoQuestion) accepted = [...(accepted ?? []), ...rows]
-      isFirstPlan = false
       // The plan may have expired. The node would then apply the answer to a newer plan that the user has not seen.
       const { attempt } = await responseJson(client.jobs[':job'].$get({ param }))
       if (attempt !== event.attempt) return sink.line(BIDS_EXPIRED_TEXT)

@@ -39,8 +39,8 @@ export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socke
   onLeft?: () => Promise<number>
 }
 
-/** The events that may trigger a confirmation prompt. */
-const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planned', 'job:waiting'])
+/** The events that decide about a confirmation prompt. */
+const PROMPT_EVENTS: ReadonlySet<string> = new Set(['job:submitted', 'job:planned', 'job:waiting', 'job:started'])
 
 /** Resolves with the exit code of the program, or with one of Swarm's own. */
 export async function watchJob(options: WatchOptions): Promise<number> {

@@ -2,6 +2,7 @@
 import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { someNames } from '../../../../core/text/some-names.ts'
+import { NOTES } from '../../../../files/transfer/output-folder.ts'
 import type { JobResult } from '../../../../jobs/job.ts'
 import { cut } from '../../../format/table.ts'
 import { plain } from '../../../format/text.ts'
@@ -44,13 +45,14 @@ function locationLines(result: JobResult): string[] {
   return ['result:', ...resultLines(result).replace(/^/gm, '  ').split('\n')]
 }
 
-/** Reads breadth first, so that one huge directory does not hide the files above it. Follows no links. */
+/** Reads breadth first, so that one huge directory does not hide the files above it. Follows no links, and skips Swarm's notes. */
 async function listFiles(root: string): Promise<Listing> {
   const paths: string[] = []
   const folders = ['']
   for (const folder of folders)
     for await (const entry of await opendir(join(root, folder))) {
       if (paths.length + folders.length > MAX_ENTRIES) return { paths: paths.sort(), isComplete: false }
+      if (folder === '' && NOTES.includes(entry.name)) continue
       const list = entry.isDirectory() ? folders : paths
       list.push(join(folder, entry.name))
     }
