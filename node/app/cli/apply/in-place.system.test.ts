@@ -23,7 +23,7 @@ async function setUp(t: ExecutionContext, relation: 'friend' | 'stranger', exitC
   }
   const run = async (flags: string[], variables = {}) =>
     await swarm(['run', ...flags, '--', 'python', 'train.py'], { cwd: workDir, env: { ...env, ...variables } })
-  return { run, submissions, isApplied: () => existsSync(join(workDir, 'new.py')) }
+  return { node, run, submissions, isApplied: () => existsSync(join(workDir, 'new.py')) }
 }
 
 test("--yes applies a friend's result, but not a stranger's", async (t) => {
@@ -49,6 +49,14 @@ test('a job that waits for another is told that it lacks the files of that one',
   const { run } = await setUp(t, 'friend')
   const { stderr } = await run(['--in-place', '--detach', '--after', 'train'])
   t.regex(stderr, /gets the project as it is now, without the files of train/)
+})
+
+test('the setting does not let a job past a stricter SWARM_ONLY', async (t) => {
+  const { node, run, submissions } = await setUp(t, 'friend')
+  node.people.only = 'friends'
+  const { stderr } = await run(['--detach'], { SWARM_IN_PLACE: 'all', SWARM_ONLY: 'mine' })
+  t.regex(stderr, /SWARM_ONLY is mine/)
+  t.deepEqual(submissions, [])
 })
 
 test('the setting holds in its directories, and only if no stranger can get the job', async (t) => {
