@@ -1,7 +1,7 @@
 /** Decides what happens to each file of a result. No IO: `survey.ts` gathers the facts. */
 import { basename, dirname, relative, resolve } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
-import { withWholeDatabases } from './databases.ts'
+import { databasePathOf, journalsOf } from './databases.ts'
 import { type EntryType, isExecutable, parentsOf, targetIn } from './disk.ts'
 import { fold, type ProtectedReason, Protection, type Surroundings } from './protection.ts'
 
@@ -102,6 +102,26 @@ export function planApply(facts: Facts): Decision[] {
 
 export function isWrite({ action }: Pick<Decision, 'action'>): boolean {
   return action === 'add' || action === 'replace'
+}
+
+/**
+ * Beside the journal of another version, a database is corrupt. So its files get the same questions, and are all kept if
+ * one of them must stay.
+ */
+function withWholeDatabases(plan: readonly Decision[], local: ReadonlyMap<string, Local>): Decision[] {
+  const groups = Map.groupBy(plan, ({ path }) => databasePathOf(path))
+  return plan.map((file): Decision => {
+    const database = databasePathOf(file.path)
+    if (local.get(database)?.isDatabase !== true || file.action === 'keep' || file.action === 'same') return file
+    const group = groups.get(database) ?? []
+    const stays = (path: string): boolean => !group.some((each) => each.path === path)
+    const isMixed =
+      group.some(({ action }) => action === 'keep') ||
+      (stays(database) && local.get(database)?.isChanged === true) ||
+      journalsOf(database).some((journal) => stays(journal) && local.get(journal)?.isEmpty === false)
+    if (isMixed) return { ...file, action: 'keep', reason: 'database', questions: [] }
+    return { ...file, questions: [...new Set(group.flatMap(({ questions }) => questions))] }
+  })
 }
 
 function protectedReason({ path, version }: Returned, protection: Protection): ProtectedReason | undefined {
