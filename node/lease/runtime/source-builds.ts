@@ -10,7 +10,11 @@ import type { DriverExit } from './driver.ts'
 interface Preparation {
   add: (
     stage: 'sources',
-    step: { isWanted: () => boolean; run: () => Promise<void>; hasBuiltInWork: () => boolean }
+    step: {
+      isWanted: () => boolean
+      run: (env: Record<string, string>) => Promise<void>
+      hasBuiltInWork: () => boolean
+    }
   ) => void
   tryRun: (command: {
     /** The progress message to show while the command runs. */
