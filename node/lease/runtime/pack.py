@@ -314,7 +314,9 @@ def pack_work(out, folder, aside, tops):
         if left.files:
             files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
-            notes.leave_out(label + top, what + left.reason, LEFT_BEHIND)
+            # With `--in-place`, the project would keep its old version of these files, so the result is incomplete.
+            is_missed = RETURNS_OUTSIDE and folder in (WORK, os.path.join(WORK, SUBDIR))
+            notes.add(LOST if is_missed else LEFT_BEHIND, f"{shown(label + top)}: {what}{left.reason}")
 
 
 def changes_meaning(folder, path, taken):
