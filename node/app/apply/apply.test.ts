@@ -88,6 +88,7 @@ test('what needs a yes stays in the result after a no, and the rest is applied',
   using machine = new Machine(before)
   const asked: Record<string, [string, Question[]]> = {
     'config.yaml': ['new', ['source']],
+    'model.pt': ['new', ['unsent']],
     'conftest.PY': ['new', ['code']],
     Makefile: ['new', ['code']],
     tool: ['#!/bin/sh', ['executable']],
@@ -95,7 +96,7 @@ test('what needs a yes stays in the result after a no, and the rest is applied',
     '.vscode/tasks.json': ['new', ['hidden']],
     'swarm-home/notes': ['new', ['outside']]
   }
-  const free = { 'model.pt': 'new', 'checkpoints/1.pth': 'new' }
+  const free = { 'best.pt': 'new', 'checkpoints/1.pth': 'new' }
   const contents = Object.fromEntries(Object.entries(asked).map(([name, [content]]) => [name, content]))
   const job = await machine.run([{ ...contents, ...free }])
   const files = await job.apply({ confirm: async () => false })

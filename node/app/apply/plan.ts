@@ -147,11 +147,12 @@ function obstacleOf({ path, type }: Returned, facts: Facts): KeepReason | undefi
 function questionsOf({ path, type, mode }: Returned, { project, local, doubts }: Facts): Question[] {
   const name = fold(basename(path))
   const replaced = local.get(path)
+  // The local run might have added to such a file, but the job began an empty one.
+  const isUnsent = replaced?.type === 'file' && !replaced.isSource && !replaced.isIncluded && !replaced.isEmpty
   const applies: Array<[Question, boolean]> = [
     ['outside', !isWithin(path, project)],
     ['source', replaced?.isSource === true],
-    // The local run would have added to it, but the job began an empty one.
-    ['unsent', replaced?.isDatabase === true && !replaced.isSource && !replaced.isIncluded],
+    ['unsent', isUnsent],
     ['code', type !== 'folder' && (CODE_EXTENSION.test(name) || CODE_NAME.test(name))],
     ['executable', type === 'file' && isExecutable(mode)],
     ['link', type === 'link'],

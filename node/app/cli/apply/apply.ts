@@ -4,7 +4,7 @@ import { readDeleted } from '../../../files/transfer/output-folder.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { type Answer, applyResult, isMissed } from '../../apply/apply.ts'
 import { statOf } from '../../apply/disk.ts'
-import { type Decision, planApply, type Question } from '../../apply/plan.ts'
+import { type Decision, isWrite, planApply, type Question } from '../../apply/plan.ts'
 import { applyCommand, type JobRecord } from '../../apply/record.ts'
 import { survey } from '../../apply/survey.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
@@ -106,4 +106,6 @@ function printApplied({ record, output, terminal = output }: ApplyRequest, files
   printKept(terminal.err, 'not applied', files, record)
   const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
   if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)
+  if (!record.isInPlace && files.some(isWrite))
+    output.err.line('the job ran in /work, so absolute paths in its files may not lead here; --in-place avoids that')
 }

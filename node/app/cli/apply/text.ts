@@ -35,7 +35,7 @@ const QUESTIONS: Readonly<Record<Question, string>> = {
   stranger: "comes from a stranger's machine",
   incomplete: 'is incomplete',
   source: 'replaces uploaded files',
-  unsent: 'replaces databases that the job did not get (--include sends them)',
+  unsent: 'replaces files that the job did not get (--include sends them)',
   code: 'writes code',
   executable: 'writes executables',
   link: 'writes links',
