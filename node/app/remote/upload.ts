@@ -40,6 +40,7 @@ export interface Job {
   requirements?: string
   packages?: { text: string }
   include?: string[]
+  inPlace?: boolean
   data?: Array<Placement & { name: string; path?: string; convertedFrom?: string }>
 }
 

@@ -211,3 +211,32 @@ test('the label of a repository names build products last', async (t) => {
   const found = await findMissing({ fields: { workingDir: join(root, 'src') }, command: ['true'] }, {})
   t.regex(found?.missing[0]?.label ?? '', /data.*build/)
 })
+
+test('only a job in place is offered the earlier runs of tools', async (t) => {
+  const dir = project(t, {
+    '.gitignore': 'mlruns\nwandb\n',
+    'mlruns/0/model': 'x',
+    'wandb/run-1/log': 'x',
+    '.dvc/.gitignore': '/cache\n/config.local\n',
+    '.dvc/cache/files/a': 'x',
+    '.dvc/config.local': 'x'
+  })
+  t.deepEqual(await offered(dir), [])
+  const paths = (await offered(dir, { inPlace: true })).flatMap(({ include }) => include)
+  t.deepEqual(paths, ['.dvc/cache', 'mlruns', 'wandb'])
+})
+
+test('in place, a link inside an included directory stays a link, also beside one that leaves it', async (t) => {
+  const dir = project(t, { '.gitignore': 'wandb\n', 'wandb/run-1/model': 'x', '../logs/core.log': 'x' })
+  symlinkSync('run-1', join(dir, 'wandb/latest-run'))
+  symlinkSync(join(dir, '../logs/core.log'), join(dir, 'wandb/run-1/core.log'))
+  const job = await withIncluded<IncludeFields>({ include: ['wandb'], inPlace: true }, dir, [], {})
+  const included = includedOf(dir, job)
+  const { entries } = await selectEntries(dir, { maxEntries: 1000, included, without: included.large })
+  t.like(
+    entries.filter(({ type }) => type === 'link'),
+    [{ path: 'wandb/latest-run' }]
+  )
+  const inDataset = await scan(join(dir, 'wandb'), false, false, job.data?.[0]?.except)
+  t.deepEqual(inDataset.map(({ path }) => path).sort(), ['run-1/core.log', 'run-1/model'])
+})

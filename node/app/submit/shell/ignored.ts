@@ -15,8 +15,9 @@ import type { Missing, ShellProject } from './missing.ts'
 import type { Described } from './summary.ts'
 
 /** Hidden files, build products and logs. They are not offered, but `--include` takes them. */
-const LITTER =
-  /^\.|^(_?build|dist|target|htmlcov|wandb|mlruns|lightning_logs|nohup\.out|Thumbs\.db)$|\.(o|a|log|tmp|bak|swp|orig)$|~$/
+const LITTER = /^\.|^(_?build|dist|target|htmlcov|nohup\.out|Thumbs\.db)$|\.(o|a|log|tmp|bak|swp|orig)$|~$/
+/** Tools keep their earlier runs here. A job in place continues those, so only it is offered them. */
+const RUN_FOLDERS = ['wandb', 'mlruns', 'lightning_logs', '.dvc']
 /** The most entries that are read: in the search, of one directory in it, and for all sizes. */
 const MAX_ENTRIES = { search: 10_000, folder: 1000, sizes: 3000 }
 /** More files of one type in a directory become a pattern. */
@@ -28,6 +29,7 @@ const EMPTY = 'empty'
 interface Search extends SurveyOptions {
   dir: string
   rules: IgnoreRules
+  isInPlace: boolean
 }
 
 /** The absolute paths that each path or pattern stands for. */
@@ -47,6 +49,7 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
     root,
     env,
     without,
+    isInPlace: fields.inPlace === true,
     rules: await readRules(root),
     budget: { entries: MAX_ENTRIES.search }
   }
@@ -83,7 +86,8 @@ export async function missingPaths(project: ShellProject): Promise<Array<Missing
 }
 
 /** Searches breadth first, and the working directory before the rest. */
-async function ignoredPaths({ dir, root, rules: rootRules, without, budget, tracked }: Search): Promise<string[]> {
+async function ignoredPaths(search: Search): Promise<string[]> {
+  const { dir, root, rules: rootRules, without, budget, tracked, isInPlace } = search
   const nested = new TrackedFiles(root)
   const found: string[] = []
   const near = [{ folder: root, read: async () => rootRules }]
@@ -103,7 +107,11 @@ async function ignoredPaths({ dir, root, rules: rootRules, without, budget, trac
       if (!isFolder && rules.gitRule(name, false) === undefined) continue
       const path = join(folder, name)
       const isOnTheWay = isFolder && isWithin(dir, path)
-      if (!isOnTheWay && (LITTER.test(name) || without.has(path) || isGenerated(path, isFolder))) continue
+      // DVC keeps the passwords of its remotes in `config.local`.
+      const isLitter = RUN_FOLDERS.includes(name)
+        ? !isInPlace
+        : LITTER.test(name) || path.endsWith('/.dvc/config.local')
+      if (!isOnTheWay && (isLitter || without.has(path) || isGenerated(path, isFolder))) continue
       if (isOnTheWay || !rules.ignores(name, isFolder)) {
         const queue = isOnTheWay || isWithin(path, dir) ? near : far
         if (isFolder) queue.push({ folder: path, read: async () => await readRules(path, { rules, name }) })

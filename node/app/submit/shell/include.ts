@@ -19,7 +19,7 @@ const ARCHIVE_SHARE = { sizeBytes: 256 << 20, files: 20_000 }
 /** More large files in one directory share a dataset. */
 const MAX_SINGLE_FILES = 8
 
-export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository'>
+export type IncludeFields = Pick<Submission, 'include' | 'data' | 'repository' | 'inPlace'>
 
 /**
  * @param excluded absolute paths that the job does not upload
@@ -73,7 +73,9 @@ export async function withIncluded<Job extends IncludeFields>(
       room.files -= found.files
       continue
     }
-    if (statSync(path).isDirectory()) addDataset(path, path, [...found.except.keys()])
+    // A dataset turns links into copies, and the program could then not replace one such as `latest-run`.
+    const links = job.inPlace === true ? found.innerLinks : []
+    if (statSync(path).isDirectory()) addDataset(path, path, [...new Set([...found.except.keys(), ...links])])
     else largeFiles.push(path)
   }
   for (const [folder, files] of Map.groupBy(largeFiles, dirname)) {

@@ -15,6 +15,7 @@ export class Inclusion {
   readonly #dir: string
   /** Whether each included path is large. */
   readonly #named: Map<string, boolean>
+  readonly #excepted: Set<string>
   readonly #parents = new Set<string>()
   readonly #generated: string[] = []
   readonly #secrets: string[] = []
@@ -23,8 +24,9 @@ export class Inclusion {
   /** Some file systems mark all files as executable. */
   #executableRoomBytes = MAX_EXECUTABLE_BYTES
 
-  constructor(dir: string, { paths, large }: Included) {
+  constructor(dir: string, { paths, large, excepted = [] }: Included) {
     this.#dir = dir
+    this.#excepted = new Set(excepted.map((path) => relative(dir, path)))
     const inDatasets = new Set(large)
     this.#named = new Map(paths.map((path) => [relative(dir, path), inDatasets.has(path)]))
     for (const path of this.#named.keys())
@@ -56,6 +58,7 @@ export class Inclusion {
   /** Whether a dataset carries the entry instead. */
   isInDataset(path: string, entry: Dirent<Buffer>, isIgnored: boolean): boolean {
     if (this.#isLarge(path) !== true || entry.isDirectory()) return false
+    if (entry.isSymbolicLink() && this.#excepted.has(path)) return false
     const info = lstatSync(pathIn(this.#dir, path), { throwIfNoEntry: false })
     if (this.#searchedFiles++ < MAX_SEARCHED_FILES) this.#search(path)
     if (info?.isFile() !== true) return true

@@ -30,6 +30,8 @@ export interface Survey {
   except: Map<string, string>
   /** Whether it has a symlink that an archive cannot carry. */
   hasOuterLinks: boolean
+  /** The symlinks that stay inside it, and lie behind no other. */
+  innerLinks: string[]
   /** The directories outside the upload from which its symlinks take files. */
   targets: Set<string>
 }
@@ -56,7 +58,14 @@ async function rulesIn(root: string, dir: string, rootRules: IgnoreRules): Promi
 /** Follows symlinks, as datasets do. The result is partial if the budget runs out. */
 export async function survey(top: string, rootRules: IgnoreRules, options: SurveyOptions): Promise<Survey> {
   const { root, without, env, budget } = options
-  const found: Survey = { files: 0, sizeBytes: 0, except: new Map(), hasOuterLinks: false, targets: new Set() }
+  const found: Survey = {
+    files: 0,
+    sizeBytes: 0,
+    except: new Map(),
+    hasOuterLinks: false,
+    innerLinks: [],
+    targets: new Set()
+  }
   const realRoot = realpathSync(root)
   const problemOf = async (path: string, isFolder: boolean, rules?: IgnoreRules): Promise<string | undefined> => {
     if (without.has(path))
@@ -78,6 +87,7 @@ export async function survey(top: string, rootRules: IgnoreRules, options: Surve
   const visit = async (name: string, isLink: boolean, rules: IgnoreRules, above: string[]): Promise<void> => {
     const path = join(top, name)
     if (isLink && (name === '' || targetProblem(name, readlinkSync(path)) !== undefined)) found.hasOuterLinks = true
+    else if (isLink && above.at(-1) === join(realRoot, relative(root, dirname(path)))) found.innerLinks.push(name)
     const info = isLink && !existsSync(path) ? undefined : statSync(path, { throwIfNoEntry: false })
     const isFolder = info?.isDirectory() === true
     if (info === undefined || !(isFolder || info.isFile()))

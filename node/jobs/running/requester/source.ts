@@ -55,7 +55,7 @@ export async function packSource(
 }
 
 async function packFiles(
-  { source, output, image, repository, include, data = [] }: JobSubmission,
+  { source, output, image, repository, include, inPlace, data = [] }: JobSubmission,
   library: SourceOptions['library'],
   options: PackOptions & { maxBytes: number }
 ): Promise<SourceArchive> {
@@ -69,7 +69,7 @@ async function packFiles(
     const without = [...(source.without ?? []), ...roots.filter(isLocalDataPath), ...(await imageFiles(image)), output]
     const { file, sha256, sizeBytes, files, ...notes } = await packDirectory(source.dir, {
       ...options,
-      included: includedOf(source.dir, { include, data }),
+      included: includedOf(source.dir, { include, data, inPlace }),
       without,
       repository,
       alsoFrom: source.alsoFrom
