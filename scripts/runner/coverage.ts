@@ -127,6 +127,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/files/job-api': [...local('storage', 'map'), ...rootless('features')],
   'node/files/job-hub': ['testnet/examples/serve/hub-model.system.test.ts', ...rootless('features')],
   'node/files/models': ['testnet/examples/serve/hub-model.system.test.ts'],
+  'node/files/project': [...local('project', 'world', 'ray-on-demand'), differential('local-environment')],
   'node/files/storage': [...local('storage', 'elastic', 'leaving'), RESTART_TESTS],
   'node/files/archive/include': ['testnet/guarantees/include.system.test.ts'],
   'node/files/logs': ['testnet/guarantees/output.system.test.ts'],

@@ -28,7 +28,7 @@ const GATE: readonly string[] = [
   ...systemFiles('testnet/guarantees', 'snapshot', 'transfers'),
   ...systemFiles('testnet/nemesis', 'restarts'),
   ...systemFiles('testnet/local', 'churn', 'data-files', 'job', 'leaving', 'storage', 'unshared'),
-  ...systemFiles('node/app/cli', 'backup/backup', 'job/again', 'job/copy', 'run'),
+  ...systemFiles('node/app/cli', 'apply/in-place', 'backup/backup', 'job/again', 'job/apply', 'job/copy', 'run'),
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
   // Money.
   ...systemFiles('testnet/guarantees', 'costs'),

@@ -20,6 +20,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'dev stop': [['--name other', /session/]],
   notebook: [['--no-browser --only nobody', NO_FRIEND]],
   'job result': [[`${ENDED_JOB} --output s3://`, /s3:/]],
+  'job apply': [[`${ENDED_JOB} --yes`, /no record|never ran/]],
   'job stop': [[`${ENDED_JOB} other`, /other/]],
   'job again': [[`${ENDED_JOB} --name two --only nobody`, NO_FRIEND]],
   'job replace': [[`${ENDED_JOB} anna --now`, NOT_RUNNING]],

@@ -1,4 +1,7 @@
-/** Compares git in an unpacked upload with git in the repository that it came from. */
+/**
+ * Compares git in an unpacked upload with git in the repository that it came from. The tests are serial, because their
+ * shell commands block the others.
+ */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -99,8 +102,7 @@ function allObjects(work: string): string {
 }
 
 for (const [name, state] of Object.entries(STATES))
-  test(`git answers as it does locally: ${name}`, async (t) => {
-    t.timeout(120_000)
+  test.serial(`git answers as it does locally: ${name}`, async (t) => {
     const dir = repositoryIn(t, state)
     const plain = await upload(t, dir, false)
     const full = await upload(t, dir, true)
@@ -111,7 +113,7 @@ for (const [name, state] of Object.entries(STATES))
       if (answer !== 'failed' || STATUS.includes(command)) t.is(answer, local[command] ?? '', command)
   })
 
-test('without --git-history, no old content, earlier commit or tag is sent', async (t) => {
+test.serial('without --git-history, no old content, earlier commit or tag is sent', async (t) => {
   const dir = repositoryIn(t, `${START}; git tag v1; git rm -q src/train.py; save second; ${EDIT}; rm "é notes"`)
   const { work } = await upload(t, dir, false)
   t.notRegex(allObjects(work), /rate: 0\.1|my notes|train\.py|\n\nfiles/)
@@ -119,7 +121,7 @@ test('without --git-history, no old content, earlier commit or tag is sent', asy
   t.deepEqual(Object.values(answers(work, ['git diff', 'git diff HEAD --stat'])), ['failed', 'failed'])
 })
 
-test('old content that is secret or excluded stays out, with a warning', async (t) => {
+test.serial('old content that is secret or excluded stays out, with a warning', async (t) => {
   const dir = repositoryIn(
     t,
     `${START}; echo private > .swarmignore; mkdir private; echo hidden1 | tee private/a > private/b; echo A=hidden2 > .env
@@ -135,7 +137,7 @@ test('old content that is secret or excluded stays out, with a warning', async (
   t.regex(warnings, /reports private\/b as deleted/)
 })
 
-test('git sees an edit just before the packing, and one by the program', async (t) => {
+test.serial('git sees an edit just before the packing, and one by the program', async (t) => {
   const dir = repositoryIn(t, START)
   const edited = await upload(t, dir, false, () => writeFileSync(join(dir, 'params.yaml'), 'rate: 0.2\n'))
   t.is(shell(edited.work, 'git status --porcelain'), ' M params.yaml\n')
@@ -145,13 +147,13 @@ test('git sees an edit just before the packing, and one by the program', async (
   t.is(shell(work, script), shell(dir, script))
 })
 
-test('a staged deletion and addition do not make git status fail', async (t) => {
+test.serial('a staged deletion and addition do not make git status fail', async (t) => {
   const dir = repositoryIn(t, `${START}; git rm -q params.yaml; echo other > other; git add other`)
   const { work } = await upload(t, dir, false)
   t.is(shell(work, 'git status --porcelain'), shell(dir, 'git status --porcelain'))
 })
 
-test('the same project gives the same archive, and its digest ignores .git', async (t) => {
+test.serial('the same project gives the same archive, and its digest ignores .git', async (t) => {
   const dir = repositoryIn(t, `${START}; git tag v1; echo 1 > a; save; ${EDIT}`)
   const first = await upload(t, dir, true)
   shell(dir, 'git status; git gc -q')
@@ -160,7 +162,7 @@ test('the same project gives the same archive, and its digest ignores .git', asy
   t.is(await digestOfContent(first.file), await digestOfContent(file))
 })
 
-test('if the repository cannot be read, the job gets the commit, and git refuses to compare', async (t) => {
+test.serial('if the repository cannot be read, the job gets the commit, and git refuses to compare', async (t) => {
   const dir = repositoryIn(t, `${START}; echo damaged > .git/index`)
   const { work, warnings } = await upload(t, dir, false)
   t.regex(warnings, /only the git commit.*index/)
