@@ -14,7 +14,7 @@ const MAX_NAMES = 3
  * Whether the plan is free, and keeps the job among the user's own machines, her friends and her private network. Every
  * row counts, because any of them can replace a provider that declines.
  */
-export function isFreeAndTrusted(rows: readonly PlanRow[]): boolean {
+function isFreeAndTrusted(rows: readonly PlanRow[]): boolean {
   return rows.length > 0 && rows.every((row) => isFree(row) && isTrusted(row))
 }
 
@@ -30,7 +30,7 @@ function hasWeakSandbox(rows: readonly PlanRow[]): boolean {
   return rows.some((row) => row.role !== 'reserve' && row.relation !== 'mine' && sandboxText(row.versions) !== '')
 }
 
-function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {
+export function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {
   return priceMicroPerGpuHour === 0 && payment === undefined
 }
 

@@ -95,8 +95,9 @@ for (const [title, [plan, isAsked]] of Object.entries(PLANS))
     t.deepEqual(await answersOf(true, plan), { asked: isAsked ? [1] : [], sent: [{ attempt: 1, accept: true }] })
   })
 
-test('a start without a question is no yes to a stranger after a restart', async (t) => {
-  t.deepEqual((await answersOf(true, [FRIEND], STARTED, [STRANGER])).asked, [3])
+test('after a start without a question, a restart waits for an answer only if it costs something', async (t) => {
+  t.deepEqual((await answersOf(true, [FRIEND], STARTED, [{ ...FRIEND, priceMicroPerGpuHour: 1 }])).asked, [3])
+  t.deepEqual((await answersOf(true, [FRIEND], STARTED, [STRANGER])).asked, [])
   t.deepEqual((await answersOf(true, [FRIEND], STARTED, [{ ...FRIEND, ...WEAK }])).asked, [])
 })
 

@@ -9,7 +9,7 @@ import type { Sink } from '../../../terminal/output.ts'
 import { askWord, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
-import { isFreeAndTrusted, isHarmless } from './brief-plan.ts'
+import { isFree, isHarmless } from './brief-plan.ts'
 
 const BIDS_EXPIRED_TEXT = 'the bids have expired; requesting new bids'
 
@@ -65,9 +65,9 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     // If the user was slow to answer, there may be a newer plan by now, which has its own event.
     if (view.phase !== 'planned' || event.attempt !== view.attempt) return
     const rows = ((event['plan'] ?? []) as PlanRow[]).filter(needsConfirmation)
-    // The user may be away at a restart, so it does not wait for an answer about a sandbox or a free spare.
+    // The user may be away at a restart, so only a price makes it wait for her. `--only` decides who may get the job.
     // Before the start, she was promised the question if she did not let the job start after its wait.
-    const needsNoQuestion = hasStarted ? isFreeAndTrusted(rows) : isHarmless(event) && mayStart !== false
+    const needsNoQuestion = hasStarted ? rows.every(isFree) : isHarmless(event) && mayStart !== false
     const accept =
       needsNoQuestion ||
       mayStart === true ||
