@@ -31,6 +31,8 @@ WORKDIR = given.get("workdir", "")
 # With `--repository`, the program starts below WORK. What it writes elsewhere in WORK goes into the folder ABOVE.
 SUBDIR, ABOVE = given.get("subdir", ""), "repository"
 HOME, RETURNS_OUTSIDE = given.get("home", ""), given.get("returnsOutside", False)
+# With `--in-place`, the project would lack what is missing of it, so the result is incomplete.
+LOST_IN_PROJECT = LOST if RETURNS_OUTSIDE else LEFT_BEHIND
 # Nobody misses these, so no note names them.
 UNNAMED_CACHES = ("__pycache__", ".ipynb_checkpoints", ".swarm-map")
 notes = Notes()
@@ -213,6 +215,8 @@ def find_work():
         in_work = split_at_subdir(tops) if SUBDIR else [(WORK, "work", tops)]
         for path in changes.deleted(WORK, given["sent"]):
             notes.add(DELETED, shown(os.path.relpath(path, SUBDIR or ".")))
+        for ref in changes.changed_git_refs(WORK, given["sent"]):
+            notes.add(LOST_IN_PROJECT, f".git/{shown(ref)}: git's commits stay in the job; save them with `git bundle create`")
         in_image = [find_in_image()] if WORKDIR else []
         return [*in_work, *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:
@@ -314,9 +318,8 @@ def pack_work(out, folder, aside, tops):
         if left.files:
             files = [path for _, path, _ in found if not os.path.isdir(os.path.join(folder, path))]
             what = f"{left.files} of {len(files)} files, {left.bytes >> 20} MiB; the first: " if len(files) > 1 else ""
-            # With `--in-place`, the project would keep its old version of these files, so the result is incomplete.
-            is_missed = RETURNS_OUTSIDE and folder in (WORK, os.path.join(WORK, SUBDIR))
-            notes.add(LOST if is_missed else LEFT_BEHIND, f"{shown(label + top)}: {what}{left.reason}")
+            is_project = folder in (WORK, os.path.join(WORK, SUBDIR))
+            notes.add(LOST_IN_PROJECT if is_project else LEFT_BEHIND, f"{shown(label + top)}: {what}{left.reason}")
 
 
 def changes_meaning(folder, path, taken):
@@ -337,7 +340,8 @@ def pack_changed(out, folder, real_folder, path, aside, taken):
     parents = [path[:at] for at, letter in enumerate(path + "/" * is_folder) if letter == "/"]
     name, folders = own_name(path), {own_name(parent): parent for parent in parents}
     is_above, is_outside = SUBDIR and folder == WORK, aside in outside.LABELS
-    if is_above or is_outside or (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders):
+    is_taken = (name in out.names and not is_folder) or not all(out.names.get(parent, True) for parent in folders)
+    if is_above or is_outside or is_taken:
         name, folders = f"{aside}/{path}", {aside: "", **{f"{aside}/{parent}": parent for parent in parents}}
     for parent, place in folders.items():
         if parent not in out.names:
