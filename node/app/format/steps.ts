@@ -41,7 +41,7 @@ export function createSteps(sink: Sink, sinceAt: number, now: () => number = Dat
   const draw = (): void => {
     const text = colors.cyan(cut(`${FRAMES[frame++ % FRAMES.length]} ${current}`, Math.max(10, sink.width - 12)))
     clear()
-    sink.write(isBrief ? `${text}${time()}` : `${time()}  ${text}`)
+    sink.write(isBrief ? `${text} ${time()}` : `${time()}  ${text}`)
     isDrawn = true
   }
   const line = (text: string): void => {
