@@ -123,13 +123,17 @@ async function recordingNode(t: ExecutionContext) {
   }
 }
 
-/** Leaves out what differs by design: Python queues by default, and an agent's budget limits the price and restarts. */
-function comparable({ recipe: _, output, source, needs, ...job }: JobSubmission, via: string): unknown {
+/**
+ * Leaves out what differs by design: Python queues by default, an agent's budget limits the price and restarts, and the
+ * HTTP API knows only the node's home, which no job of it gets.
+ */
+function comparable({ recipe: _, output, source, needs, localPaths, ...job }: JobSubmission, via: string): unknown {
   const same = {
     ...job,
     output: dirname(output),
     dir: 'dir' in source && source.dir,
     needs,
+    localPaths: { project: localPaths?.project },
     ...(via === 'python' && { waitMs: 0 }),
     ...(via === 'mcp' && { maxRestarts: undefined, needs: { ...needs, maxPriceMicroPerGpuHour: 0 } })
   }
