@@ -385,7 +385,8 @@ def describe_outside() -> bytes:
         places = find_outside()
         tops = [] if RETURNS_OUTSIDE else [top for area in places.folders for top in places.measure(area, sent_targets)]
         if WORKDIR:
-            tops += outside.by_top("", find_elsewhere_in_image(*places.folders.values()))
+            elsewhere = find_elsewhere_in_image(*places.folders.values())
+            tops += outside.by_top("", ((path, info) for path, info in elsewhere if outside.has_content(info)))
     except (OSError, ValueError):
         return b""
     return json.dumps({"writtenOutside": outside.largest(tops)}).encode() if tops else b""

@@ -106,8 +106,7 @@ class Outside:
         def files() -> Iterator[tuple[str, os.stat_result]]:
             for path, info in self.written(area, is_skipped=is_skipped):
                 is_setting = area == HOME and re.fullmatch(_SETTINGS, path)
-                # Locks and links have no content.
-                if stat.S_ISREG(info.st_mode) and info.st_size > 0 and not is_setting:
+                if has_content(info) and not is_setting:
                     tops.add(path.partition("/")[0])
                     yield path, info
 
@@ -122,6 +121,11 @@ def _is_in_workdir(folder: str, workdir: str) -> bool:
     path = folder[len(image.ROOT) :]
     is_below = bool(workdir) and is_within(folder, image.ROOT + workdir)
     return is_below and image.is_result(f"{path}/", workdir)
+
+
+def has_content(info: os.stat_result) -> bool:
+    """False for locks, links, and the empty files at which Swarm mounts its own."""
+    return stat.S_ISREG(info.st_mode) and info.st_size > 0
 
 
 def by_top(label: str, files: Iterable[tuple[str, os.stat_result]]) -> list[dict[str, Any]]:
