@@ -135,9 +135,10 @@ it(`${NEEDS} a checkpoint in the WORKDIR of an image is there after its provider
   const flags = ['--min-nodes', '1', '--memory', '800MB', '--output', stage.output(), '--image', image]
   const running = stage.start(requester, ['run', ...flags])
   const job = await running.job()
-  await running.waitFor('stdout', /swarm: saving checkpoints: rows\.csv is not saved/)
-  const [lead] = (await stage.view(requester, job)).members
-  const replaced = await stage.swarm(requester, 'job', 'replace', job, lead?.name ?? '', '--now')
+  await running.waitFor('stderr', /the program runs on/)
+  const [{ name = '' } = {}] = (await stage.view(requester, job)).members
+  await stage.waitForJobEvent(stage.providers.find((provider) => provider.name === name)!, job, 'saving:saved')
+  const replaced = await stage.swarm(requester, 'job', 'replace', job, name, '--now')
   t.is(replaced.code, 0, replaced.stderr)
   await running.waitFor('stdout', /found .*\n|from the beginning|none of its files/)
   t.regex(running.stdout, /found '\d+ whole' in \/app\n/)
