@@ -1,6 +1,6 @@
 /** `swarm dev` through real nodes. `node/app/cli/dev-sync/sync.python.test.ts` has the kinds of edits. */
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inTerminal } from '../../node/app/terminal/_terminal.ts'
 import { Running, TIMEOUT_MS } from './_running.ts'
@@ -33,9 +33,10 @@ it(`${NEEDS} a session follows edits, and outlives a restart of the node and the
   })
   t.regex((await dev('--gpus', '1')).stderr, /was not started with this --gpus/)
 
-  symlinkSync('../outside', join(dir, 'link'))
+  // An ignore file that cannot be read makes the sync fail.
+  save('.swarmignore', 'a\0')
   t.like(await dev('--', 'echo', 'stale'), { code: 125, stdout: '' })
-  rmSync(join(dir, 'link'))
+  rmSync(join(dir, '.swarmignore'))
 
   const typing = inTerminal([
     ['dev@', 'X=$((6*7)); echo waits-$X; until [ -e offline ]; do sleep 0.1; done; cat offline\n'],
