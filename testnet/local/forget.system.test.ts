@@ -153,7 +153,8 @@ test(`${NEEDS} ordinary jobs leave markers until each requester has them deleted
   // Ben's dataset is another version, which shares a file with Anna's.
   writeFileSync(join(rows, 'more'), 'more')
   const second = await submit(ben, 'succeed', { image, result: 'both' })
-  t.like((await ben.wait(second)).outcome, { cause: 'succeeded' })
+  const { outcome } = await ben.wait(second)
+  t.is(outcome?.cause, 'succeeded', JSON.stringify(outcome))
   t.deepEqual(
     await kinds(),
     Object.keys(planted)

@@ -27,8 +27,8 @@ const hostPath = safeString
 /** A path inside a sandbox or image. It must be normalized, because root appends it to one of its own directories. */
 const innerPath = is.text('a normalized absolute path', (path) => path === resolve('/', path))
 const venvPath = is.text('a path that stays in the venv', (path) => !/^\/|(^|\/)\.\.(\/|$)/.test(path))
-/** A layer name. Its characters are restricted, because it becomes part of a mount's options. */
-const layer = is.pattern('the name of a layer', /^\w[\w.-]{0,254}$/)
+/** A layer's key is base64url, so it may begin with `-`. Other characters could change a mount's options. */
+const layer = is.pattern('the name of a layer', /^[\w-][\w.-]{0,254}$/)
 
 const endpoint = is.object<Spec.TunnelPath['to']>({ address: safeString, port })
 const tunnelPath = is.object<Spec.TunnelPath>({ to: endpoint, candidates: is.list(endpoint) })

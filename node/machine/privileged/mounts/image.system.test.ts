@@ -14,8 +14,11 @@ const NEEDS = `[needs root, bubblewrap, overlays with mapped users${reason === '
 
 test.after.always(() => sandboxes.close())
 
+/** One in 64 keys of the layer store begins like this. */
+const UPPER = '-own'
+
 const attachImage = async (name: string, store: string) =>
-  await privileged.attachImage(name, { store, layers: ['own', 'system', 'own'], files: {} })
+  await privileged.attachImage(name, { store, layers: [UPPER, 'system', UPPER], files: {} })
 
 /** A store with two layers, of which images here have one twice. The upper one has whatever `fill` puts there. */
 const newStore = (fill = (_layer: string): void => {}) => {
@@ -24,9 +27,9 @@ const newStore = (fill = (_layer: string): void => {}) => {
   copyPrograms(join(store, 'system'), '/bin/sh', '/bin/cat', '/bin/ls', '/usr/bin/id', '/usr/bin/touch')
   writeFileSync(join(store, 'system/etc/release'), 'lower\n')
   writeFileSync(join(store, 'system/etc/secret'), 'for root\n', { mode: 0o600 })
-  mkdirSync(join(store, 'own/etc'), { recursive: true })
-  writeFileSync(join(store, 'own/etc/release'), 'upper\n')
-  fill(join(store, 'own'))
+  mkdirSync(join(store, UPPER, 'etc'), { recursive: true })
+  writeFileSync(join(store, UPPER, 'etc/release'), 'upper\n')
+  fill(join(store, UPPER))
   chmodSync(store, 0o755)
   return store
 }
@@ -47,8 +50,8 @@ real(`${NEEDS} programs have the root folder of the image, and change it only fo
     (await sandboxes.sh(name, 'ls /made; cat /proc/1/comm; ls /dev/null', inImage)).output,
     /^\/made\n.+\n\/dev\/null/
   )
-  t.is(readFileSync(join(store, 'own/etc/release'), 'utf8'), 'upper\n')
-  t.false(existsSync(join(store, 'own/made')))
+  t.is(readFileSync(join(store, UPPER, 'etc/release'), 'utf8'), 'upper\n')
+  t.false(existsSync(join(store, UPPER, 'made')))
   t.regex((await sandboxes.sh(name, 'ls /usr/bin/env; ls /image/etc')).output, /^\/usr\/bin\/env\n/)
 })
 
