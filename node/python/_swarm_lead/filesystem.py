@@ -15,8 +15,9 @@ from typing import Any
 import pyarrow
 from pyarrow import fs
 
+from _swarm_files.aliases import is_within
 from _swarm_lead.client import Client, Reader, Writer
-from _swarm_lead.own_files import is_common, is_shared, is_unchanged_upload, is_within, warn_once, written_ns
+from _swarm_lead.own_files import is_common, is_shared, is_unchanged_upload, warn_once, written_ns
 from _swarm_lead.wire import BLOCK_BYTES, digest
 from _swarm_root import ROOT
 

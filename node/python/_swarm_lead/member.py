@@ -11,10 +11,11 @@ from typing import Any
 
 from pyarrow import fs
 
+from _swarm_files.aliases import is_within
 from _swarm_lead import ATTRIBUTE, reduce_as_lead
 from _swarm_lead.client import Client
 from _swarm_lead.filesystem import LeadHandler
-from _swarm_lead.own_files import is_within, warn_once
+from _swarm_lead.own_files import warn_once
 
 _LIBRARIES = ("ray.air.", "ray.data.", "ray.rllib.", "ray.train.", "ray.tune.")
 # A task mixes these with `open`, so they use the lead only to load what it alone has.

@@ -8,6 +8,7 @@ import os
 import sys
 
 from _swarm_files import prepared, volumes
+from _swarm_files.aliases import is_within
 from _swarm_files.changes import SENT, WORK
 from _swarm_lead import ADDRESS_FILE
 from _swarm_root import PROJECT, ROOT
@@ -52,10 +53,6 @@ def is_unchanged_upload(path: str) -> bool:
 
 def _in_work(path: str) -> str:
     return WORK + path[len(PROJECT) :] if is_within(path, PROJECT) else path
-
-
-def is_within(path: str, folder: str) -> bool:
-    return f"{path}/".startswith(f"{folder}/")
 
 
 def warn_once(topic: str, text: str) -> None:
