@@ -3,6 +3,7 @@
  * described a second time. Every command that takes a project goes through here.
  */
 import { withScanCache } from '../../../core/disk/scan-cache.ts'
+import type { FoundProject } from '../../../lease/environment/project/packages.ts'
 import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
@@ -22,7 +23,7 @@ export interface ShellOffer<Work> {
  * @param describe passes each job with a project through `amend`, always in the same order, and prints to `err`
  * @throws UsageError
  */
-export async function offerShell<Work>(
+export async function offerShell<Work extends object & { project?: FoundProject }>(
   invocation: Invocation<ConsentFlags>,
   describe: (amend: Amend, err: Sink) => Work | Promise<Work>
 ): Promise<ShellOffer<Work>> {
@@ -72,7 +73,8 @@ export async function offerShell<Work>(
       const additions = await decide(invocation, destination, findings)
       // The draft and the search each read the package index. If only the draft failed to, it lacks packages that the
       // search saw no need to offer. The search has cached the index's answers for a second description.
-      const isDraftFinal = isAsDeclared && !hasAgreedToPackages(destination, findings)
+      const lacksPackages = draft.project?.local?.why !== undefined && hasAgreedToPackages(destination, findings)
+      const isDraftFinal = isAsDeclared && !lacksPackages
       if (additions.every(({ missing }) => missing.length === 0)) return isDraftFinal ? draft : await describeWith([])
       return await describeWith(additions).catch((error: unknown) => {
         // The error may name a flag that the user never typed.
