@@ -111,6 +111,7 @@ it(`${NEEDS} an image keeps its own files, its relative entry point works, and w
     const result = join(output, readdirSync(output).find((name) => name !== 'log.txt') ?? '')
     t.deepEqual(readdirSync(result).sort(), ['far', 'link', 'near', 'output', 'swarm-left-behind.txt'])
     t.is(readFileSync(join(result, 'link'), 'utf8'), '/tmp/target')
+    t.regex(stderr, /not downloaded: .*\/elsewhere: written outside/)
     t.regex(stderr, /written outside the results: \S+ \/elsewhere \(10 B\)\n/)
     t.is(stdout.includes("uploaded files hide the image's own /app/main.py\n"), words.length > 0, stdout)
   }

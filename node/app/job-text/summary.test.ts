@@ -38,7 +38,7 @@ test('a loss that makes the result incomplete is named once', (t) => {
   ])
 })
 
-test('files outside of the results are named once, with the flag only if it returns them', (t) => {
+test('files outside of the results are named, with the flag only if it returns them', (t) => {
   const printed = (leftBehind: string, ...paths: string[]): string[] => {
     const writtenOutside = paths.map((path) => ({ path, files: 1, sizeBytes: 8 }))
     const result = { providers: [{ name: 'ben', leftBehind, writtenOutside }] } as JobResult
@@ -51,7 +51,10 @@ test('files outside of the results are named once, with the flag only if it retu
     'written outside the results: ben: ~/logs (8 B), /tmp/model.pt (8 B)',
     '→ to get these files, run with --in-place'
   ])
-  t.deepEqual(printed("/opt: written outside of /work, $SWARM_OUTPUT and the image's WORKDIR /app", '/opt'), [
+  const inImage = "/opt: written outside of /work, $SWARM_OUTPUT and the image's WORKDIR /app"
+  t.deepEqual(printed(inImage, '/opt'), [
+    `not downloaded: ben: ${inImage}`,
+    '→ while a job runs, `swarm job copy JOB:/work/DIR .` downloads any file; files in $SWARM_OUTPUT have priority',
     'written outside the results: ben: /opt (8 B)',
     '→ to get these files, write them to the working directory'
   ])

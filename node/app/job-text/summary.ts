@@ -22,7 +22,7 @@ import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLi
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
-import { splitLeftBehind, withoutImageDirectories } from '../../core/text/left-behind.ts'
+import { splitLeftBehind } from '../../core/text/left-behind.ts'
 import { formatTotal } from '../../core/text/money.ts'
 import { costText } from '../format/cost.ts'
 import { outsideAdvice, outsideLines } from './written-outside.ts'
@@ -99,10 +99,7 @@ export function printLeftBehind({ colors, line }: Sink, result: JobResult | unde
   for (const dropped of droppedLines(result)) line(`${colors.yellow('lost provider:')} ${dropped}`)
   for (const key of result?.upload?.skipped ?? [])
     line(`${colors.yellow('not uploaded:')} ${plain(key)} is a symbolic link to no file of the result`)
-  const rows = (result?.providers ?? []).map(({ name, leftBehind = '', writtenOutside }) => {
-    const { missing, deleted } = splitLeftBehind(leftBehind)
-    return { name, missing: writtenOutside === undefined ? missing : withoutImageDirectories(missing), deleted }
-  })
+  const rows = (result?.providers ?? []).map(({ name, leftBehind = '' }) => ({ name, ...splitLeftBehind(leftBehind) }))
   for (const { name, missing, deleted } of rows) {
     if (deleted !== '') line(`${colors.yellow('deleted in the job, but not here:')} ${plain(name)}: ${plain(deleted)}`)
     if (missing !== '') line(`${colors.yellow('not downloaded:')} ${plain(name)}: ${plain(missing)}`)

@@ -9,14 +9,6 @@ export function joinLeftBehind(missing: string, deleted: string): string {
   return [missing, deleted && `${DELETED_PREFIX}${deleted}`].filter(Boolean).join('; ')
 }
 
-/** Removes the directories of an image that a provider names for older requesters. `writtenOutside` has them too. */
-export function withoutImageDirectories(missing: string): string {
-  return missing
-    .split('; ')
-    .filter((part) => !part.includes(': written outside of /work, '))
-    .join('; ')
-}
-
 /** The inverse of `joinLeftBehind`. `deleted` is empty if no files were deleted. */
 export function splitLeftBehind(line: string): { missing: string; deleted: string } {
   const index = line.indexOf(DELETED_PREFIX)

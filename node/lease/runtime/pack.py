@@ -262,7 +262,6 @@ def find_elsewhere_in_image(*known):
 
 def find_in_image():
     folder, prefix = os.path.normpath(image.ROOT + WORKDIR), WORKDIR.rstrip("/") + "/"
-    # Older requesters read only this note.
     elsewhere = find_elsewhere_in_image(*(find_outside().folders.values() if RETURNS_OUTSIDE else ()))
     for top in sorted({path.split("/")[0] for path, _ in elsewhere}):
         notes.leave_out(f"/{top}", f"written outside of /work, $SWARM_OUTPUT and the image's WORKDIR {WORKDIR}", LEFT_BEHIND)

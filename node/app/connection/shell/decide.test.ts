@@ -7,11 +7,12 @@ import { changeAnswers, isAllowed, readAnswers, silentNo } from '../../submit/sh
 import { plainSink } from '../../terminal/output.ts'
 import { type ConsentFlags, decide, type Destination } from './decide.ts'
 
-function place(t: ExecutionContext) {
+function place(t: ExecutionContext, isTerminal = false) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-decide-'))
   t.teardown(() => rmSync(dir, { recursive: true }))
   const lines: string[] = []
-  const invocation = { flags: {}, env: {}, output: { err: plainSink((text) => void lines.push(String(text))) } }
+  const err = { ...plainSink((text) => void lines.push(String(text))), isTerminal }
+  const invocation = { flags: { yes: true }, env: {}, output: { err } }
   const path = { kind: 'path' as const, name: 'data' }
   const finding = {
     project: { dir, root: dir, fields: {}, command: ['true'], env: {} },
@@ -55,4 +56,19 @@ test('a yes pins the audience of the job, and never widens it', async (t) => {
   }
   tokens.push({ id: 'b', mine: false })
   t.like(await decided({ privacy: route({ only: 'friends' }), people, status }), [{ only: 'friends' }])
+})
+
+test('everyone in a private network is your lab in a terminal, and anyone in a log', async (t) => {
+  const printed = async (isTerminal: boolean, networkMark?: string): Promise<string> => {
+    const { dir, subject, decided, lines } = place(t, isTerminal)
+    const audience = { ...subject.audience, network: networkMark === undefined ? 'lab' : `lab@${networkMark}` }
+    await changeAnswers(dir, () => [{ ...subject, audience, isAllowed: true }])
+    const route = (body: object) => ({ $get: async () => Response.json(body) })
+    const people = { ...route({ friends: [] }), tokens: route({ tokens: [] }) }
+    await decided({ privacy: route({ only: 'anyone' }), people, status: route({ network: 'lab', networkMark }) })
+    return lines.join('')
+  }
+  t.regex(await printed(true, '1f3a'), /^also sending to your lab: data/)
+  t.regex(await printed(true), /^also sending to anyone: data/)
+  t.is(await printed(false, '1f3a'), 'also sending to anyone: data/; see `swarm consent`\n')
 })

@@ -71,7 +71,7 @@ export async function decide(
   const remembered = jobs.flatMap((items) => allowedOf(items, answers))
   if (remembered.length > 0) {
     const what = output.err.isTerminal ? summaryLines(remembered) : labelsOf(remembered)
-    output.err.line(`also sending to ${whoOf(remembered)}: ${what.join(', ')}; see \`swarm consent\``)
+    output.err.line(`also sending to ${whoOf(remembered, output.err)}: ${what.join(', ')}; see \`swarm consent\``)
   }
   const open = jobs.flat().filter((item) => isAllowed(answers, item) === undefined)
   if (open.some((item) => item.isOptional !== true) && isAsking) {
@@ -173,7 +173,7 @@ async function ask(err: Sink, items: readonly Item[]): Promise<Answer[]> {
   const others = items.find((item) => item.others !== undefined && !isLab(item))?.others
   const warning = others && `${capitalised(others)} may receive and read what you send.`
   const labels = await askToSend(err, {
-    who: whoOf(items),
+    who: whoOf(items, err),
     labels: labelsOf(items),
     summary: summaryLines(items),
     warning
@@ -200,6 +200,7 @@ function labelsOf(items: readonly Item[]): string[] {
   return [...new Set(items.map(({ label }) => plain(label)))]
 }
 
-function whoOf(items: readonly Recipients[]): string {
-  return plain(audienceText(items.map(({ audience }) => audience)))
+function whoOf(items: readonly Recipients[], { isTerminal }: Sink): string {
+  const audiences = items.map(({ audience }) => audience)
+  return plain(audienceText(audiences, isTerminal && audiences.every(isInPrivateNetwork) ? 'your lab' : ANYONE))
 }

@@ -53,9 +53,9 @@ export function isInPrivateNetwork({ network }: Audience): boolean {
   return network.includes('@')
 }
 
-export function audienceText(audiences: readonly Audience[]): string {
+/** @param everyone the word for an audience without limits */
+export function audienceText(audiences: readonly Audience[], everyone: string = ANYONE): string {
   const names = new Set(audiences.flatMap((audience) => audience.names))
-  const everyone = audiences.every(isInPrivateNetwork) ? 'your lab' : ANYONE
   const who = names.has(ANYONE) ? everyone : [...names].join(', ') || 'your machines'
   return audiences[0]?.host ? `${who} through ${audiences[0].host}` : who
 }

@@ -1,5 +1,4 @@
 import test from 'ava'
-import { audienceText } from './consent.ts'
 import { type Described, summaryLines } from './summary.ts'
 
 function file(path: string): Described {
@@ -17,10 +16,4 @@ test('the paths below one directory share a short line, and everything else has 
     'in ../models/v1/: a.pt, b/ (2.0 kB)',
     ...others.slice(2).map(({ label }) => label)
   ])
-})
-
-test('everyone in a private network is your lab', (t) => {
-  t.is(audienceText([{ host: '', network: 'vision@1f3a', names: ['anyone'] }]), 'your lab')
-  t.is(audienceText([{ host: '', network: 'vision@1f3a', names: ['anna'] }]), 'anna')
-  t.is(audienceText([{ host: '', network: 'open', names: ['anyone'] }]), 'anyone')
 })
