@@ -108,3 +108,16 @@ os.chmod("sent/train.py", 0o755)
 found = ray_copies.written(*next(ray_copies.recorded()), onerror=None)`
   t.deepEqual(run(t, script), ['model.pt', 'out/loss'])
 })
+
+test("git's index is found only together with another change in .git", (t) => {
+  const found = (...names: string[]): string[] => {
+    const script = `
+write("sent/.git/index", "old"); write("sent/.git/HEAD")
+shutil.copytree("sent", "work", symlinks=True)
+for name in ${JSON.stringify(names)}: write("work/" + name, "written")
+found = changed("work", "sent", "no layer")`
+    return run(t, script)
+  }
+  t.deepEqual(found('.git/index', 'model.pt'), ['model.pt'])
+  t.deepEqual(found('.git/index', '.git/refs/heads/main'), ['.git/index', '.git/refs/heads/main'])
+})

@@ -18,6 +18,7 @@ WORK, SENT, LAYER = f"{ROOT}/work", f"{ROOT}/sent", f"{ROOT}/changes"
 CACHES = frozenset(("__pycache__", ".cache", ".ipynb_checkpoints"))
 # The sign of a cache, which many programs put into theirs: https://bford.info/cachedir/
 _TAG, _SIGNATURE = "CACHEDIR.TAG", b"Signature: 8a477f597d28d172789f06886806bc55"
+_GIT_INDEX = ".git/index"
 
 
 def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_skipped=None):
@@ -60,7 +61,8 @@ def changed(work=WORK, sent=SENT, layer=LAYER, onerror=None, onskip=None, is_ski
                         folders.append((path + "/", before, in_layer and not is_moved))
                 elif stat.S_ISREG(info.st_mode) or stat.S_ISLNK(info.st_mode):
                     if before is None or not _is_same(entry.path, info, os.path.join(sent, path), before):
-                        yield path, info
+                        if not (path == _GIT_INDEX and before is not None and _is_only_git_change(work, sent, layer)):
+                            yield path, info
                         continue
                 elif stat.S_ISCHR(info.st_mode):
                     # An overlay marks a deleted file in this way.
@@ -110,6 +112,12 @@ def mark_built():
 
 def is_cache(folder):
     return os.path.basename(folder) in CACHES or _is_tagged(folder)
+
+
+def _is_only_git_change(work, sent, layer):
+    """Even `git status` rewrites the uploaded index, so it is a result only together with a commit or a staged file."""
+    found = changed(*(os.path.join(folder, ".git") for folder in (work, sent, layer)))
+    return all(path == "index" for path, _ in found)
 
 
 def _is_moved(folder, before):
