@@ -13,7 +13,7 @@ import type { ApiClient } from '../../http/client.ts'
 import type { Output, Sink } from '../../terminal/output.ts'
 import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
 import { type LocalResult, localResult } from './result.ts'
-import { printChanges, printDone, printKept, printWhereKept, questionLines } from './text.ts'
+import { printChanges, printDone, printKept, printWhereCommits, printWhereKept, questionLines } from './text.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
 
@@ -89,7 +89,7 @@ export function printWait(err: Sink, pid: number): void {
 async function answerFor(request: ApplyRequest, files: readonly Decision[]): Promise<Answer> {
   const { record, isAnswered, left, output, terminal = output } = request
   if (files.every(({ questions }) => questions.every(isAnswered))) return true
-  for (const line of questionLines(files, record)) terminal.err.line(line)
+  for (const line of questionLines(terminal.err, files, record)) terminal.err.line(line)
   if (!canAsk(terminal)) return false
   const signal = AbortSignal.any([left, AbortSignal.timeout(PROMPT_TIMEOUT_MS)])
   const isMixed = new Set(files.map(({ questions }) => questions.includes('outside'))).size > 1
@@ -106,6 +106,7 @@ function printApplied({ record, output, terminal = output }: ApplyRequest, files
   printKept(terminal.err, 'not applied', files, record)
   const isUnconfirmed = files.some(({ reason }) => reason === 'unconfirmed')
   if (files.some(({ action }) => action === 'keep')) printWhereKept(terminal.err, record, command, isUnconfirmed)
+  printWhereCommits(terminal.err, files, record)
   if (!record.isInPlace && files.some(isWrite))
     output.err.line('the job ran in /work, so absolute paths in its files may not lead here; --in-place avoids that')
 }

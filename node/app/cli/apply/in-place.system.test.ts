@@ -3,27 +3,29 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import type { JobSubmission } from '../../../jobs/job.ts'
-import { writeTree } from '../../apply/_machine.ts'
-import { makePlace, serveDouble, swarm } from '../_harness.ts'
+import { type Tree, writeTree } from '../../apply/_machine.ts'
+import { inTerminal } from '../../terminal/_terminal.ts'
+import { makePlace, serveDouble, start, swarm } from '../_harness.ts'
 import { MEMBERS, outcome, play } from '../_play.ts'
 
-/** Each job returns `new.py`, which needs a yes. */
+/** Each job returns `result.files`. The default needs a yes. */
 async function setUp(t: ExecutionContext, relation: 'friend' | 'stranger', exitCode = 0) {
   const { dataDir, workDir, env } = makePlace(t)
   const node = await serveDouble(t, dataDir)
   const submissions: JobSubmission[] = []
+  const result: { files: Tree } = { files: { 'new.py': 'new' } }
   node.onSubmit = (job) => {
     submissions.push(job)
     play(node, outcome(exitCode === 0 ? {} : { cause: 'failed', exitCode }), '')
     node.change({ members: MEMBERS.map((member) => ({ ...member, relation })) })
     for (const provider of node.state.result?.providers ?? []) {
       provider.folder = join(job.output, provider.name)
-      writeTree(provider.folder, { 'new.py': 'new' })
+      writeTree(provider.folder, result.files)
     }
   }
   const run = async (flags: string[], variables = {}) =>
     await swarm(['run', ...flags, '--', 'python', 'train.py'], { cwd: workDir, env: { ...env, ...variables } })
-  return { node, run, submissions, isApplied: () => existsSync(join(workDir, 'new.py')) }
+  return { node, run, submissions, result, workDir, env, isApplied: () => existsSync(join(workDir, 'new.py')) }
 }
 
 test("--yes applies a friend's result, but not a stranger's", async (t) => {
@@ -73,4 +75,29 @@ test('the setting holds in its directories, and only if no stranger can get the 
     t.is(stderr.includes('swarm job apply j-'), isInPlace)
     t.is(stderr.includes('strangers could learn your paths'), flags.includes('anyone'))
   }
+})
+
+test('a commit of the job is not applied, and the message says where it is', async (t) => {
+  const { run, result } = await setUp(t, 'friend')
+  result.files = { '.git/refs/heads/main': 'new' }
+  const { code, stderr } = await run(['--in-place'])
+  t.is(code, 125)
+  t.regex(stderr, /commits and refs are in \S+\/alice\/\.git$/m)
+})
+
+test('in a terminal, each file is named once, and the question fits', async (t) => {
+  const { result, workDir, env } = await setUp(t, 'friend')
+  const scripts = Array.from({ length: 6 }, (_, at) => [`generated_experiment_${at}.py`, 'new'])
+  result.files = { ...Object.fromEntries(scripts), 'score.txt': '1' }
+  const within = inTerminal([['Apply these?', 'n\r']])
+  const { stdout } = await start(['run', '--in-place', '--', 'true'], { cwd: workDir, env, within }).ended
+  t.is(stdout.match(/score\.txt/g)?.length, 1, stdout)
+  t.regex(stdout, /^ {2}writes code: .{1,83}\r?$/m)
+})
+
+test('without --in-place, the JSON comes before the summary', async (t) => {
+  const { workDir, env } = await setUp(t, 'friend')
+  const within = ['sh', '-c', '"$@" 2>&1', 'sh']
+  const { stdout } = await start(['run', '--json', '--', 'true'], { cwd: workDir, env, within }).ended
+  t.regex(stdout, /^\{"job".*receipts are signed/ms)
 })

@@ -1,6 +1,6 @@
 /** The sentences of `swarm job apply`. File names are a provider's text. */
-import { dirname, relative } from 'node:path'
-import { someNames } from '../../../core/text/some-names.ts'
+import { dirname, join, relative } from 'node:path'
+import { fittingNames } from '../../../core/text/some-names.ts'
 import { shownName } from '../../../files/archive/byte-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import type { Decision, KeepReason, Question } from '../../apply/plan.ts'
@@ -35,7 +35,7 @@ const QUESTIONS: Readonly<Record<Question, string>> = {
   stranger: "comes from a stranger's machine",
   incomplete: 'is incomplete',
   source: 'replaces uploaded files',
-  unsent: 'replaces files that the job did not get (--include sends them)',
+  unsent: 'replaces unsent files (--include sends them)',
   code: 'writes code',
   executable: 'writes executables',
   link: 'writes links',
@@ -51,20 +51,22 @@ function shownPath(path: string, { project, home }: JobRecord): string {
 }
 
 /** Names directories instead of their files, as far up as it takes to keep the list short. */
-function listOf(paths: readonly string[], record: JobRecord): string {
+function listOf(paths: readonly string[], record: JobRecord, maxChars = Infinity): string {
   let names = paths.map((path) => shownPath(path, record))
   const depthOf = (name: string): number => name.replace(/^(~|\.\.)?\/|\/$/g, '').split('/').length
   for (let depth = names.reduce((most, name) => Math.max(most, depthOf(name)), 1); depth > 1; depth--) {
     if (names.length <= MAX_NAMES) break
     names = [...new Set(names.map((name) => (depthOf(name) === depth ? `${dirname(name)}/` : name)))]
   }
-  return someNames(names, MAX_NAMES)
+  return fittingNames(names, MAX_NAMES, maxChars)
 }
 
-export function questionLines(files: readonly Decision[], record: JobRecord): string[] {
+export function questionLines(err: Sink, files: readonly Decision[], record: JobRecord): string[] {
+  const maxChars = err.isTerminal ? err.width - 1 : Infinity
   const lines = Object.entries(QUESTIONS).flatMap(([question, text]) => {
     const paths = files.flatMap(({ path, questions }) => (questions.includes(question as Question) ? path : []))
-    return paths.length === 0 ? [] : `  ${text}: ${listOf(paths, record)}`
+    const start = `  ${text}: `
+    return paths.length === 0 ? [] : start + listOf(paths, record, maxChars - start.length)
   })
   return [`The result of ${record.job}`, ...lines]
 }
@@ -99,6 +101,15 @@ export function printKept(err: Sink, label: string, files: readonly Outcome[], r
     const paths = group.map(({ path }) => path)
     err.line(`${err.colors.yellow(`${label}, because ${reason}:`)} ${listOf(paths, record)}`)
   }
+}
+
+/** Names the directory of the result that has the job's commits, if it made any. */
+export function printWhereCommits(err: Sink, files: readonly Decision[], { project }: JobRecord): void {
+  const git = join(project, '.git')
+  const ref = files.find(({ path, action }) => action === 'keep' && isWithin(path, join(git, 'refs')))
+  if (ref === undefined) return
+  const folder = join(ref.from, relative(ref.path, git))
+  err.line(`${err.colors.dim('→')} the job's commits and refs are in ${plain(shortPath(folder))}`)
 }
 
 export function printWhereKept(err: Sink, { output }: JobRecord, command: string, isUnconfirmed: boolean): void {

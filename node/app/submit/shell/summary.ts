@@ -1,5 +1,5 @@
 /** Describes what a job could get from the user's shell, in one short line for each item. */
-import { someNames } from '../../../core/text/some-names.ts'
+import { fittingNames } from '../../../core/text/some-names.ts'
 import { plain } from '../../format/text.ts'
 import { bytes } from '../../format/units.ts'
 import type { Missing } from './missing.ts'
@@ -39,10 +39,8 @@ function groupLine(members: readonly Groupable[]): string {
   const directory = commonDirectory(paths)
   const names = paths.map((path) => path.slice(directory.length))
   const size = bytes(members.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
-  const lineWith = (shown: number): string => `in ${directory}: ${someNames(names, shown)} (${size})`
-  let shown = MAX_NAMES
-  while (shown > 1 && lineWith(shown).length > MAX_CHARS) shown -= 1
-  return lineWith(shown)
+  const lineWith = (list: string): string => `in ${directory}: ${list} (${size})`
+  return lineWith(fittingNames(names, MAX_NAMES, MAX_CHARS - lineWith('').length))
 }
 
 function commonDirectory(paths: readonly string[]): string {

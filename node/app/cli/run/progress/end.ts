@@ -45,6 +45,8 @@ export interface EndOptions {
   needs?: Submission['needs']
   /** Whether the program's log is shown. Default: true. */
   showsLog?: boolean
+  /** Whether a brief summary names the files of the result. Default: true. */
+  namesFiles?: boolean
   /** Whether the job has the user's whole environment. Needed only for brief output. */
   hasLocalEnvironment?: boolean
   /**
@@ -152,7 +154,7 @@ function outcomeLine(err: Sink, { view, outcome, finishedAt }: JobEnd): string {
 
 /** Of the fields of `endLines`, prints the files and whatever needs the user's attention. */
 async function printBriefResult(
-  { output: { err }, hasLocalEnvironment }: EndOptions,
+  { output: { err }, hasLocalEnvironment, namesFiles }: EndOptions,
   { job, view, result, receipts, holders, exitCode }: JobEnd
 ): Promise<void> {
   if (hasLocalEnvironment === true) printChangesBriefly(err, result?.packageChanges)
@@ -161,7 +163,8 @@ async function printBriefResult(
   for (const receipt of receipts) if (receipt.dispute !== '') warn(err, receiptLines([receipt], view))
   const deletion = deletionLines(holders)
   if (deletion !== '') err.line(deletion)
-  if (result !== undefined && hasRun(view)) for (const line of await writtenLines(result, err.width)) err.line(line)
+  if (result !== undefined && hasRun(view))
+    for (const line of await writtenLines(result, err.width, namesFiles)) err.line(line)
   if (view.mayGetFiles === true && result?.providers.some(({ missing }) => missing) === true)
     err.line(`the missing files may still arrive; check with: swarm job result ${job}`)
   if (exitCode !== ExitCode.ok) err.line(err.colors.dim(`details: swarm job show ${job}`))

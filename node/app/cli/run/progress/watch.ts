@@ -129,12 +129,18 @@ export async function watchJob(options: WatchOptions): Promise<number> {
 
 /** Reports the end of a job, and returns the command's exit code. */
 async function finish(options: WatchOptions, view: JobView, wasCanceledAsUnreachable: boolean): Promise<number> {
-  const { output } = options
+  const { output, inPlace } = options
   const end = await readEnd(options, view, wasCanceledAsUnreachable)
-  await printEnd(options, end)
-  const applied = hasRun(end.view) ? await options.inPlace?.apply(end.view) : undefined
+  if (inPlace === undefined || !hasRun(end.view)) {
+    if (output.json) printJson(output, endJson(end))
+    await printEnd(options, end)
+    return end.exitCode
+  }
+  // The JSON comes last here, since it reports what was applied.
+  await printEnd({ ...options, namesFiles: false }, end)
+  const applied = await inPlace.apply(end.view)
   // If the job failed, its own exit code takes precedence.
-  if (applied?.complete === false && end.exitCode === ExitCode.ok) {
+  if (!applied.complete && end.exitCode === ExitCode.ok) {
     end.exitCode = ExitCode.badResult
     end.exit = exitCodeName(ExitCode.badResult)
   }

@@ -1,7 +1,7 @@
 /** Names a few of the files that a job wrote, grouped by directory, and says where they are. */
 import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { someNames } from '../../../../core/text/some-names.ts'
+import { fittingNames } from '../../../../core/text/some-names.ts'
 import { NOTES } from '../../../../files/transfer/output-folder.ts'
 import type { JobResult } from '../../../../jobs/job.ts'
 import { cut } from '../../../format/table.ts'
@@ -23,7 +23,7 @@ interface Listing {
 }
 
 /** @param width of the terminal. Lists of names are shortened to fit, but the path of a result never is. */
-export async function writtenLines(result: JobResult, width: number): Promise<string[]> {
+export async function writtenLines(result: JobResult, width: number, namesFiles = true): Promise<string[]> {
   const { providers, upload, log } = result
   const arrived = providers.filter(({ missing }) => !missing)
   if (arrived.length === 0) return [`the log is in ${shortPath(log)}`]
@@ -37,7 +37,7 @@ export async function writtenLines(result: JobResult, width: number): Promise<st
   if (written.length === 0) return [`no files were returned; the log is in ${shortPath(log)}`]
   return written.flatMap(({ folder, sizeBytes, paths, isComplete }) => [
     `wrote ${isComplete ? count(paths.length, 'file') : 'many files'} (${bytes(sizeBytes)}) to ${shortPath(folder)}`,
-    ...(written.length > MAX_PROVIDERS ? [] : groupLines(paths, width))
+    ...(namesFiles && written.length <= MAX_PROVIDERS ? groupLines(paths, width) : [])
   ])
 }
 
@@ -66,9 +66,7 @@ function groupLines(paths: readonly string[], width: number): string[] {
   const lines = groups.slice(0, MAX_GROUPS).map(([folder, members]) => {
     const names = members.map((path) => plain(path.slice(folder.length)))
     const start = names.length === 1 || folder === '' ? `  ${plain(folder)}` : `  ${plain(folder)}: `
-    let shown = MAX_NAMES
-    while (shown > 1 && start.length + someNames(names, shown).length >= width) shown -= 1
-    return cut(start + someNames(names, shown), width - 1)
+    return cut(start + fittingNames(names, MAX_NAMES, width - 1 - start.length), width - 1)
   })
   const hidden = groups.length - lines.length
   return hidden === 0 ? lines : [...lines, `  and ${count(hidden, 'more directory', 'more directories')}`]
