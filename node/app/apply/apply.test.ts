@@ -165,9 +165,11 @@ test('a project may lie below a hidden directory, but the home as a project keep
   t.deepEqual(readTree(machine.home), { project: '/', '.worktrees/one/a': 'new', b: 'new' })
 })
 
-test('only a kept file of the project is missed, apart from the index of git', async (t) => {
+test('only a kept file of the project is missed, apart from what git has staged', async (t) => {
   using machine = new Machine()
-  const job = await machine.run([{ '.git/index': 'a', '.git/HEAD': 'b', 'swarm-home/.netrc': 'c', model: 'd' }])
+  const job = await machine.run([
+    { '.git/index': 'a', '.git/objects/ab/cd': 'a', '.git/HEAD': 'b', 'swarm-home/.netrc': 'c', model: 'd' }
+  ])
   const missed = (await job.apply()).filter((file) => isMissed(file, job.record))
   t.deepEqual(reasons(machine, missed), { '.git/HEAD': 'git' })
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { withJournal } from './journal.ts'
 import { type Decision, isWrite, planApply } from './plan.ts'
-import { type JobRecord, setApplied } from './record.ts'
+import { type JobRecord, markSettled } from './record.ts'
 import { type ResultToApply, survey } from './survey.ts'
 import { undoChanges, type Undone, writePlan } from './writer.ts'
 
@@ -31,7 +31,7 @@ export async function applyResult(options: ApplyOptions): Promise<Decision[]> {
   const files = agreed.some(isWrite)
     ? await withJournal({ dataDir, job: record.job, onWait }, (journal) => writePlan(agreed, journal, signal))
     : agreed
-  if (!files.some((file) => isMissed(file, record))) await setApplied(dataDir, record, true)
+  if (!files.some((file) => isMissed(file, record))) await markSettled(dataDir, record)
   return files
 }
 
@@ -40,12 +40,13 @@ export async function undoResult(
   isDryRun: boolean
 ): Promise<Undone[]> {
   const files = await withJournal({ dataDir, job: record.job, onWait }, (journal) => undoChanges(journal, isDryRun))
-  if (!isDryRun && files.length > 0) await setApplied(dataDir, record, false)
+  if (!isDryRun && files.length > 0) await markSettled(dataDir, record)
   return files
 }
 
 /** Whether the project lacks this file, although the local run would have left it there. */
 export function isMissed({ path, action }: Decision, { project }: JobRecord): boolean {
-  // Even `git status` rewrites the index.
-  return action === 'keep' && isWithin(path, project) && path !== join(project, '.git', 'index')
+  // These only stage files, which the project gets anyway. A commit also changes a ref.
+  const isStaging = ['index', 'objects'].some((name) => isWithin(path, join(project, '.git', name)))
+  return action === 'keep' && isWithin(path, project) && !isStaging
 }

@@ -19,6 +19,7 @@ const RealPath = z.string().startsWith('/')
 
 const RecordSchema = z.object({
   job: JobId,
+  name: z.string().optional(),
   /** This machine's time before the files were packed. */
   submittedAt: z.number(),
   /** The uploaded directory. */
@@ -33,8 +34,8 @@ const RecordSchema = z.object({
   /** The paths and patterns of `--include`. */
   included: z.array(RealPath).optional(),
   isInPlace: z.boolean(),
-  /** Whether the project has got all of its files from the result. */
-  isApplied: z.boolean().optional(),
+  /** Whether the project has got all of its files from the result, or the user has undone that. */
+  isSettled: z.boolean().optional(),
   /** The host of `--on`, or empty. */
   host: z.string()
 })
@@ -53,8 +54,8 @@ export async function writeRecord(dataDir: string, record: JobRecord): Promise<v
 }
 
 /** Never rejects, since this only decides about a warning. */
-export async function setApplied(dataDir: string, record: JobRecord, isApplied: boolean): Promise<void> {
-  await replaceFile(recordFile(dataDir, record.job), JSON.stringify({ ...record, isApplied })).catch(() => {})
+export async function markSettled(dataDir: string, record: JobRecord): Promise<void> {
+  await replaceFile(recordFile(dataDir, record.job), JSON.stringify({ ...record, isSettled: true })).catch(() => {})
 }
 
 /** Undefined if there is none, or if it is damaged. */

@@ -2,7 +2,11 @@ import { join } from 'node:path'
 import test from 'ava'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { Machine, writeTree } from './_machine.ts'
-import { unappliedWarning } from './unapplied.ts'
+import { findOutdated, outdatedWarning, type Upload } from './unapplied.ts'
+
+async function unappliedWarning(upload: Upload): Promise<string | undefined> {
+  return outdatedWarning(await findOutdated(upload))
+}
 
 test.serial('an upload warns of the files that it sends although a job has returned newer ones', async (t) => {
   using machine = new Machine({
@@ -30,7 +34,7 @@ test.serial('an upload warns of the files that it sends although a job has retur
 })
 
 test.serial(
-  'applying ends the warning about a large file with equal content, and undoing brings it back',
+  'applying ends the warning about a large file with equal content, and undoing does not bring it back',
   async (t) => {
     const large = 'x'.repeat(2 << 20)
     using machine = new Machine({ 'data.npy': large, scores: 'old' })
@@ -40,7 +44,7 @@ test.serial(
     await job.apply()
     t.is(await unappliedWarning({ dir: machine.project, job: {} }), undefined)
     await job.undo()
-    t.regex((await unappliedWarning({ dir: machine.project, job: {} })) ?? '', /scores/)
+    t.is(await unappliedWarning({ dir: machine.project, job: {} }), undefined)
   }
 )
 

@@ -24,14 +24,22 @@ export interface Upload {
   job: IncludingJob & { repository?: Repository | undefined }
 }
 
+/** An uploaded file of which a job has returned a newer version. */
+export interface Outdated {
+  path: string
+  /** Relative to the working directory. */
+  name: string
+  record: JobRecord
+}
+
 interface Rewritten {
   path: string
   from: string
   local: Stats
 }
 
-/** Lists the project only if a result has another version of one of its files. */
-export async function unappliedWarning(upload: Upload): Promise<string | undefined> {
+/** Those of the newest job come first. Lists the project only if a result has another version of one of its files. */
+export async function findOutdated(upload: Upload): Promise<Outdated[]> {
   const workingDir = realpathSync(upload.dir)
   const project = uploadRoot(workingDir, upload.job)
   const outdated: Array<{ path: string; record: JobRecord }> = []
@@ -39,22 +47,32 @@ export async function unappliedWarning(upload: Upload): Promise<string | undefin
   // An earlier job may have uploaded more or less of the repository than this one.
   const records = withParents(workingDir)
     .flatMap(recentRecords)
-    .filter(({ isApplied }) => isApplied !== true)
+    .filter(({ isSettled }) => isSettled !== true)
   for (const record of records.sort((a, b) => b.submittedAt - a.submittedAt))
-    for (const file of rewrittenFiles(record))
-      if (await differs(file, ++compared <= MAX_COMPARED_FILES)) outdated.push({ path: file.path, record })
-  if (outdated.length === 0) return undefined
+    for (const file of returnedFiles(record))
+      if (file.local.mtimeMs < record.submittedAt && (await differs(file, ++compared <= MAX_COMPARED_FILES)))
+        outdated.push({ path: file.path, record })
+  if (outdated.length === 0) return []
   const isSent = await sentTest(project, upload, new Set(outdated.map(({ path }) => basename(path))))
-  const sent = outdated.filter(({ path }) => isSent(path))
-  const record = sent[0]?.record
+  return outdated.filter(({ path }) => isSent(path)).map((file) => ({ ...file, name: relative(workingDir, file.path) }))
+}
+
+export function outdatedWarning(outdated: readonly Outdated[]): string | undefined {
+  const record = outdated[0]?.record
   if (record === undefined) return undefined
-  const names = sent.flatMap((file) => (file.record === record ? shownName(relative(workingDir, file.path)) : []))
+  const names = outdated.flatMap((file) => (file.record === record ? shownName(file.name) : []))
   const files = someNames([...new Set(names)], MAX_NAMED_FILES)
   return `this sends your old ${files}, but ${record.job} returned a newer version; to use that, first run: ${applyCommand(record)}`
 }
 
-/** The returned files whose local version is from before the submission. */
-function* rewrittenFiles(record: JobRecord): Generator<Rewritten> {
+/** Leaves out a recurring job's own outputs: the files that it has written again, as an earlier job of its name did. */
+export function withoutOwnOutputs(outdated: readonly Outdated[], ended: JobRecord): Outdated[] {
+  const written = new Set(Array.from(returnedFiles(ended), ({ path }) => path))
+  return outdated.filter(({ path, record }) => record.name !== ended.name || !written.has(path))
+}
+
+/** The returned files that the project has too. */
+function* returnedFiles(record: JobRecord): Generator<Rewritten> {
   const { output, project, submittedAt } = record
   const members = statOf(output)?.isDirectory() === true ? namesIn(output).map((name) => join(output, name)) : []
   // With `--output`, the directory may also hold the results of earlier jobs.
@@ -68,7 +86,7 @@ function* rewrittenFiles(record: JobRecord): Generator<Rewritten> {
     if (local === undefined) continue
     if (local.isDirectory() && statOf(from)?.isDirectory() === true)
       for (const name of namesIn(from)) queue.push({ path: `${path}/${name}`, from: `${from}/${name}` })
-    else if (!local.isDirectory() && local.mtimeMs < submittedAt) yield { path, from, local }
+    else if (!local.isDirectory()) yield { path, from, local }
   }
 }
 

@@ -140,7 +140,6 @@ export async function confirmSecrets(
   >,
   extraWarnings: readonly string[] = []
 ): Promise<void> {
-  await (await import('./unapplied.ts')).warnOfUnapplied(output.err, uploads)
   const warnings = new Set(extraWarnings)
   for (const { dir, job } of uploads.filter((upload) => upload.job.include !== undefined))
     for (const warning of await (await import('./password-check.ts')).checkLargePaths(dir, job)) warnings.add(warning)

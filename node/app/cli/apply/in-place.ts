@@ -88,6 +88,7 @@ async function recordOf({ submission, submitted, sinceAt, env }: Submitted): Pro
   const { paths, large } = includedOf(workingDir, submission)
   return {
     job: submitted.job,
+    name: submission.name,
     submittedAt: sinceAt,
     project: uploadRoot(workingDir, submission),
     workingDir,

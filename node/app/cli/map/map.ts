@@ -23,6 +23,7 @@ import { progressText, summary } from './text.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { withHubNotices } from '../../connection/hub-notices.ts'
 import { MapState } from '../../../workloads/maps/state.ts'
 import { describeMap } from '../../submit/map.ts'
@@ -71,6 +72,7 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   const audience = await chooseAllowedProviders(client, invocation, [outgoing])
   const { body, project } = await settle({ client, node, ...audience })
   const { job, dir } = body
+  await warnOfUnapplied(output.err, [body])
   await confirmSecrets(invocation, [body])
   Object.assign(job, { ...audience, ...job })
   printDeletionNotice(output.err, [job])

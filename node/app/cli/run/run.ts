@@ -42,6 +42,7 @@ import { printJobDetached } from '../../job-text/summary.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
+import { warnOfUnapplied, warnUnlessOwnOutputs } from '../../connection/unapplied.ts'
 import { describeJob, type JobOptions, workingDirOf } from '../../submit/describe.ts'
 import { postJob } from '../../connection/post-job.ts'
 import { recordRecipe } from '../../connection/own-recipes.ts'
@@ -142,12 +143,11 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const { terminal, inherited } = options
   const { body: describedJob, project, notes } = await settle({ client, node, terminal, inherited, ...audience })
   const dir = workingDirOf(describedJob)
-  if ('dir' in describedJob.source)
-    await confirmSecrets(
-      { flags, output: options.terminal ?? output },
-      [{ ...describedJob.source, job: describedJob }],
-      options.passwordWarnings
-    )
+  const uploads = 'dir' in describedJob.source ? [{ ...describedJob.source, job: describedJob }] : []
+  // With `--quiet`, the result of a followed job decides whether this warning is shown.
+  const isFollowed = flags.detach !== true && flags.dryRun !== true
+  const outdated = await warnOfUnapplied((isFollowed ? output : (terminal ?? output)).err, uploads)
+  if (uploads.length > 0) await confirmSecrets({ flags, output: terminal ?? output }, uploads, options.passwordWarnings)
   const recipe = { ...describedJob.recipe, flags: { ...audience, ...describedJob.recipe?.flags } }
   let submission: Submission = { ...audience, ...describedJob, ...marks, recipe }
   const { out, err } = output
@@ -228,11 +228,14 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     inPlace,
     ownsJob: true
   }
-  return await (options.follow ?? watchJob)({
+  const exitCode = await (options.follow ?? watchJob)({
     ...watchOptions,
     isRawLog: options.isRawLog === true,
     stderr: options.stderr
   })
+  if (terminal !== undefined && exitCode === ExitCode.ok)
+    warnUnlessOwnOutputs(terminal.err, outdated, node.dataDir, job)
+  return exitCode
 }
 
 /**

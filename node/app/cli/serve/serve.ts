@@ -31,6 +31,7 @@ import { readService, refuseMistyped, type ServiceBody } from '../../engines/ser
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, type Outgoing } from '../../connection/strangers.ts'
+import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { withRuntimeLoraEnv } from '../../engines/service/tuning.ts'
 import { describeService } from '../../engines/service/describe.ts'
 import { RPC_RISK_WARNING, splitLines } from '../../format/split.ts'
@@ -55,6 +56,7 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
   const { body: describedService, project } = await settle({ client, node, ...audience })
   const { job } = describedService
   const body = { ...describedService, ...(flags.replace === true ? { mayPause: true } : {}) }
+  await warnOfUnapplied(output.err, [body])
   await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }

@@ -27,6 +27,7 @@ import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import type { Amend } from '../../submit/shell/missing.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { jobAddress } from '../../../files/data/address.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { hasTerminal, isUnreachableError, whileReachable } from '../../connection/unreachable.ts'
@@ -67,6 +68,7 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   }))
   const audience = await chooseAllowedProviders(client, invocation, outgoing)
   const body = await settle({ client, node: nodeLocation, ...audience })
+  await warnOfUnapplied(output.err, body.steps)
   await confirmSecrets(invocation, body.steps)
   printDeletionNotice(
     output.err,

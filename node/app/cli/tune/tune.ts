@@ -19,6 +19,7 @@ import { readStudyFile, type TuneFlags } from '../../submit/study/study-file.ts'
 import { printDeletionNotice } from '../../connection/forget-note.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets } from '../../connection/strangers.ts'
+import { warnOfUnapplied } from '../../connection/unapplied.ts'
 import { StudyState } from '../../../workloads/studies/state.ts'
 import { describeWorkload } from '../../submit/describe.ts'
 import { printPrices } from '../../job-text/price-notes.ts'
@@ -52,6 +53,7 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   const audience = await chooseAllowedProviders(client, invocation, [outgoing])
   const { body, project } = await settle({ client, node: nodeLocation, ...audience })
   const { job } = body
+  await warnOfUnapplied(output.err, [body])
   await confirmSecrets(invocation, [body])
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
