@@ -89,7 +89,7 @@ export async function decide(
   const refused = unsent.flat().filter((item) => item.isInherited)
   if (refused.length > 0)
     throw new UsageError(
-      `this re-run would send ${labelsOf(refused).join(', ')} to ${whoOf(refused)}, which you have not allowed`,
+      `this re-run would send ${labelsOf(refused).join(', ')} to ${whoOf(refused, output.err)}, which you have not allowed`,
       'restrict it with --only, or pass the flags that send them again'
     )
   for (const line of new Set(unsent.filter((items) => items.length > 0).map(unsentText))) output.err.line(line)
