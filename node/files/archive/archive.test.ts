@@ -232,6 +232,16 @@ test('an absolute or indirect link into the folder becomes relative', async (t) 
   )
 })
 
+test('an absolute link still leads through the links of the folder', async (t) => {
+  const dir = folder(t, { 'run1/model': '', latest: '→run1' })
+  const alias = join(folder(t, { project: `→${dir}` }), 'project')
+  symlinkSync(join(alias, 'latest/model'), join(dir, 'best'))
+  const { file } = await packDirectory(dir, { into: folder(t) })
+  const dest = join(folder(t), 'work')
+  await unpackArchive(file, dest)
+  t.is(readlinkSync(join(dest, 'best')), 'latest/model')
+})
+
 test('sockets are left out and reported', async (t) => {
   const dir = folder(t, { a: '' })
   const server = createServer().listen(join(dir, 'sock'))
@@ -249,6 +259,13 @@ test('a virtual environment of Python is left out and reported, since it only wo
     ['a', 'a/b.py', 'c']
   )
   t.regex(leftOut.join(), /^a\/\.venv: a virtual environment only works on this machine$/)
+})
+
+test('the files beside an ignored virtual environment are packed', async (t) => {
+  const dir = folder(t, { '.gitignore': 'bin', 'a/pyvenv.cfg': '', 'a/bin/python': '→/usr/bin/python3', 'a/b.py': '' })
+  const { file, leftOut } = await packDirectory(dir, { into: folder(t) })
+  t.true((await inspectArchive(file)).entries.some((entry) => entry.path === 'a/b.py'))
+  t.notRegex(leftOut.join(), /virtual environment/)
 })
 
 test('a folder that is too large is refused with advice, and leaves no file', async (t) => {

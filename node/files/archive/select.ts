@@ -127,7 +127,7 @@ export async function selectEntries(
       return
     }
     const isVenv = path !== '' && children.some(({ name, isFolder }) => name === VENV_MARKER_FILE && !isFolder)
-    if (isVenv && (isListing === true || isAbove(path) || (await linksToLocalPython(dir, path)))) {
+    if (isVenv && (isListing === true || isAbove(path) || (await linksToLocalPython(dir, path, rules)))) {
       selection.entries.pop()
       selection.leftOut.push(`${shownName(path)}: ${LOCAL_VENV}`)
       return
@@ -251,8 +251,10 @@ export function unreadableFileError(dir: string, path: string, cause: unknown): 
   )
 }
 
-/** Whether the programs of a virtual environment are links to this machine's Python. */
-async function linksToLocalPython(dir: string, venv: string): Promise<boolean> {
+/** Whether the upload would have programs of a virtual environment that are links to this machine's Python. */
+async function linksToLocalPython(dir: string, venv: string, rules: IgnoreRules): Promise<boolean> {
+  // After `python -m venv .`, the directory also has the user's own files.
+  if (rules.ignores('bin', true)) return false
   for (const name of await readdir(pathIn(dir, `${venv}/bin`)).catch((): string[] => []))
     if (await linkEscapes(dir, `${venv}/bin/${name}`)) return true
   return false

@@ -1,6 +1,7 @@
 /** The symlinks that an archive cannot carry as they are, because their targets are absolute or lead through `..`. */
+import { readlinkSync } from 'node:fs'
 import { readlink } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { dirname, isAbsolute, join, relative } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
@@ -18,18 +19,23 @@ export async function linkEscapes(dir: string, link: string): Promise<boolean> {
 }
 
 /**
- * The direct, relative way to where a link leads, which need not exist. Undefined if that is outside `root`.
+ * The relative way to where a link leads, which need not exist. Undefined if that is outside `root`. Links inside
+ * `root` stay on the way, because the program may point one such as `latest` elsewhere.
  * @param root a path with symlinks resolved
  */
 export function relativeTarget(root: string, link: string): string | undefined {
-  const file = join(root, link)
+  const folder = dirname(join(root, link))
   try {
-    const { path, links } = resolveLinks(file)
-    return file in links && isWithin(path, root) ? relative(dirname(file), path) || '.' : undefined
+    const target = nameOf(readlinkSync(pathIn(root, link), 'buffer'))
+    const names = (isAbsolute(target) ? target : `${folder}/${target}`).split('/')
+    for (let count = names.lastIndexOf('..') + 1; count <= names.length; count++) {
+      const { path } = resolveLinks(names.slice(0, count).join('/'))
+      if (isWithin(path, root)) return relative(folder, join(path, ...names.slice(count))) || '.'
+    }
   } catch {
     // A loop of links leads nowhere.
-    return undefined
   }
+  return undefined
 }
 
 /**
