@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { digestOfContent } from '../../files/archive/content-digest.ts'
+import { inspectArchive } from '../../files/archive/inspect.ts'
 import { packDirectory } from '../../files/archive/pack.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import { withGitState } from './git-state.ts'
@@ -44,6 +45,8 @@ const STATES: Record<string, string> = {
   edited: `${START}; ${EDIT}; rm "é notes"; touch src/train.py untracked`,
   staged: `${START}; ${EDIT}; echo new > new; git add -A; echo more >> params.yaml; echo later > later; git add -N later`,
   moved: `${START}; git mv src/train.py train.py`,
+  'ignored outside the project': `${START}; echo '*.yaml' > .git/info/exclude; ${EDIT}`,
+  'a kept line looks secret': `${START}; echo 'token = next_token' > a.py; save; echo pass >> a.py`,
   'no commit': `git init -q; ${FILES}; git add src`,
   sha256: `git init -q --object-format=sha256; ${FILES}; save; git tag v1; echo 1 > a; save; ${EDIT}`,
   tagged: `${START}; echo 1 > a; save; git tag -am release v1`,
@@ -86,12 +89,19 @@ function answers(dir: string, commands: readonly string[]): Record<string, strin
   return Object.fromEntries(commands.map((command, at) => [command, outputs[at] ?? '']))
 }
 
-async function upload(t: ExecutionContext, dir: string, hasHistory: boolean, beforePacking = (): void => {}) {
+interface UploadOptions {
+  excluded?: string[]
+  maxEntries?: number
+  beforePacking?: () => void
+}
+
+async function upload(t: ExecutionContext, dir: string, hasHistory: boolean, options: UploadOptions = {}) {
+  const { excluded = [], beforePacking, ...limits } = options
   const into = scratch(t)
   const job = { repository: readRepository(dir, {}, hasHistory) }
-  const { repository } = await withGitState(job, dir, [], { XDG_CACHE_HOME: into })
-  beforePacking()
-  const { file, sha256, uploadWarnings = [] } = await packDirectory(dir, { into, repository })
+  const { repository } = await withGitState(job, dir, excluded, { XDG_CACHE_HOME: into })
+  beforePacking?.()
+  const { file, sha256, uploadWarnings = [] } = await packDirectory(dir, { into, repository, ...limits })
   const work = join(into, 'work')
   await unpackArchive(file, work, {})
   return { work, file, sha256, warnings: uploadWarnings.join('\n') }
@@ -133,24 +143,84 @@ test.serial('old content that is secret or excluded stays out, with a warning', 
   t.is(shell(work, 'git diff params.yaml'), shell(dir, 'git diff params.yaml'))
   t.throws(() => shell(work, 'git diff'))
   t.regex(warnings, /private\/a, private\/b, whose old content is excluded/)
-  t.regex(warnings, /\.env, .*, whose old content may contain secrets/)
+  t.regex(warnings, /\.env, key, url, whose old content may contain secrets/)
   t.regex(warnings, /reports private\/b as deleted/)
 })
 
 test.serial('git sees an edit just before the packing, and one by the program', async (t) => {
   const dir = repositoryIn(t, START)
-  const edited = await upload(t, dir, false, () => writeFileSync(join(dir, 'params.yaml'), 'rate: 0.2\n'))
+  const edited = await upload(t, dir, false, {
+    beforePacking: () => writeFileSync(join(dir, 'params.yaml'), 'rate: 0.2\n')
+  })
   t.is(shell(edited.work, 'git status --porcelain'), ' M params.yaml\n')
   shell(dir, 'git checkout -q .')
-  const { work } = await upload(t, dir, false, () => utimesSync(join(dir, 'src/train.py'), 1, 1))
+  const { work } = await upload(t, dir, false, { beforePacking: () => utimesSync(join(dir, 'src/train.py'), 1, 1) })
   const script = `echo "rate: 0.25" > params.yaml; touch "é notes"; git diff --name-only; git diff`
   t.is(shell(work, script), shell(dir, script))
 })
 
-test.serial('a staged deletion and addition do not make git status fail', async (t) => {
-  const dir = repositoryIn(t, `${START}; git rm -q params.yaml; echo other > other; git add other`)
-  const { work } = await upload(t, dir, false)
-  t.is(shell(work, 'git status --porcelain'), shell(dir, 'git status --porcelain'))
+test.serial('a deletion beside an addition does not make git fail to list the changes', async (t) => {
+  for (const change of [
+    'git rm -q params.yaml; echo other > other; git add other',
+    'rm src/train.py; seq 29 > other; git add other',
+    'rm src/train.py; seq 29 > other; git add -N other',
+    'git mv src/train.py other; echo 31 >> other'
+  ]) {
+    const dir = repositoryIn(t, `${START}; ${change}`)
+    const { work } = await upload(t, dir, false)
+    const list = 'git status --porcelain FLAG; git diff --name-status FLAG; git diff HEAD --name-status FLAG'
+    t.is(shell(work, list.replaceAll('FLAG', '')), shell(dir, list.replaceAll('FLAG', '--no-renames')), change)
+  }
+})
+
+test.serial('a key that was removed from any kind of file stays out', async (t) => {
+  const key = '0123456789'.repeat(4)
+  const dir = repositoryIn(t, START)
+  const files = {
+    'environ.py': `os.environ["WANDB_API_KEY"] = "${key}"`,
+    'login.py': `wandb.login(key="${key}")`,
+    'job.sbatch': `export WANDB_API_KEY=${key}`,
+    'a.ipynb': JSON.stringify({ source: [`api_key = "${key}"\n`] })
+  }
+  for (const [name, line] of Object.entries(files)) writeFileSync(join(dir, name), `${line}\n`)
+  shell(dir, `save; echo pass | tee ${Object.keys(files).join(' ')}`)
+  const { work, warnings } = await upload(t, dir, true)
+  t.false(allObjects(work).includes(key))
+  t.regex(warnings, /a\.ipynb, environ\.py, job\.sbatch, login\.py, whose old content may contain secrets/)
+})
+
+test.serial('an excluded file is not sent under its old name, or if a link names it', async (t) => {
+  const dir = repositoryIn(
+    t,
+    `${START}; echo private > .swarmignore; mkdir private data; echo hidden1 > a; echo hidden2 > data/b; save
+    git mv a private; rm data/b; ln -s p ../alias`
+  )
+  const { work } = await upload(t, dir, true, { excluded: [join(dir, '../alias/data')] })
+  t.notRegex(allObjects(work), /hidden\d/)
+})
+
+test.serial('git status works in a partial clone that lacks the history', async (t) => {
+  const dir = repositoryIn(
+    t,
+    `git init -q ../main; cd ../main; ${FILES}; save; ${EDIT}; save; git config uploadpack.allowFilter true
+    git clone -q --filter=tree:0 "file://$PWD" ../p; rm ../p/params.yaml`
+  )
+  const { work, warnings } = await upload(t, dir, true)
+  t.regex(warnings, /^the job gets no git history/)
+  t.deepEqual(answers(work, STATUS), answers(dir, STATUS))
+})
+
+test.serial('a warning names the annotated tag that git describe would use', async (t) => {
+  const dir = repositoryIn(t, `${START}; git tag -am release v1; echo 1 > a; save; git tag experiment`)
+  t.regex((await upload(t, dir, true)).warnings, /the tag experiment but not v1/)
+})
+
+test.serial('if its objects do not fit into the archive, the job gets the commit', async (t) => {
+  const dir = repositoryIn(t, `${START}; for n in $(seq 20); do mkdir src/$n; echo $n > src/$n/a; done; save`)
+  shell(dir, 'git sparse-checkout set other')
+  const { file, warnings } = await upload(t, dir, false, { maxEntries: 30 })
+  t.regex(warnings, /only the git commit.*more than 30 files/)
+  t.true((await inspectArchive(file)).entries.length <= 30)
 })
 
 test.serial('the same project gives the same archive, and its digest ignores .git', async (t) => {

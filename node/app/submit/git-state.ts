@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { CacheEntry } from '../../core/cache-entry.ts'
 import { isNodeWritten } from '../../core/disk/node-written.ts'
 import { readGitState } from '../../files/archive/git/read-state.ts'
+import { problemOf } from '../../files/archive/git/reader.ts'
 import { GitStateSchema } from '../../files/archive/git/state.ts'
 import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
@@ -30,9 +31,7 @@ export async function withGitState<Submitted extends Job>(
     const stateFile = await saveState(uploadRoot(dir, job), repository, without, env)
     return { ...job, repository: { ...repository, stateFile } }
   } catch (error) {
-    const { message, stderr } = error as Error & { stderr?: Buffer }
-    const [problem] = (stderr?.toString() || message).split('\n', 1)
-    return { ...job, repository: { ...repository, problem } }
+    return { ...job, repository: { ...repository, problem: problemOf(error) } }
   }
 }
 

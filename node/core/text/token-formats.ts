@@ -11,6 +11,7 @@ const TOKEN_FORMATS = {
   slack: /\bxox[a-z]-\d+-[A-Za-z0-9-]{10}/,
   aws: /\b(?:AKIA|ASIA)[A-Z0-9]{16}\b/,
   google: /\bAIza[\w-]{35}(?![\w-])/,
+  wandbLogin: /\bwandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/,
   jsonWebToken: /(?<![\w-])eyJ[\w-]{8,}\.eyJ[\w-]{8,}\./,
   privateKey: /PRIVATE KEY-----/,
   joinToken: /swarm-token-[A-Za-z0-9]{64}/

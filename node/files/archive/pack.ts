@@ -130,7 +130,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
     async function* source(): AsyncGenerator<Buffer> {
       if (repository !== undefined) {
         const { writeGitFolder } = await import('./git/git-folder.ts')
-        const git = await writeGitFolder(gitParent, repository, { dir, entries })
+        const git = await writeGitFolder(gitParent, repository, { dir, entries, maxEntries })
         warnings.push(...git.warnings)
         yield* packer.pack(gitParent, git.entries)
         // The user is told the number of her own files.

@@ -26,6 +26,8 @@ type Contents = Map<string, Buffer | string | undefined>
 export interface Upload {
   dir: string
   entries: readonly SelectedEntry[]
+  /** The limit of the whole archive. */
+  maxEntries: number
 }
 
 /** Writes `parent/.git`, and returns its entries for packing. */
@@ -43,6 +45,11 @@ export async function writeGitFolder(
   if (sent === undefined) return { entries: [], warnings }
   const contents = contentsOf(sent, head?.commit, algorithm)
   contents.set(INDEX, state === undefined ? NO_INDEX : encodeIndex(state.files, algorithm))
+  // A sparse clone can have far more trees than files.
+  if (state !== undefined && upload.entries.length + contents.size > upload.maxEntries) {
+    const problem = `the upload would have more than ${upload.maxEntries} files`
+    return await writeGitFolder(parent, { ...repository, stateFile: undefined, problem }, upload)
+  }
   const entries = await write(parent, contents)
   // Git distrusts the time of a file that is not older than the index.
   const newestMs = sent.files.reduce((most, { seen }) => Math.max(most, seen?.mtimeMs ?? 0), MODIFIED_AT.getTime())

@@ -30,10 +30,14 @@ export async function readHistory(reader: GitReader, commit: string): Promise<Hi
       ...(await readCommit(reader, commit)),
       warnings: ['the job gets no earlier commits and no tag, because one of their messages may contain a secret']
     }
-  const warnings =
-    name !== undefined && tag === undefined
-      ? [`the job does not get the tag ${name}, so \`git describe\` differs: it needs more than ${MAX_COMMITS} commits`]
-      : []
+  const warnings: string[] = []
+  if (name !== undefined && tag === undefined)
+    warnings.push(
+      `the job does not get the tag ${name}, so \`git describe\` differs: it needs more than ${MAX_COMMITS} commits`
+    )
+  const annotated = tag && (await reader.optional('describe', '--abbrev=0', commit))
+  if (annotated !== undefined && annotated !== name)
+    warnings.push(`the job gets the tag ${name} but not ${annotated}, so \`git describe\` differs without --tags`)
   return { objects, shallow: shallowOf(objects), tag, warnings }
 }
 

@@ -2,11 +2,12 @@
 import { basename, dirname, join } from 'node:path'
 import { someNames } from '../../../core/text/some-names.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { resolveLinks } from '../../../machine/privileged/monitor/grants/paths.ts'
 import { bytesOf, shownName } from '../byte-names.ts'
 import { isCredential } from '../credentials.ts'
 import { readRules } from '../ignore-files.ts'
 import type { IgnoreRules } from '../ignore-rules.ts'
-import { hasSecretText } from '../include/included.ts'
+import { hadSecret } from '../include/included.ts'
 import { secretIn } from '../passwords.ts'
 import type { GitReader } from './reader.ts'
 import type { GitObject, GitState } from './state.ts'
@@ -17,6 +18,8 @@ const MAX_NAMES = 5
 export interface Version {
   path: string
   id: string
+  /** Whether the index still has the file. */
+  isTracked: boolean
 }
 
 /** @param excluded absolute paths that the job does not upload */
@@ -31,17 +34,18 @@ export async function readOldContent(
   const filtered = await filteredPaths(reader, versions)
   const ignores = createIgnoreCheck(root)
   // A dataset or an output directory around the project excludes nothing of it.
-  const inner = excluded.filter((path) => !isWithin(root, path))
+  const inner = excluded.map((path) => resolveLinks(path).path).filter((path) => !isWithin(root, path))
+  // By ID, so that what stays out is not sent under the name that it had before a move.
   const reasons = new Map<string, string>()
   const wanted: Version[] = []
   let roomBytes = MAX_BYTES
   for (const version of versions.toSorted((a, b) => sizeOf(a) - sizeOf(b))) {
-    const { path } = version
-    if (inner.some((each) => isWithin(join(root, path), each)) || (await ignores(path)))
-      reasons.set(path, 'is excluded from the upload')
+    const { path, id, isTracked } = version
+    if (inner.some((each) => isWithin(join(root, path), each)) || (await ignores(path, isTracked)))
+      reasons.set(id, 'is excluded from the upload')
     // The job lacks the filter, so its git would compare a pointer of Git LFS with the file itself.
-    else if (filtered.has(path)) reasons.set(path, 'needs a filter, such as Git LFS')
-    else if (sizeOf(version) > roomBytes) reasons.set(path, 'is too large')
+    else if (filtered.has(path)) reasons.set(id, 'needs a filter, such as Git LFS')
+    else if (sizeOf(version) > roomBytes) reasons.set(id, 'is too large')
     else {
       roomBytes -= sizeOf(version)
       wanted.push(version)
@@ -50,14 +54,15 @@ export async function readOldContent(
   const objects: GitObject[] = []
   for (const [at, object] of (await reader.objects(wanted.map(({ id }) => id))).entries()) {
     const { path } = wanted[at] as Version
-    if (await isSecret(join(root, path), object)) reasons.set(path, 'may contain secrets')
-    else objects.push({ ...object, path })
+    if (await isSecret(join(root, path), object)) reasons.set(object.id, 'may contain secrets')
+    objects.push({ ...object, path })
   }
-  const warnings = [...Map.groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) => {
-    const names = group.map(([path]) => shownName(path))
+  const withheld = versions.filter(({ id }) => reasons.has(id))
+  const warnings = [...Map.groupBy(withheld, ({ id }) => reasons.get(id))].map(([reason, group]) => {
+    const names = [...new Set(group.map(({ path }) => shownName(path)))]
     return `\`git diff\` fails in the job for ${someNames(names, MAX_NAMES)}, whose old content ${reason}`
   })
-  return { objects, warnings }
+  return { objects: objects.filter(({ id }) => !reasons.has(id)), warnings }
 }
 
 async function filteredPaths(reader: GitReader, versions: readonly Version[]): Promise<Set<string>> {
@@ -68,7 +73,7 @@ async function filteredPaths(reader: GitReader, versions: readonly Version[]): P
 }
 
 /** Whether the ignore files exclude a path, which need not exist. */
-function createIgnoreCheck(root: string): (path: string) => Promise<boolean> {
+function createIgnoreCheck(root: string): (path: string, isTracked: boolean) => Promise<boolean> {
   const rulesByFolder = new Map<string, IgnoreRules>()
   const rulesIn = async (folder: string): Promise<IgnoreRules> => {
     const parent = folder === '.' ? undefined : { rules: await rulesIn(dirname(folder)), name: basename(folder) }
@@ -76,9 +81,14 @@ function createIgnoreCheck(root: string): (path: string) => Promise<boolean> {
     rulesByFolder.set(folder, rules)
     return rules
   }
-  const ignores = async (path: string, isFolder = false): Promise<boolean> =>
-    path !== '.' &&
-    ((await ignores(dirname(path), true)) || (await rulesIn(dirname(path))).ignores(basename(path), isFolder))
+  const ignores = async (path: string, isTracked: boolean, isFolder = false): Promise<boolean> => {
+    if (path === '.') return false
+    if (await ignores(dirname(path), isTracked, true)) return true
+    const rules = await rulesIn(dirname(path))
+    const rule = rules.gitRule(basename(path), isFolder)
+    // As in the upload, a rule from outside the project does not apply to a tracked file.
+    return rules.ignores(basename(path), isFolder, rule !== undefined && !(isTracked && rule.isOuter))
+  }
   return ignores
 }
 
@@ -86,5 +96,5 @@ function createIgnoreCheck(root: string): (path: string) => Promise<boolean> {
 async function isSecret(file: string, { content }: GitObject): Promise<boolean> {
   // PowerShell writes UTF-16.
   const text = Buffer.from(content, 'base64').toString('latin1').replaceAll('\0', '')
-  return hasSecretText(file, text) || secretIn(text, true) !== undefined || (await isCredential(file, async () => text))
+  return hadSecret(file, text) || secretIn(text, true) !== undefined || (await isCredential(file, async () => text))
 }

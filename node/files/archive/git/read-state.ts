@@ -4,9 +4,9 @@ import { someNames } from '../../../core/text/some-names.ts'
 import { pathIn, shownName } from '../byte-names.ts'
 import { linkEscapes } from '../include/links.ts'
 import type { Repository } from '../upload-root.ts'
-import { NO_COMMIT, readCommit, readHistory } from './history.ts'
+import { type History, NO_COMMIT, readCommit, readHistory } from './history.ts'
 import { readOldContent, type Version } from './old-content.ts'
-import { GitReader } from './reader.ts'
+import { GitReader, problemOf } from './reader.ts'
 import type { GitState, TrackedFile } from './state.ts'
 
 /** These decide whether git takes a file for changed. No other setting of the repository is sent. */
@@ -26,6 +26,11 @@ interface Change {
   ids: string[]
 }
 
+interface SentHistory extends History {
+  /** Whether `git show` can search the commit for renamed files. */
+  showsRenames: boolean
+}
+
 /**
  * @param excluded absolute paths that the job does not upload
  * @throws Error if git fails
@@ -39,12 +44,12 @@ export async function readGitState(
   // The index comes first: a file that changes in between then differs from what was seen of it.
   const indexed = await readIndex(reader)
   const changes = await readChanges(reader)
-  const history = head === undefined ? NO_COMMIT : await (hasHistory ? readHistory : readCommit)(reader, head.commit)
-  const old = hasHistory ? await readOldContent(reader, versionsOf(changes), excluded) : { objects: [], warnings: [] }
+  const { showsRenames, ...history } = hasHistory
+    ? await readWithHistory(reader, head?.commit, changes, excluded)
+    : await readWithoutHistory(reader, head?.commit)
   const settings = await readSettings(reader)
   // The search for renamed files reads their content, and ends the whole command if it is missing.
-  const findsRenames = canFindRenames(changes, new Set(old.objects.map(({ id }) => id)))
-  const showsRenames = !hasHistory || head === undefined || !(await addsAndDeletes(reader, head.commit))
+  const findsRenames = canFindRenames(changes, new Set(history.objects.map(({ id }) => id)))
   if (!findsRenames || !showsRenames) {
     settings['diff.renames'] = 'false'
     settings['status.renames'] = String(findsRenames)
@@ -53,9 +58,34 @@ export async function readGitState(
     ...history,
     branch: head?.branch ?? (await reader.optional('symbolic-ref', 'HEAD'))?.replace(/^refs\/heads\//, '') ?? '',
     files: withStatus(indexed, changes),
-    objects: [...history.objects, ...old.objects],
     settings,
-    warnings: [...history.warnings, ...old.warnings, ...submoduleWarnings(changes)]
+    warnings: [...history.warnings, ...submoduleWarnings(changes)]
+  }
+}
+
+async function readWithoutHistory(reader: GitReader, commit: string | undefined): Promise<SentHistory> {
+  return { ...(commit === undefined ? NO_COMMIT : await readCommit(reader, commit)), showsRenames: true }
+}
+
+async function readWithHistory(
+  reader: GitReader,
+  commit: string | undefined,
+  changes: readonly Change[],
+  excluded: readonly string[]
+): Promise<SentHistory> {
+  try {
+    const history = commit === undefined ? NO_COMMIT : await readHistory(reader, commit)
+    const old = await readOldContent(reader, versionsOf(changes), excluded)
+    return {
+      ...history,
+      objects: [...history.objects, ...old.objects],
+      warnings: [...history.warnings, ...old.warnings],
+      showsRenames: commit === undefined || !(await addsAndDeletes(reader, commit))
+    }
+  } catch (error) {
+    // A partial clone lacks old objects, but has all that `git status` needs.
+    const warning = `the job gets no git history, because git cannot read it offline: ${problemOf(error)}`
+    return { ...(await readWithoutHistory(reader, commit)), warnings: [warning] }
   }
 }
 
@@ -115,8 +145,8 @@ function withStatus(files: readonly TrackedFile[], changes: readonly Change[]): 
 }
 
 function versionsOf(changes: readonly Change[]): Version[] {
-  return changes.flatMap(({ path, ids, isSubmodule }) =>
-    isSubmodule ? [] : [...new Set(ids)].map((id) => ({ path, id }))
+  return changes.flatMap(({ path, ids, staged, isSubmodule }) =>
+    isSubmodule ? [] : [...new Set(ids)].map((id) => ({ path, id, isTracked: staged !== 'D' }))
   )
 }
 
@@ -133,15 +163,23 @@ async function readSettings(reader: GitReader): Promise<GitState['settings']> {
   return settings
 }
 
-/** A file that was moved without an edit is recognized by its ID. */
 function canFindRenames(changes: readonly Change[], sent: ReadonlySet<string>): boolean {
-  const idsOf = (letter: string): Set<string> =>
-    new Set(changes.flatMap(({ staged, ids }) => (staged === letter ? ids : [])))
-  const added = idsOf('A')
-  const deleted = idsOf('D')
-  const newIds = [...added].filter((id) => !deleted.has(id))
-  const goneIds = [...deleted].filter((id) => !added.has(id))
-  return newIds.length === 0 || goneIds.length === 0 || [...newIds, ...goneIds].every((id) => sent.has(id))
+  const idsOf = ({ ids }: Change): string[] => ids
+  const added = changes.filter(({ staged, unstaged }) => staged === 'A' || unstaged === 'A')
+  const deleted = changes.filter(({ staged, unstaged }) => staged === 'D' || unstaged === 'D')
+  // A file that was moved without an edit is recognized by its ID.
+  const withoutMoved = (some: Change[], others: Change[]): Change[] => {
+    const otherIds = new Set(others.filter(({ unstaged }) => unstaged === '.').flatMap(idsOf))
+    return some.filter(({ unstaged, ids }) => unstaged !== '.' || !ids.some((id) => otherIds.has(id)))
+  }
+  const sides = [withoutMoved(added, deleted), withoutMoved(deleted, added)]
+  return (
+    sides.some((side) => side.length === 0) ||
+    sides
+      .flat()
+      .flatMap(idsOf)
+      .every((id) => sent.has(id))
+  )
 }
 
 async function addsAndDeletes(reader: GitReader, commit: string): Promise<boolean> {

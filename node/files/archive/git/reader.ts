@@ -3,6 +3,12 @@ import { nameOf } from '../byte-names.ts'
 import { git, isOwnRepository, withoutFilters } from '../git-repository.ts'
 import type { GitObject } from './state.ts'
 
+/** The first line of what git printed, or of another error's message. */
+export function problemOf(error: unknown): string {
+  const { message, stderr } = error as Error & { stderr?: Buffer }
+  return (stderr?.toString() || message).split('\n', 1)[0] ?? ''
+}
+
 /** Its methods reject if git fails. */
 export class GitReader {
   readonly root: string

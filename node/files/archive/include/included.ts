@@ -1,5 +1,5 @@
 /** `--include`: paths that a job gets although git ignores them, and what stays out even there. */
-import { existsSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { peekText } from '../../../core/disk/text-file.ts'
 import { hasToken, type TokenFormat } from '../../../core/text/token-formats.ts'
@@ -87,8 +87,13 @@ export function secrecyOf(path: string, isFolder: boolean, readsAny = false): 'w
   return hasToken(text) ? 'warn' : undefined
 }
 
-/** The same guess, for content that is not on the disk. */
-export function hasSecretText(path: string, text: string): boolean {
-  const name = basename(path)
-  return SECRET_NAME.test(name) || hasToken(text) || (SETTINGS_NAME.test(name) && SECRET_TEXT.test(text))
+/** The same guess, for an old version of any file. A line that the file still has is uploaded anyway. */
+export function hadSecret(path: string, oldText: string): boolean {
+  if (SECRET_NAME.test(basename(path)) || hasToken(oldText)) return true
+  // Code has `environ["API_KEY"] = …`, and notebooks escape their quotes.
+  const suspects = oldText.split(/\r?\n/).filter((line) => SECRET_TEXT.test(line.replaceAll(/[\\\]]/g, '')))
+  if (suspects.length === 0) return false
+  const isFile = existsSync(path) && lstatSync(path).isFile()
+  const kept = new Set(isFile ? peekText(path).split(/\r?\n/) : [])
+  return suspects.some((line) => !kept.has(line))
 }
