@@ -134,17 +134,6 @@ test('in place, a file of the project that does not fit makes the result incompl
   t.deepEqual(Object.keys(notesOf(() => ({}))), ['swarm-left-behind.txt'])
 })
 
-test('a ref that the job wrote in the uploaded .git is named, and is a loss in place', (t) => {
-  const script = `
-write("sent/.git/CACHEDIR.TAG", "Signature: 8a477f597d28d172789f06886806bc55"); write("sent/.git/refs/heads/main")
-import shutil; shutil.copytree("sent/.git", "work/.git")
-write("work/.git/index")`
-  t.deepEqual(resultOf(t, script, inPlace).files, {})
-  const withRef = `${script}; write("work/.git/refs/exps/second")`
-  t.regex(resultOf(t, withRef, inPlace).files['swarm-lost.txt'] ?? '', /^\.git\/refs\/exps\/second: [^\n]*\n$/)
-  t.deepEqual(Object.keys(resultOf(t, withRef).files), ['swarm-left-behind.txt'])
-})
-
 for (const parent of ['tmp', 'ray/home'])
   test(`a project below ${parent} returns once, and links to its local path stay links`, (t) => {
     // The copy stands for the second mount.

@@ -215,8 +215,6 @@ def find_work():
         in_work = split_at_subdir(tops) if SUBDIR else [(WORK, "work", tops)]
         for path in changes.deleted(WORK, given["sent"]):
             notes.add(DELETED, shown(os.path.relpath(path, SUBDIR or ".")))
-        for ref in changes.changed_git_refs(WORK, given["sent"]):
-            notes.add(LOST_IN_PROJECT, f".git/{shown(ref)}: git's commits stay in the job; save them with `git bundle create`")
         in_image = [find_in_image()] if WORKDIR else []
         return [*in_work, *in_image, *find_strays(), *find_in_ray_copies()], ""
     except Exception as error:

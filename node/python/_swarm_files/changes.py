@@ -96,13 +96,6 @@ def deleted(work=WORK, sent=SENT):
                 folders.append(f"{folder}{entry.name}/")
 
 
-def changed_git_refs(work, sent):
-    """The branches, tags and other refs that the job has written in an uploaded `.git`, which is no result."""
-    if not _is_tagged(f"{sent}/.git"):
-        return []
-    return sorted(f"refs/{path}" for path, _ in changed(f"{work}/.git/refs", f"{sent}/.git/refs", ""))
-
-
 def mark_built():
     """Marks all changes so far as build products. One that the program writes again is a result."""
     found = {}

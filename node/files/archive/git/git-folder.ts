@@ -14,8 +14,6 @@ const MODIFIED_AT = new Date('2000-01-01T00:00:00Z')
 const INDEX = '.git/index'
 /** Git rejects this index. Without one, `git diff` would report no changes, whatever the files are. */
 const NO_INDEX = 'Swarm sends only the commit.\n'
-/** Providers of every version leave a directory with this file out of results and backups. */
-const CACHE_TAG = 'Signature: 8a477f597d28d172789f06886806bc55\n'
 /** An upload keeps only the size and the modification time of a file. */
 const STAT_SETTINGS = { 'core.checkStat': 'minimal', 'core.trustctime': 'false' }
 const SHA256_SETTINGS = { 'core.repositoryformatversion': '1', 'extensions.objectformat': 'sha256' }
@@ -83,7 +81,6 @@ function contentsOf(state: GitState, commit: string | undefined, algorithm: Algo
     if (path !== '.git') add(dirname(path))
     contents.set(path, content)
   }
-  add('.git/CACHEDIR.TAG', CACHE_TAG)
   add('.git/HEAD', branch === '' ? `${commit}\n` : `ref: refs/heads/${branch}\n`)
   add(
     '.git/config',
