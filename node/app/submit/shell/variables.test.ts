@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { symlinkSync } from 'node:fs'
+import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { isolationMismatch } from '../../../../protocol/fit/isolation.ts'
@@ -46,6 +46,17 @@ test('outside a repository, the code in subdirectories counts, and data and igno
   t.deepEqual(
     missing.map(({ name }) => name),
     ['EPOCHS']
+  )
+})
+
+test("the repository's code counts, also if it ignores the working directory", async (t) => {
+  const project = repository(t, '"EPOCHS"')
+  const files = { 'lib.py': '"RATE"', 'old.py': '"ROWS"', '.gitignore': 'sub\nold.py' }
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(project.root, name), text)
+  const missing = await missingVariables({ ...project, env: { EPOCHS: '1', RATE: '1', ROWS: '1' } })
+  t.deepEqual(
+    missing.map(({ name }) => name),
+    ['EPOCHS', 'RATE']
   )
 })
 

@@ -1,9 +1,8 @@
 /** Finds the shell's variables that the program may need. Their values are checked at each submission. */
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { git } from '../../../files/archive/git-repository.ts'
 import { readCommand, shellTextOf } from '../../../files/project/command.ts'
-import { CODE_FILE, listCode, readCode } from '../../../files/project/listing.ts'
+import { listRepositoryCode, readCode } from '../../../files/project/listing.ts'
 import { findEnvironment } from '../../../lease/environment/project/local/environment.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
 import type { Missing, ShellProject } from './missing.ts'
@@ -62,16 +61,12 @@ function problemOf(name: string, { dir, root, env }: ShellProject): keyof typeof
 
 /** The project's source files, beginning with those nearest to the working directory. */
 async function projectCode({ dir, root }: ShellProject): Promise<string[]> {
-  // Above the working directory may lie a huge repository that nothing else walks, and git has its names at hand.
-  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
-  const listed = root === dir ? '' : await git(root, args).then(String, () => '')
-  const base = listed === '' ? dir : root
   // The upload reports a directory that cannot be listed.
-  const paths = listed === '' ? await listCode(dir).catch(() => []) : listed.split('\0')
+  const paths = await listRepositoryCode(dir, root).catch(() => [])
   const isAbove = (file: string): number => Number(!file.startsWith(`${dir}/`))
   return paths
-    .filter((path) => CODE_FILE.test(path) && !FOREIGN_CODE.test(path))
-    .map((path) => join(base, path))
+    .filter((path) => !FOREIGN_CODE.test(path))
+    .map((path) => join(root, path))
     .sort((a, b) => isAbove(a) - isAbove(b) || a.length - b.length)
     .slice(0, MAX_FILES)
     .map((path) => readCode(path, MAX_FILE_BYTES))

@@ -4,8 +4,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
 import { readTextFile } from '../../../core/disk/text-file.ts'
-import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { selectEntries } from '../../../files/archive/select.ts'
+import { listFiles } from '../../../files/project/listing.ts'
 import { pytorchOptions } from '../project/declared.ts'
 import { programNeeds } from '../project/program/imports.ts'
 import { type CondaOptions, checkChannels, pipLines } from './project.ts'
@@ -46,8 +45,7 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   const manifest = ['pixi.toml', 'pyproject.toml'].map((name) => join(root, name)).find(existsSync)
   if (manifest === undefined) throw new Error('it has no pixi.toml or pyproject.toml beside it')
   if (dir === '' || relative(dir, path).startsWith('..')) throw new Error('it is outside the working directory')
-  const { entries } = await selectEntries(dir, { maxEntries: ARCHIVE_LIMITS.maxEntries, without, isListing: true })
-  const files = entries.filter(({ type }) => type === 'file').map((entry) => entry.path)
+  const files = await listFiles(dir, without)
   const isUploaded = (target: string): boolean =>
     files.some((file) => `${resolve(dir, file)}/`.startsWith(`${target}/`))
   for (const file of [path, manifest].map((each) => relative(dir, each)))
