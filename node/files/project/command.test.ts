@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -29,7 +30,9 @@ const MAKEFILES: Array<[line: string, makefile: string, programs: string[]]> = [
   ['make', 'all: b.py\n\tpython a.py\nb.py:\n\tpython sub/c.py', ['a.py']],
   ['make', 'all:\nifdef FAST\n\tpython a.py\nendif\n\tpython b.py', ['b.py']],
   ['make', 'FILE = a.py\nifeq ($(X),1)\nFILE = b.py\nendif\nall:\n\tpython $(FILE)', []],
+  ['make', 'FILE = a.py\nifdef X\n\tFILE = b.py\nendif\nFILE ?= a.py\nall:\n\tpython $(FILE)', []],
   // These never end.
+  ['make ab', 'a%: a%b\n\ttrue', []],
   ['make', 'A = $(B) $(B)\nB = $(A) $(A)\nall: all\n\t$(A)\n\t$(MAKE)', []]
 ]
 
@@ -40,6 +43,55 @@ test('only the recipes that make runs for certain are read', (t) => {
     t.deepEqual([...programs].map((path) => relative(dir, path)).sort(), expected, Makefile)
     t.true(startsUnseen)
   }
+})
+
+const TWO_GOALS = { Makefile: 'first:\n\tpython a.py $(ARGS)\nsecond:\n\tpython b.py' }
+const inBin = (text: string): [string[], Record<string, string>] => [['bash', 'bin/run.sh'], { 'bin/run.sh': text }]
+const RUNS: Array<[command: string[], files: Record<string, string>]> = [
+  [['make', 'ARGS=-f second'], {}],
+  [['make', 'run-b'], { Makefile: 'run-%:\n\tpython $*.py' }],
+  [['make'], { Makefile: 'FILE = a.py\nall: FILE = b.py\nall: inner\ninner:\n\tpython $(FILE)' }],
+  [['make'], { Makefile: 'sub: rows\n\tpython a.py\nrows:\n\tpython b.py' }],
+  [['make'], { Makefile: 'all:\n\tcd sub && python a.py\n\t$(MAKE) next\nnext:\n\tpython b.py' }],
+  [['make'], { Makefile: 'all:\n\tcp a.py copy\n\tchmod +x go.sh\n\t./go.sh', 'go.sh': 'python b.py' }],
+  [['python', 'b.py', '--color', 'black', 'make', 'a.py'], {}],
+  inBin('make > log 2>&1'),
+  inBin('make -j$(getconf _NPROCESSORS_ONLN)'),
+  inBin('make -j "$(nproc)" ARGS="--name second"'),
+  inBin('make \\\n  second # not first'),
+  inBin('echo "first run make"; sh -c "make second"'),
+  inBin('make; make -C sub'),
+  inBin('(cd sub && make)\nmake second'),
+  inBin('pushd sub\npopd\nmake second'),
+  inBin('cd "$(dirname "$0")/../sub"\nmake'),
+  inBin('HERE="$(cd "$(dirname "$BASH_SOURCE")" && pwd)"\ncd "$HERE/.."\nmake'),
+  inBin('ROOT=$PWD\ncd $ROOT/sub\nCONFIG=../b.py python a.py')
+]
+
+test('the reader finds the programs that the real shell and make start', (t) => {
+  if (!existsSync('/usr/bin/make')) {
+    t.pass('make is not installed')
+    return
+  }
+  for (const [command, files] of RUNS) {
+    const sub = { 'sub/a.py': 'pass', 'sub/Makefile': 'first:\n\tpython a.py $(ARGS)' }
+    const python = '#!/bin/sh\nrealpath --relative-to="$TOP" "$1" >> "$TOP/started"'
+    const dir = project(t, { ...TWO_GOALS, ...sub, ...files, 'tools/python': python })
+    chmodSync(join(dir, 'tools/python'), 0o755)
+    const found = Array.from(readCommand(command, dir).programs, (path) => relative(dir, path))
+    execFileSync('env', command, { cwd: dir, env: { PATH: `${dir}/tools:/usr/bin:/bin`, TOP: dir }, stdio: 'ignore' })
+    const started = readFileSync(join(dir, 'started'), 'utf8').trim().split('\n')
+    t.deepEqual(found.sort(), started.sort(), JSON.stringify([command, files]))
+  }
+})
+
+test('a module is a program, whatever launches it and wherever the command starts', (t) => {
+  const root = project(t, { 'lab/src/net/train.py': 'pass', 'lab/tool/__main__.py': 'pass' })
+  const programs = (line: string): string[] =>
+    Array.from(readCommand(['sh', '-c', line], join(root, 'lab'), root).programs, (path) => relative(root, path))
+  t.deepEqual(programs('torchrun --nproc-per-node 2 \\\n  -m net.train'), ['lab/src/net/train.py'])
+  t.deepEqual(programs('uv run python -um tool'), ['lab/tool/__main__.py'])
+  t.deepEqual(programs('cd /work && python -m torch.distributed.run -m a'), ['a.py'])
 })
 
 test('nothing in a Makefile is executed', (t) => {

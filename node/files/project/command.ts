@@ -12,9 +12,9 @@ import { readMake } from './makefile.ts'
  * How a script is reached, from most to least certain:
  * `direct`: a shell or its `#!` line starts it, at the path that the command gives.
  * `indirect`: it is a recipe, is sourced, or was found in another directory.
- * `mentioned`: it is an argument of a tool such as `cat`.
+ * `uncertain`: it is in a branch or a comment, or is an argument of a program or of a tool such as `cat`.
  */
-export type Route = 'direct' | 'indirect' | 'mentioned'
+export type Route = 'direct' | 'indirect' | 'uncertain'
 
 export interface Script {
   /** Without comment lines. */
@@ -36,7 +36,7 @@ export interface CommandReading {
   readonly scripts: readonly Script[]
   /** The command, and each command of those scripts. */
   readonly commands: readonly SimpleCommand[]
-  /** The absolute paths of the Python programs that they name. */
+  /** The absolute paths of the Python scripts and modules that they start, except in branches. */
   readonly programs: ReadonlySet<string>
   /** The whole text of each Makefile, because `make` may run more than the recipes that were found. */
   readonly makefiles: ReadonlySet<string>
@@ -45,6 +45,7 @@ export interface CommandReading {
 }
 
 const PYTHON = /^python[\d.]*$/
+export const PYTHON_SHEBANG = /^#!.*python/
 export const SCRIPT_PATH = /^\S+\.(py|sh)$/
 const SHELLS = ['sh', 'bash', 'dash', 'zsh']
 const SHELL_EXTENSIONS = ['.sh', '.bash', '.slurm', '.sbatch', '.sub', '.job']
@@ -54,11 +55,23 @@ const PLAIN_TOOLS = (
   'ls mkdir mv nproc nvidia-smi printenv printf ps pwd rm sed seq set sleep sort tail tar tee test touch tr true uname ' +
   'uniq unzip wait wc wget whoami'
 ).split(' ')
+/** These read a Python file without running it. */
+const CODE_TOOLS = ['black', 'flake8', 'git', 'isort', 'mypy', 'pylint', 'pyright', 'rsync', 'ruff']
 const PUNCTUATION_OR_ASSIGNMENT = /^(\W*|\w+=.*)$/
 /** A program with a variable in its name, as in `python train_$1.py`. */
 const COMPUTED_SCRIPT_PATH = /\$\w[\w."-]*\.(py|sh)\b/
 const CODE_FLAG = /^-[a-zA-Z]*[cm]$/
+const MODULE_FLAG = /^(-[a-zA-Z]*m|--module)$/
 const SEPARATOR = /[\n;&|]+/
+/** Quotes hold only an assignment's value together, because other quoted text may be a command for `sh -c`. */
+const WORD = /(?:="[^"]*"|='[^']*'|\$\([^()]*\)|[^\s()])+/g
+const BRANCH_START = /^\s*(then\s+|else\s+|do\s+)?(if|case)\s|(^|\s)\{(\s|$)/
+const BRANCH_END = /^\s*(fi|esac|\})(\s|\)|$)/
+/** What follows may be skipped, as after `grep -q a b ||` and `[ -n "$A" ] &&`. */
+const CONDITION = /\|\|$|^\s*(\[|test\s).*&&$/
+const REDIRECTION = /\s\d*[<>]+\s*\S*/g
+/** As in `$(dirname "$0")` and `$(dirname "${BASH_SOURCE[0]}")`. */
+const SCRIPT_FOLDER = /\$\(dirname (?:-- )?"?\$\{?(?:0|BASH_SOURCE)[^()]*\)/g
 const MAX_SCRIPTS = 200
 const MAX_PATHS = 20_000
 const MAX_FOLDERS = 20
@@ -107,10 +120,10 @@ class CommandReader implements CommandReading {
   readonly #root: string
   /** The directories in which a relative path may start. */
   readonly #folders: Set<string>
-  /** The paths and recipes that were read. */
-  readonly #visited = new Set<string>()
-  /** Lines are searched for indirect scripts last, so that each script is found by its most certain route. */
-  readonly #lines: Array<[line: string, Context]> = []
+  /** The paths and recipes that were read, and by which route. */
+  readonly #visited = new Map<string, Route>()
+  /** Scripts are searched for indirect ones last, so that each is found by its most certain route. */
+  readonly #pending: Array<[script: Script, folder: string]> = []
   #pathsLeft = MAX_PATHS
 
   constructor(command: readonly string[], dir: string, root: string) {
@@ -122,30 +135,30 @@ class CommandReader implements CommandReading {
     if (dir === '') return
     const shellLines = shellLinesIn(command)
     const otherWords = command.filter((word) => !shellLines.includes(word))
-    for (const line of otherWords.join(' ').split(SEPARATOR)) this.#lines.push([line, context])
+    const line = otherWords.map((word) => word.replace(/^(\w+=)(.* .*)/, '$1"$2"')).join(' ')
+    this.#pending.push([{ text: line, route: 'direct' }, context.folder])
     this.#addCommand(command, context)
     for (const text of shellLines) this.#addScript(text, context)
     // The list grows during the loop.
-    for (const [line, each] of this.#lines) this.#follow(line, each)
+    for (const [script, folder] of this.#pending) this.#followScript(script, folder)
   }
 
-  #addScript(source: string, parent: Context, origin: Pick<Script, 'path' | 'isRecipe'> = {}): void {
-    // A `cd` in this script does not move its parent.
-    const context = { ...parent }
-    const text = source.replaceAll(/^[ \t]*#.*/gm, '')
-    this.scripts.push({ text, route: context.route, ...origin })
-    if (context.route === 'direct' && COMPUTED_SCRIPT_PATH.test(text)) this.startsUnseen = true
-    for (const line of text.split(SEPARATOR)) {
+  #addScript(source: string, context: Context, origin: Pick<Script, 'path' | 'isRecipe'> = {}): void {
+    const script = { text: source.replaceAll(/^[ \t]*#.*/gm, ''), route: context.route, ...origin }
+    this.scripts.push(script)
+    this.#pending.push([script, context.folder])
+    if (context.route !== 'direct') return
+    if (COMPUTED_SCRIPT_PATH.test(script.text)) this.startsUnseen = true
+    // These words decide a job's packages, so a better way to split them would repeat finished maps and steps.
+    for (const line of script.text.split(SEPARATOR)) {
       const words = line.match(/[^\s"'()`$]+/g) ?? []
       if (words.length === 0 || line.trimStart().startsWith('#')) continue
-      this.#lines.push([line, context])
       for (const each of [words, ...shellLinesIn(words).map((word) => [word])]) this.#addCommand(each, context)
     }
   }
 
   #addCommand(words: readonly string[], context: Context): void {
     this.commands.push({ words, route: context.route })
-    if (context.route !== 'direct') return
     if (runsUnseen(words)) this.startsUnseen = true
     const batchScript = words.includes('sbatch') ? words.find((word) => word.startsWith('./')) : undefined
     let hasShell = false
@@ -157,28 +170,85 @@ class CommandReader implements CommandReading {
     }
   }
 
-  #follow(line: string, parent: Context): void {
-    const words = pathWordsOf(line).filter((word) => !word.startsWith('-'))
-    const isMention = parent.route === 'mentioned' || PLAIN_TOOLS.includes(words[0] ?? '')
-    const context: Context = { folder: parent.folder, route: isMention ? 'mentioned' : 'indirect' }
+  #followScript({ text, route, path, isRecipe }: Script, start: string): void {
+    let folder = start
+    let depth = 0
+    const ownFolder = (): string => relative(folder, dirname(path ?? '')) || '.'
+    for (const line of text.replaceAll(/\\\r?\n/g, ' ').split('\n')) {
+      const outerFolder = folder
+      const [code = '', ...comments] = line.split(/\s#/)
+      let isConditional = false
+      for (const [whole, part = ''] of code.matchAll(/([^;&|]+)[;&|]*/g)) {
+        if (BRANCH_START.test(part)) depth++
+        if (BRANCH_END.test(part) && depth > 0) depth--
+        const isUncertain = route === 'uncertain' || depth > 0 || isConditional
+        isConditional = CONDITION.test(whole) || (isConditional && !whole.endsWith(';'))
+        const command = path === undefined ? part : part.replaceAll(SCRIPT_FOLDER, ownFolder)
+        const words = wordsOf(command)
+        const context: Context = { folder, route: isUncertain || runsNothing(words) ? 'uncertain' : 'indirect' }
+        if (route !== 'direct' && words.length > 0) this.commands.push({ words, route: context.route })
+        this.#addFilesIn(command, context)
+        if (!runsNothing(words)) this.#addStarted(words, context)
+        folder = this.#folderAfter(words, folder)
+      }
+      for (const comment of comments) this.#addFilesIn(comment, { folder, route: 'uncertain' })
+      // A `cd` ends with its subshell, and `make` starts a shell for each line.
+      if (isRecipe || /\(\s*cd\s/.test(code)) folder = outerFolder
+    }
+  }
+
+  /** Tries each word as the path of a shell script. */
+  #addFilesIn(command: string, { route, folder }: Context): void {
+    const words = pathWordsOf(command).filter((word) => !word.startsWith('-'))
+    const programAt = words.findIndex((word) => extname(word) === '.py')
     for (const [at, word] of words.entries()) {
       const previous = words[at - 1] ?? ''
+      const isArgument = programAt >= 0 && at > programAt
       const isScript =
         SHELL_EXTENSIONS.includes(extname(word)) ||
         ['source', '.', ...SHELLS].includes(previous) ||
         (word.startsWith('./') && extname(word) === '')
-      if (previous === 'cd' || previous === 'pushd') {
-        parent.folder = this.#locate(word, [parent.folder])[0] ?? parent.folder
-        for (const folder of this.#locate(word)) this.#addFolder(folder)
-      } else for (const path of this.#locate(word)) this.#addFile(path, isScript, context)
+      for (const path of this.#locate(word))
+        if (previous === 'cd' || previous === 'pushd') this.#addFolder(path)
+        else this.#addFile(path, isScript, { folder, route: isArgument ? 'uncertain' : route })
     }
-    if (words.some(isMake)) this.#addMake(line.split(/[\s"'()]+/).filter(Boolean), context)
   }
 
-  #addMake(words: string[], { route, folder }: Context): void {
-    const { dir, makefile, recipes } = readMake(words.slice(words.findIndex(isMake) + 1), folder)
-    if (makefile === '' || this.#visited.has(recipes) || this.#isExhausted()) return
-    this.#visited.add(recipes)
+  /** A variable, as in `cd $ROOT/src`, and the way back are taken to lead to the working directory. */
+  #folderAfter(words: readonly string[], folder: string): string {
+    const at = words.findIndex((word) => ['cd', 'pushd', 'popd'].includes(word))
+    if (at < 0 || words[0] === 'echo') return folder
+    const target = words[at + 1] ?? '-'
+    if (/^[$`-]/.test(target)) return resolve(this.#dir, /^[^/]*\/(\w.*)/.exec(target)?.[1] ?? '')
+    return this.#locate(target, [folder])[0] ?? folder
+  }
+
+  /** Adds the first `make` or Python program among the words. The rest are its arguments. */
+  #addStarted(words: readonly string[], context: Context): void {
+    if (this.#pathsLeft <= 0) return
+    for (const [at, word] of words.entries()) {
+      if (word.startsWith('-') || word.includes('=')) continue
+      if (basename(word) === 'make') {
+        this.#addMake(words.slice(at + 1), context)
+        return
+      }
+      const module = word.replaceAll('.', '/')
+      const names = MODULE_FLAG.test(words[at - 1] ?? '')
+        ? [module, `src/${module}`].flatMap((name) => [`${name}.py`, `${name}/__main__.py`])
+        : pathWordsOf(word).slice(-1)
+      const folders = new Set([context.folder, ...this.#folders])
+      const program = names.flatMap((name) => this.#locate(name, folders)).find(isPythonProgram)
+      if (program === undefined) continue
+      if (context.route !== 'uncertain') this.programs.add(program)
+      return
+    }
+  }
+
+  #addMake(args: readonly string[], { route, folder }: Context): void {
+    const { dir, makefile, recipes } = readMake(args, folder)
+    const key = `${dir}\n${recipes}`
+    if (makefile === '' || this.#wasRead(key, route) || this.#isExhausted()) return
+    this.#visited.set(key, route)
     this.makefiles.add(makefile)
     this.#addFolder(dir)
     this.#addScript(recipes, { route, folder: dir }, { isRecipe: true })
@@ -186,18 +256,19 @@ class CommandReader implements CommandReading {
 
   /** @param isScript whether it is a shell script even without a `#!` line */
   #addFile(path: string, isScript: boolean, context: Context): void {
-    if (this.#visited.has(path) || this.#isExhausted() || !existsSync(path) || isInEnvironment(path)) return
+    if (extname(path) === '.py' || this.#wasRead(path, context.route) || this.#isExhausted()) return
+    if (!existsSync(path) || isInEnvironment(path)) return
     const isExecutable = (statSync(path).mode & 0o111) !== 0
-    const text = isScript || isExecutable || ['', '.sh', '.py'].includes(extname(path)) ? readCode(path) : ''
-    const isPython = extname(path) === '.py' || /^#!.*python/.test(text)
-    if (text === '' || !(isPython || isScript || text.startsWith('#!'))) return
-    this.#visited.add(path)
-    if (isPython) {
-      this.programs.add(path)
-      return
-    }
+    const text = isScript || isExecutable || ['', '.sh'].includes(extname(path)) ? readCode(path) : ''
+    if (text === '' || PYTHON_SHEBANG.test(text) || !(isScript || text.startsWith('#!'))) return
+    this.#visited.set(path, context.route)
     this.#addFolder(dirname(path))
     this.#addScript(text, context, { path })
+  }
+
+  /** A script is read again once it is certain to run, as in `chmod +x run.sh && ./run.sh`. */
+  #wasRead(key: string, route: Route): boolean {
+    return this.#visited.has(key) && (this.#visited.get(key) !== 'uncertain' || route === 'uncertain')
   }
 
   #addFolder(path: string): void {
@@ -219,6 +290,11 @@ class CommandReader implements CommandReading {
   }
 }
 
+function wordsOf(command: string): string[] {
+  const text = command.replace(/^\s*else\s/, '').replaceAll(REDIRECTION, '')
+  return (text.match(WORD) ?? []).map((word) => word.replaceAll(/["']/g, ''))
+}
+
 function shellLinesIn(words: readonly string[]): string[] {
   return inlineArguments(words).flatMap(({ isPython, flag, value }) => (!isPython && flag === 'c' ? value : []))
 }
@@ -231,14 +307,23 @@ function runsUnseen(words: readonly string[]): boolean {
   return words.includes('unittest') || !(isPlain || namesScript || hasInlineCode)
 }
 
+/** A tool may follow a launcher, as in `uv run ruff`, but `--color black` names none. */
+function runsNothing(words: readonly string[]): boolean {
+  const first = words.find(
+    (word) => CODE_TOOLS.includes(basename(word)) || SCRIPT_PATH.test(word) || word.startsWith('--')
+  )
+  return PLAIN_TOOLS.includes(words[0] ?? '') || CODE_TOOLS.includes(basename(first ?? ''))
+}
+
+function isPythonProgram(path: string): boolean {
+  if (!existsSync(path) || isInEnvironment(path)) return false
+  return extname(path) === '.py' || (extname(path) === '' && PYTHON_SHEBANG.test(readCode(path)))
+}
+
 /** Scripts such as `.venv/bin/activate` are not the project's code. */
 function isInEnvironment(path: string): boolean {
   const isCommand = basename(dirname(path)) === 'bin' && extname(path) === ''
   return isCommand && ['pyvenv.cfg', 'conda-meta'].some((marker) => existsSync(join(path, '../..', marker)))
-}
-
-function isMake(word: string): boolean {
-  return basename(word) === 'make'
 }
 
 function isShell(word: string): boolean {

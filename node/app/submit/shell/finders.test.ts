@@ -80,4 +80,23 @@ test('a recipe changes the packages only if the job would fail without them', as
   t.deepEqual(await packages({ 'train.py': 'try:\n  import tqdm\nexcept ImportError:\n  pass' }), [])
   t.deepEqual(await packages({ Makefile: `a:\n\tpip install tqdm\n${RECIPE}` }), [])
   t.deepEqual(await packages({ Makefile: `a:\n\ttrue\nb:\n${RECIPE}` }), [])
+  for (const line of [
+    'torchrun -m train',
+    'if true; then true; fi; python train.py || exit 1',
+    'test -f a || true; python train.py'
+  ])
+    t.deepEqual(await packages({ Makefile: `a:\n\t${line}` }), ['tqdm'], line)
+  const others = { 'sub/train.py': 'pass', 'train.sh': 'python train.py' }
+  for (const line of [
+    'cp train.py out',
+    'ruff check train.py',
+    'true # python train.py',
+    'cd sub && python train.py',
+    'python other.py train.py',
+    'python other.py --then=train.sh',
+    'test -f data || python train.py',
+    '[ -n "$A" ] && python train.py',
+    'if [ ! -f data ]; then mkdir out; python train.py; fi'
+  ])
+    t.deepEqual(await packages({ Makefile: `a:\n\t${line}`, ...others }), [], line)
 })

@@ -34,3 +34,9 @@ for (const [title, file, text, linked] of CASES)
       linked
     )
   })
+
+test("a Makefile in a subdirectory gets the virtualenv of the project's Makefile", (t) => {
+  const makefiles = { Makefile: `train:\n${RUN}`, 'sub/Makefile': 'a:\n\t../.venv/bin/python a.py' }
+  const dir = projectFolder(t, { ...PROJECT, ...makefiles })
+  t.deepEqual(new LaunchScripts(dir, ['make', '-C', 'sub'], {}).aliases(false), { path: '.venv' })
+})

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, extname, isAbsolute, join, normalize, relative, resolve } from 'node:path'
 import { homeFolder } from '../../../../core/disk/user-folders.ts'
 import { pathWordsOf, readCommand, type Script } from '../../../../files/project/command.ts'
+import { readCode } from '../../../../files/project/listing.ts'
 import type { EnvironmentAliases } from '../../aliases.ts'
 
 const CREATES_VENV = /-m\s*venv\b|\bvirtualenv\s|\b(uv|poetry|pdm)\s+(venv|sync|run|install)\b/
@@ -20,7 +21,10 @@ export class LaunchScripts {
   constructor(dir: string, command: readonly string[], env: NodeJS.ProcessEnv, root = dir) {
     const line = command.join(' ').replaceAll(/(?<!\S)\/work(?=\/)/g, relative(dir, root) || '.')
     const { scripts, makefiles } = readCommand([line], dir, root)
-    this.#makefile = [...makefiles].join('\n').replaceAll(/^[ \t]*#.*/gm, '')
+    // The Makefile of `make -C` or `make -f` may rely on the virtualenv of the project's own.
+    const namesMake = scripts.some(({ text }) => pathWordsOf(text).includes('make'))
+    const allMakefiles = new Set(namesMake ? [readCode(join(dir, 'Makefile')), ...makefiles] : makefiles)
+    this.#makefile = [...allMakefiles].join('\n').replaceAll(/^[ \t]*#.*/gm, '')
     // `make` may run the scripts of other targets too.
     const named = [...scripts, ...readCommand([this.#makefile], dir, root).scripts.slice(1)]
     const allText = [this.#makefile, ...named.map(({ text }) => text)].join('\n')

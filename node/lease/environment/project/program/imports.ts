@@ -7,9 +7,11 @@ import { basename, dirname, extname, join, resolve } from 'node:path'
 import {
   type CommandReading,
   inlineArguments,
+  PYTHON_SHEBANG,
   readCommand,
   type Route,
-  SCRIPT_PATH
+  SCRIPT_PATH,
+  type SimpleCommand
 } from '../../../../files/project/command.ts'
 import { MAX_CODE_BYTES, readCode } from '../../../../files/project/listing.ts'
 import { BASE_MODULES, KNOWN_MODULES, RAY_WITH_EXTRAS, REMOVED_MODULES } from './python-modules.ts'
@@ -162,17 +164,19 @@ class ImportScanner implements ProgramNeeds {
     const texts = scripts.slice(1).filter(isCounted)
     this.startsUnseen ||= startsUnseen
     this.installs ||= texts.some(({ text }) => INSTALL_COMMAND.test(text))
-    for (const { words } of commands.filter(isCounted)) this.#scanCommand(words)
+    for (const command of commands.filter(isCounted)) this.#scanCommand(command)
   }
 
   /** Checks every argument, since a launcher may precede the script: `torchrun --standalone train.py`. */
-  #scanCommand(words: readonly string[]): void {
+  #scanCommand({ words, route }: SimpleCommand): void {
     this.commands.add(words[0] ?? '')
     if (INSTALL_COMMAND.test(words.slice(0, 2).join(' '))) this.installs = true
     const mayHaveChangedDir = this.commands.has('cd') || this.commands.has('pushd')
     for (const { isPython, flag, value } of inlineArguments(words))
       if (isPython && flag === 'c') this.#scanPython(value, this.#dir)
       else if (isPython) this.#scanModule(value, this.#dir)
+    // A recipe may run in another directory, so only the reader can locate its programs.
+    if (route !== 'direct') return
     for (const word of words) {
       for (const part of word.split('/')) this.#pathParts.add(part)
       if (SCRIPT_PATH.test(word) && (mayHaveChangedDir || !isFile(join(this.#dir, word))))
@@ -214,7 +218,7 @@ class ImportScanner implements ProgramNeeds {
     }
     if (!['.py', '.sh', ''].includes(extension)) return
     const text = readCode(path)
-    if (extension === '.py' || /^#!.*python/.test(text)) this.#scanPython(text, dirname(path))
+    if (extension === '.py' || PYTHON_SHEBANG.test(text)) this.#scanPython(text, dirname(path))
   }
 
   #scanPython(text: string, folder: string): void {
