@@ -16,6 +16,7 @@ const PROJECT = {
 }
 const PYTHON = ['evaluate.py', 'metrics.py', 'models/__init__.py', 'models/net.py']
 const MODELS = ['models/__init__.py', 'models/net.py']
+const MAKEFILE = { Makefile: 'score:\n\tpython metrics.py $(CONFIG)\nother:\n\tpython evaluate.py' }
 
 /** Each has the text of `train.py`, the files that count beside it, and what else differs. */
 const CASES: Array<[string, string[], { files?: Record<string, string>; command?: string[]; given?: string[] }?]> = [
@@ -59,7 +60,9 @@ const CASES: Array<[string, string[], { files?: Record<string, string>; command?
   ['os.walk("six-1.16.0")', [], { files: { 'six-1.16.0/one.py': '' } }],
   ['', [], { files: { 'my code/one.py': '' }, command: ['python', 'train.py', 'my code'] }],
   ['', PYTHON, { command: ['sh', 'run.sh', 'train.py'] }],
-  ['', PYTHON, { command: ['python', '-m', 'tool', 'train.py'] }]
+  ['', PYTHON, { command: ['python', '-m', 'tool', 'train.py'] }],
+  ['', ['metrics.py'], { files: MAKEFILE, command: ['uv', 'run', 'make', 'CONFIG=train.py'] }],
+  ['', [], { files: MAKEFILE, command: ['python', 'train.py', 'make'] }]
 ]
 
 test('a file counts if the program names it in any way, and all count if it can load any', async (t) => {

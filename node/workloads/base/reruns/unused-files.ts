@@ -7,6 +7,7 @@ import { readFile, readlink } from 'node:fs/promises'
 import { basename, dirname, extname, join, matchesGlob, relative } from 'node:path'
 import { pathIn } from '../../../files/archive/byte-names.ts'
 import type { SelectedEntry } from '../../../files/archive/select.ts'
+import { PYTHON_SHEBANG, readCommand } from '../../../files/project/command.ts'
 import { KNOWN_MODULES } from '../../../lease/environment/project/program/python-modules.ts'
 
 export interface Program {
@@ -97,7 +98,7 @@ export async function unusedFiles(program: Program): Promise<string[]> {
 
 /**
  * Whether the command runs a Python script or local module. For other programs and shells, the files that they read
- * cannot be determined.
+ * cannot be determined. Any change to this rule changes digests, and so repeats finished maps and steps.
  */
 function startsPython(command: readonly string[], files: readonly SelectedEntry[]): boolean {
   if (!LAUNCHER.test(basename(command[0] ?? ''))) return false
@@ -150,7 +151,12 @@ class ReachabilitySearch {
 
   /** Runs the search. Resolves with false if the program could use any file. */
   async run(): Promise<boolean> {
-    const { dir, entries, command, given, inputs = [] } = this.#program
+    const { dir, subdir = '', entries, given, inputs = [] } = this.#program
+    // A launcher may start `make`, as in `uv run make train CONFIG=small.py`.
+    const recipes = readCommand(this.#program.command, join(dir, subdir), dir).scripts.filter(
+      ({ isRecipe }) => isRecipe
+    )
+    const command = [...this.#program.command, ...recipes.map(({ text }) => text)]
     if (DYNAMIC_ACCESS.test(command.join(' '))) return false
     if ([...entries, ...inputs].filter(({ path }) => CONFIG.test(path)).length > MAX_CONFIG_FILES) return false
     for (const { path, bytes } of inputs)
@@ -200,7 +206,7 @@ class ReachabilitySearch {
     const isCode = path.endsWith('.py')
     if (!isCode && sizeBytes > MAX_CONFIG_BYTES) return true
     const text = await textOf(dir, path)
-    if (isCode || /^#!.*python/.test(text)) return this.#scanCode(text)
+    if (isCode || PYTHON_SHEBANG.test(text)) return this.#scanCode(text)
     if (text.startsWith('#!') || /^\.(sh|bash|ipynb|pyc|pyx|so)$/.test(extname(path))) return false
     addWords(this.#mentionedWords, text.replaceAll(/^\s*#.*/gm, '').replaceAll(CONFIG_KEY, ''))
     return true
