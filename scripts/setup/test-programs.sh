@@ -22,6 +22,7 @@ declare -A PACKAGES=(
   [iptables]=iptables-legacy
   [libgmp-dev]=/usr/include/$(uname -m)-linux-gnu/gmp.h
   [lsof]=lsof
+  [make]=/usr/bin/make
   [musl]=/lib/ld-musl-$(uname -m).so.1
   [openssh-client]=ssh
   [openssh-server]=/usr/sbin/sshd

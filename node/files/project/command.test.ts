@@ -68,11 +68,9 @@ const RUNS: Array<[command: string[], files: Record<string, string>]> = [
   inBin('ROOT=$PWD\ncd $ROOT/sub\nCONFIG=../b.py python a.py')
 ]
 
-test('the reader finds the programs that the real shell and make start', (t) => {
-  if (!existsSync('/usr/bin/make')) {
-    t.pass('make is not installed')
-    return
-  }
+const withMake = existsSync('/usr/bin/make') ? test : test.skip
+
+withMake('[needs make] the reader finds the programs that the real shell and make start', (t) => {
   for (const [command, files] of RUNS) {
     const sub = { 'sub/a.py': 'pass', 'sub/Makefile': 'first:\n\tpython a.py $(ARGS)' }
     const python = '#!/bin/sh\nrealpath --relative-to="$TOP" "$1" >> "$TOP/started"'
