@@ -115,7 +115,7 @@ async function packOnce(dir: string, options: PackOptions): Promise<PackedArchiv
   } = options
   const { entries, leftOut, warnings }: Selection =
     dir === ''
-      ? { entries: [], leftOut: [], warnings: [] }
+      ? { entries: [], leftOut: [], warnings: [], outerLinks: [] }
       : await selectEntries(dir, { maxEntries, without, isOwn, signal, repository, included: options.included })
   using earlier = cache?.take(dir)
   const clean = earlier?.clean ?? new Map<string, string>()

@@ -28,6 +28,8 @@ export interface Selection {
   leftOut: string[]
   /** Warnings about git rules that were not applied, and about included tokens. */
   warnings: string[]
+  /** The links that lead out of the folder, which `leftOut` describes too. */
+  outerLinks: string[]
 }
 
 /** One path to pack, encoded as in `byte-names.ts`. The size of folders and links is 0. */
@@ -94,13 +96,13 @@ export async function selectEntries(
   const dataDirProblem = isOwn ? await nodeFolderProblem(dir) : undefined
   if (dataDirProblem !== undefined)
     throw new ArchiveError(ArchiveErrorCode.source, `working directory: ${dataDirProblem}; use a directory outside it`)
-  const selection: Selection = { entries: [], leftOut: [], warnings: [] }
+  const outerLinks: string[] = []
+  const selection: Selection = { entries: [], leftOut: [], warnings: [], outerLinks }
   const rootDir = await realpath(dir)
   const inclusion = new Inclusion(dir, included)
   const unwanted = without.filter((path) => !included.large.includes(path))
   const excludedPaths = new Set(await Promise.all(unwanted.map(async (path) => await realpath(path).catch(() => path))))
   const credentials: string[] = []
-  const outerLinks: string[] = []
   const ignored = new GitIgnored(rootDir, excludedPaths)
   const subdir = repository?.subdir ?? ''
   const isAbove = (path: string): boolean => subdir !== '' && !path.startsWith(`${subdir}/`)

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { basename, join } from 'node:path'
@@ -40,6 +40,14 @@ async function privateHost(t: ExecutionContext): Promise<string> {
   t.teardown(() => void server.close())
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
+
+test('a local package is sent without a link that leads out of it, and a note says so', async (t) => {
+  const lab = projectFolder(t, { 'pyproject.toml': '[project]\nname = "lab"', 'lab.py': 'code' })
+  symlinkSync(join(projectFolder(t, { 'vocab.txt': 'words' }), 'vocab.txt'), join(lab, 'vocab.txt'))
+  const sent = await send(t, { 'pyproject.toml': '', 'uv.lock': lock(`source = { directory = "${lab}" }`) })
+  t.deepEqual(Object.keys(sent.files).sort(), ['lab.py', 'pyproject.toml'])
+  t.regex(JSON.stringify(sent), /is sent without vocab\.txt, a link/)
+})
 
 test('a git dependency is sent at its locked commit, without its address and history', async (t) => {
   const cwd = projectFolder(t, { 'lab.py': 'locked' })

@@ -9,7 +9,7 @@ import { basename, join, posix, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { extract } from 'tar/extract'
 import { ARCHIVE_LIMITS } from '../../../files/archive/limits.ts'
-import { selectEntries } from '../../../files/archive/select.ts'
+import { type Selection, selectEntries } from '../../../files/archive/select.ts'
 import { SENT_FOLDER, type Supplied } from '../packages/supplied.ts'
 import { rangeIn } from '../packages/version-ranges.ts'
 import {
@@ -253,12 +253,18 @@ class Supplier {
       )
     const path = relative(this.#dir, localPath)
     const { root = this.#dir } = this.#options
-    const upload = await (this.#uploadedFiles ??= this.#filesOf(root))
+    const upload = await (this.#uploadedFiles ??= this.#select(root).then(filesIn))
     if (BUILD_FILES.some((name) => upload.includes(relative(root, join(localPath, name)))))
       return { kind: 'editable', path, localPath }
     // Exclude the working directory, which is uploaded anyway, unless it is part of this package.
     const excludedDirs = existsSync(join(this.#dir, '__init__.py')) ? [] : [this.#dir]
-    const { id, folder } = await this.#store.addTree(localPath, await this.#filesOf(localPath, ...excludedDirs))
+    const selection = await this.#select(localPath, ...excludedDirs)
+    const absoluteLinks = selection.entries.flatMap(({ path, target }) => (target === undefined ? [] : path))
+    for (const link of [...selection.outerLinks, ...absoluteLinks])
+      this.#file.notes.push(
+        `the package in ${path} is sent without ${link}, a link that is absolute or leads out of it; replace it by a copy`
+      )
+    const { id, folder } = await this.#store.addTree(localPath, filesIn(selection))
     return { kind: 'sent', path: id, localPath, sentFrom: folder }
   }
 
@@ -274,11 +280,14 @@ class Supplier {
     return { kind: 'choice', path: id, localPath: '', sentFrom: folder }
   }
 
-  async #filesOf(folder: string, ...others: string[]): Promise<string[]> {
+  async #select(folder: string, ...others: string[]): Promise<Selection> {
     const without = [...(this.#options.without ?? []), ...others]
-    const { entries } = await selectEntries(folder, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
-    return entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path))
+    return await selectEntries(folder, { maxEntries: ARCHIVE_LIMITS.maxEntries, without })
   }
+}
+
+function filesIn({ entries }: Selection): string[] {
+  return entries.flatMap(({ path, type }) => (type === 'folder' ? [] : path))
 }
 
 /**
