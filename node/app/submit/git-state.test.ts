@@ -131,6 +131,17 @@ test.serial('without --git-history, no old content, earlier commit or tag is sen
   t.deepEqual(Object.values(answers(work, ['git diff', 'git diff HEAD --stat'])), ['failed', 'failed'])
 })
 
+test.serial('a job with the history commits under the name of its user', async (t) => {
+  const dir = repositoryIn(
+    t,
+    `${START}; git config user.name 'Zoë "Z" #1'; git config user.email z@lab.invalid; ${EDIT}`
+  )
+  const commit = 'unset GIT_AUTHOR_NAME GIT_AUTHOR_EMAIL; git commit -qam tuned; git log -1 --format="%an %ae"'
+  const { work } = await upload(t, dir, true)
+  t.notRegex(shell((await upload(t, dir, false)).work, 'cat .git/config'), /lab\.invalid/)
+  t.is(shell(work, commit), shell(dir, commit))
+})
+
 test.serial('old content that is secret or excluded stays out, with a warning', async (t) => {
   const dir = repositoryIn(
     t,

@@ -233,7 +233,7 @@ export const PROGRAM_FIELDS = {
   }),
   gitHistory: field(
     booleanFlag,
-    'with --repository: also send the old content of changed files, and the commits back to the nearest tag',
+    'with --repository: also send the old content of changed files, the commits back to the nearest tag, and your git name and email',
     { topic: 'environment', isFlagOnly: true }
   ),
   include: field(kinds.includedPaths, 'file, directory or pattern to upload although git ignores it', {

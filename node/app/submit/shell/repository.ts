@@ -22,7 +22,7 @@ const TOOLING = /^(setup\.py$|versioneer\.py$|docs?\/|\.)|\/_version\.py$/
 const HISTORY: Missing = {
   kind: 'repository',
   name: GIT_HISTORY,
-  label: 'git history (old content of changed files, commits since the last tag)',
+  label: 'git history (old content of changes, commits since the tag, your email)',
   fields: { repository: true, gitHistory: true },
   isOptional: true
 }

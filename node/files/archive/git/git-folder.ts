@@ -82,10 +82,13 @@ function contentsOf(state: GitState, commit: string | undefined, algorithm: Algo
     contents.set(path, content)
   }
   add('.git/HEAD', branch === '' ? `${commit}\n` : `ref: refs/heads/${branch}\n`)
-  add(
-    '.git/config',
-    configText({ ...STAT_SETTINGS, ...state.settings, ...(algorithm === 'sha256' && SHA256_SETTINGS) })
-  )
+  // Git reads JSON's quoting of a text without control characters.
+  const user = state.user && {
+    'user.name': JSON.stringify(state.user.name),
+    'user.email': JSON.stringify(state.user.email)
+  }
+  const format = algorithm === 'sha256' && SHA256_SETTINGS
+  add('.git/config', configText({ ...STAT_SETTINGS, ...state.settings, ...format, ...user }))
   if (shallow.length > 0) add('.git/shallow', shallow.map((id) => `${id}\n`).join(''))
   add('.git/refs/heads')
   if (branch !== '' && commit !== undefined) add(`.git/refs/heads/${branch}`, `${commit}\n`)

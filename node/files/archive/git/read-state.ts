@@ -7,7 +7,7 @@ import type { Repository } from '../upload-root.ts'
 import { type History, NO_COMMIT, readCommit, readHistory } from './history.ts'
 import { readOldContent, type Version } from './old-content.ts'
 import { GitReader, problemOf } from './reader.ts'
-import type { GitState, TrackedFile } from './state.ts'
+import { type GitState, GitStateSchema, type TrackedFile } from './state.ts'
 
 /** These decide whether git takes a file for changed. No other setting of the repository is sent. */
 const COPIED_SETTINGS = ['core.autocrlf', 'core.eol', 'core.filemode', 'core.symlinks']
@@ -59,6 +59,7 @@ export async function readGitState(
     branch: head?.branch ?? (await reader.optional('symbolic-ref', 'HEAD'))?.replace(/^refs\/heads\//, '') ?? '',
     files: withStatus(indexed, changes),
     settings,
+    user: hasHistory ? await readUser(reader) : undefined,
     warnings: [...history.warnings, ...submoduleWarnings(changes)]
   }
 }
@@ -161,6 +162,11 @@ async function readSettings(reader: GitReader): Promise<GitState['settings']> {
   const shortId = await reader.optional('rev-parse', '--short', 'HEAD')
   if (shortId !== undefined) settings['core.abbrev'] = String(shortId.length)
   return settings
+}
+
+async function readUser(reader: GitReader): Promise<GitState['user']> {
+  const [name, email] = [await reader.optional('config', 'user.name'), await reader.optional('config', 'user.email')]
+  return GitStateSchema.shape.user.safeParse({ name, email }).data
 }
 
 function canFindRenames(changes: readonly Change[], sent: ReadonlySet<string>): boolean {

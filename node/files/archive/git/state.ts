@@ -39,6 +39,8 @@ export const GitStateSchema = z.object({
   shallow: z.array(Id),
   tag: z.object({ name: Path, id: Id }).optional(),
   settings: z.record(z.string().regex(/^\w+\.\w+$/), z.string().regex(/^\w+$/)),
+  /** `user.name` and `user.email`, without which a job cannot commit or stash. They are sent only with the history. */
+  user: z.record(z.enum(['name', 'email']), z.string().regex(/^\P{Cc}+$/u)).optional(),
   warnings: z.array(z.string())
 })
 
