@@ -165,7 +165,8 @@ async function readSettings(reader: GitReader): Promise<GitState['settings']> {
 }
 
 async function readUser(reader: GitReader): Promise<GitState['user']> {
-  const [name, email] = [await reader.optional('config', 'user.name'), await reader.optional('config', 'user.email')]
+  const name = await reader.optional('config', 'user.name')
+  const email = await reader.optional('config', 'user.email')
   return GitStateSchema.shape.user.safeParse({ name, email }).data
 }
 
