@@ -9775,4 +9775,503 @@ export namespace swarm {
         /** Shape of a NetworkFileAnswer. */
         type $Shape = swarm.NetworkFileAnswer.$Properties;
     }
+
+    /**
+     * Properties of a NetworkAdmin.
+     * @deprecated Use swarm.NetworkAdmin.$Properties instead.
+     */
+    interface INetworkAdmin extends swarm.NetworkAdmin.$Properties {
+    }
+
+    /** Represents a NetworkAdmin. */
+    class NetworkAdmin {
+
+        /**
+         * Constructs a new NetworkAdmin.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.NetworkAdmin.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** NetworkAdmin peer. */
+        peer: string;
+
+        /** NetworkAdmin since. */
+        since: number;
+
+        /**
+         * Encodes the specified NetworkAdmin message. Does not implicitly {@link swarm.NetworkAdmin.verify|verify} messages.
+         * @param message NetworkAdmin message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.NetworkAdmin.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a NetworkAdmin message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.NetworkAdmin & swarm.NetworkAdmin.$Shape} NetworkAdmin
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.NetworkAdmin & swarm.NetworkAdmin.$Shape;
+
+        /**
+         * Creates a plain object from a NetworkAdmin message. Also converts values to other types if specified.
+         * @param message NetworkAdmin
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.NetworkAdmin, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this NetworkAdmin to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace NetworkAdmin {
+
+        /** Properties of a NetworkAdmin. */
+        interface $Properties {
+
+            /** NetworkAdmin peer */
+            peer?: (string|null);
+
+            /** NetworkAdmin since */
+            since?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a NetworkAdmin. */
+        type $Shape = swarm.NetworkAdmin.$Properties;
+    }
+
+    /**
+     * Properties of a MemberRecord.
+     * @deprecated Use swarm.MemberRecord.$Properties instead.
+     */
+    interface IMemberRecord extends swarm.MemberRecord.$Properties {
+    }
+
+    /** Represents a MemberRecord. */
+    class MemberRecord {
+
+        /**
+         * Constructs a new MemberRecord.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.MemberRecord.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MemberRecord kind. */
+        kind: string;
+
+        /** MemberRecord by. */
+        by: string;
+
+        /** MemberRecord madeAt. */
+        madeAt: number;
+
+        /** MemberRecord version. */
+        version: number;
+
+        /** MemberRecord admins. */
+        admins: swarm.NetworkAdmin.$Properties[];
+
+        /** MemberRecord kept. */
+        kept: Uint8Array[];
+
+        /** MemberRecord name. */
+        name: string;
+
+        /** MemberRecord key. */
+        key: string;
+
+        /** MemberRecord keys. */
+        keys: string[];
+
+        /** MemberRecord invitation. */
+        invitation: string;
+
+        /** MemberRecord overrides. */
+        overrides: Uint8Array[];
+
+        /** MemberRecord endsAt. */
+        endsAt: number;
+
+        /** MemberRecord label. */
+        label: string;
+
+        /** MemberRecord role. */
+        role: string;
+
+        /**
+         * Encodes the specified MemberRecord message. Does not implicitly {@link swarm.MemberRecord.verify|verify} messages.
+         * @param message MemberRecord message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.MemberRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MemberRecord message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.MemberRecord & swarm.MemberRecord.$Shape} MemberRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.MemberRecord & swarm.MemberRecord.$Shape;
+
+        /**
+         * Creates a plain object from a MemberRecord message. Also converts values to other types if specified.
+         * @param message MemberRecord
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.MemberRecord, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this MemberRecord to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace MemberRecord {
+
+        /** Properties of a MemberRecord. */
+        interface $Properties {
+
+            /** MemberRecord kind */
+            kind?: (string|null);
+
+            /** MemberRecord by */
+            by?: (string|null);
+
+            /** MemberRecord madeAt */
+            madeAt?: (number|null);
+
+            /** MemberRecord version */
+            version?: (number|null);
+
+            /** MemberRecord admins */
+            admins?: (swarm.NetworkAdmin.$Properties[]|null);
+
+            /** MemberRecord kept */
+            kept?: (Uint8Array[]|null);
+
+            /** MemberRecord name */
+            name?: (string|null);
+
+            /** MemberRecord key */
+            key?: (string|null);
+
+            /** MemberRecord keys */
+            keys?: (string[]|null);
+
+            /** MemberRecord invitation */
+            invitation?: (string|null);
+
+            /** MemberRecord overrides */
+            overrides?: (Uint8Array[]|null);
+
+            /** MemberRecord endsAt */
+            endsAt?: (number|null);
+
+            /** MemberRecord label */
+            label?: (string|null);
+
+            /** MemberRecord role */
+            role?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MemberRecord. */
+        type $Shape = swarm.MemberRecord.$Properties;
+    }
+
+    /**
+     * Properties of a SignedMemberRecord.
+     * @deprecated Use swarm.SignedMemberRecord.$Properties instead.
+     */
+    interface ISignedMemberRecord extends swarm.SignedMemberRecord.$Properties {
+    }
+
+    /** Represents a SignedMemberRecord. */
+    class SignedMemberRecord {
+
+        /**
+         * Constructs a new SignedMemberRecord.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.SignedMemberRecord.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** SignedMemberRecord record. */
+        record: Uint8Array;
+
+        /** SignedMemberRecord signature. */
+        signature: Uint8Array;
+
+        /**
+         * Encodes the specified SignedMemberRecord message. Does not implicitly {@link swarm.SignedMemberRecord.verify|verify} messages.
+         * @param message SignedMemberRecord message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.SignedMemberRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a SignedMemberRecord message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.SignedMemberRecord & swarm.SignedMemberRecord.$Shape} SignedMemberRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.SignedMemberRecord & swarm.SignedMemberRecord.$Shape;
+
+        /**
+         * Creates a plain object from a SignedMemberRecord message. Also converts values to other types if specified.
+         * @param message SignedMemberRecord
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.SignedMemberRecord, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this SignedMemberRecord to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace SignedMemberRecord {
+
+        /** Properties of a SignedMemberRecord. */
+        interface $Properties {
+
+            /** SignedMemberRecord record */
+            record?: (Uint8Array|null);
+
+            /** SignedMemberRecord signature */
+            signature?: (Uint8Array|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a SignedMemberRecord. */
+        type $Shape = swarm.SignedMemberRecord.$Properties;
+    }
+
+    /**
+     * Properties of a MemberHello.
+     * @deprecated Use swarm.MemberHello.$Properties instead.
+     */
+    interface IMemberHello extends swarm.MemberHello.$Properties {
+    }
+
+    /** Represents a MemberHello. */
+    class MemberHello {
+
+        /**
+         * Constructs a new MemberHello.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.MemberHello.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MemberHello records. */
+        records: Uint8Array[];
+
+        /** MemberHello ticket. */
+        ticket: Uint8Array;
+
+        /** MemberHello invitation. */
+        invitation: string;
+
+        /** MemberHello pass. */
+        pass: Uint8Array;
+
+        /** MemberHello refusal. */
+        refusal: string;
+
+        /**
+         * Encodes the specified MemberHello message. Does not implicitly {@link swarm.MemberHello.verify|verify} messages.
+         * @param message MemberHello message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.MemberHello.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MemberHello message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.MemberHello & swarm.MemberHello.$Shape} MemberHello
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.MemberHello & swarm.MemberHello.$Shape;
+
+        /**
+         * Creates a plain object from a MemberHello message. Also converts values to other types if specified.
+         * @param message MemberHello
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.MemberHello, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this MemberHello to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace MemberHello {
+
+        /** Properties of a MemberHello. */
+        interface $Properties {
+
+            /** MemberHello records */
+            records?: (Uint8Array[]|null);
+
+            /** MemberHello ticket */
+            ticket?: (Uint8Array|null);
+
+            /** MemberHello invitation */
+            invitation?: (string|null);
+
+            /** MemberHello pass */
+            pass?: (Uint8Array|null);
+
+            /** MemberHello refusal */
+            refusal?: (string|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MemberHello. */
+        type $Shape = swarm.MemberHello.$Properties;
+    }
+
+    /**
+     * Properties of a MemberSync.
+     * @deprecated Use swarm.MemberSync.$Properties instead.
+     */
+    interface IMemberSync extends swarm.MemberSync.$Properties {
+    }
+
+    /** Represents a MemberSync. */
+    class MemberSync {
+
+        /**
+         * Constructs a new MemberSync.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.MemberSync.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** MemberSync network. */
+        network: string;
+
+        /** MemberSync whole. */
+        whole: boolean;
+
+        /** MemberSync digest. */
+        digest: string;
+
+        /** MemberSync records. */
+        records: Uint8Array[];
+
+        /** MemberSync have. */
+        have: Uint8Array[];
+
+        /** MemberSync want. */
+        want: Uint8Array[];
+
+        /**
+         * Encodes the specified MemberSync message. Does not implicitly {@link swarm.MemberSync.verify|verify} messages.
+         * @param message MemberSync message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.MemberSync.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a MemberSync message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.MemberSync & swarm.MemberSync.$Shape} MemberSync
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.MemberSync & swarm.MemberSync.$Shape;
+
+        /**
+         * Creates a plain object from a MemberSync message. Also converts values to other types if specified.
+         * @param message MemberSync
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.MemberSync, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this MemberSync to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace MemberSync {
+
+        /** Properties of a MemberSync. */
+        interface $Properties {
+
+            /** MemberSync network */
+            network?: (string|null);
+
+            /** MemberSync whole */
+            whole?: (boolean|null);
+
+            /** MemberSync digest */
+            digest?: (string|null);
+
+            /** MemberSync records */
+            records?: (Uint8Array[]|null);
+
+            /** MemberSync have */
+            have?: (Uint8Array[]|null);
+
+            /** MemberSync want */
+            want?: (Uint8Array[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a MemberSync. */
+        type $Shape = swarm.MemberSync.$Properties;
+    }
 }

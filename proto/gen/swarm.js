@@ -18817,6 +18817,955 @@ return NetworkFileAnswer.toObject(this, $protobuf.util.toJSONOptions);
 return NetworkFileAnswer;
 })();
 
+swarm.NetworkAdmin = (function() {
+
+const NetworkAdmin = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+NetworkAdmin.prototype.peer = "";
+NetworkAdmin.prototype.since = 0;
+
+NetworkAdmin.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== "")
+writer.uint32(10).string(message.peer);
+if (message.since != null && $Object.hasOwnProperty.call(message, "since") && message.since !== 0)
+writer.uint32(16).uint32(message.since);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+NetworkAdmin.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.NetworkAdmin();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.peer = value;
+else
+delete message.peer;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.since = value;
+else
+delete message.since;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+NetworkAdmin.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.peer = "";
+object.since = 0;
+}
+if (message.peer != null && $Object.hasOwnProperty.call(message, "peer"))
+object.peer = message.peer;
+if (message.since != null && $Object.hasOwnProperty.call(message, "since"))
+object.since = message.since;
+return object;
+};
+
+NetworkAdmin.prototype.toJSON = function() {
+return NetworkAdmin.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return NetworkAdmin;
+})();
+
+swarm.MemberRecord = (function() {
+
+const MemberRecord = function (properties) {
+this.admins = [];
+this.kept = [];
+this.keys = [];
+this.overrides = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+MemberRecord.prototype.kind = "";
+MemberRecord.prototype.by = "";
+MemberRecord.prototype.madeAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+MemberRecord.prototype.version = 0;
+MemberRecord.prototype.admins = $util.emptyArray;
+MemberRecord.prototype.kept = $util.emptyArray;
+MemberRecord.prototype.name = "";
+MemberRecord.prototype.key = "";
+MemberRecord.prototype.keys = $util.emptyArray;
+MemberRecord.prototype.invitation = "";
+MemberRecord.prototype.overrides = $util.emptyArray;
+MemberRecord.prototype.endsAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+MemberRecord.prototype.label = "";
+MemberRecord.prototype.role = "";
+
+MemberRecord.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== "")
+writer.uint32(10).string(message.kind);
+if (message.by != null && $Object.hasOwnProperty.call(message, "by") && message.by !== "")
+writer.uint32(18).string(message.by);
+if (message.madeAt != null && $Object.hasOwnProperty.call(message, "madeAt") && (typeof message.madeAt === "object" ? message.madeAt.low || message.madeAt.high : message.madeAt !== 0))
+writer.uint32(24).uint64(message.madeAt);
+if (message.version != null && $Object.hasOwnProperty.call(message, "version") && message.version !== 0)
+writer.uint32(32).uint32(message.version);
+if (message.admins != null && message.admins.length)
+for (let i = 0; i < message.admins.length; ++i)
+$root.swarm.NetworkAdmin.encode(message.admins[i], writer.uint32(42).fork(), _depth + 1).ldelim();
+if (message.kept != null && message.kept.length)
+for (let i = 0; i < message.kept.length; ++i)
+writer.uint32(50).bytes(message.kept[i]);
+if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+writer.uint32(58).string(message.name);
+if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
+writer.uint32(66).string(message.key);
+if (message.keys != null && message.keys.length)
+for (let i = 0; i < message.keys.length; ++i)
+writer.uint32(74).string(message.keys[i]);
+if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation") && message.invitation !== "")
+writer.uint32(82).string(message.invitation);
+if (message.overrides != null && message.overrides.length)
+for (let i = 0; i < message.overrides.length; ++i)
+writer.uint32(90).bytes(message.overrides[i]);
+if (message.endsAt != null && $Object.hasOwnProperty.call(message, "endsAt") && (typeof message.endsAt === "object" ? message.endsAt.low || message.endsAt.high : message.endsAt !== 0))
+writer.uint32(96).uint64(message.endsAt);
+if (message.label != null && $Object.hasOwnProperty.call(message, "label") && message.label !== "")
+writer.uint32(106).string(message.label);
+if (message.role != null && $Object.hasOwnProperty.call(message, "role") && message.role !== "")
+writer.uint32(114).string(message.role);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+MemberRecord.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.MemberRecord();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.kind = value;
+else
+delete message.kind;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.by = value;
+else
+delete message.by;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.madeAt = value;
+else
+delete message.madeAt;
+continue;
+}
+case 4: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.version = value;
+else
+delete message.version;
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+if (!(message.admins && message.admins.length))
+message.admins = [];
+message.admins.push($root.swarm.NetworkAdmin.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+case 6: {
+if (wireType !== 2)
+break;
+if (!(message.kept && message.kept.length))
+message.kept = [];
+message.kept.push(reader.bytes());
+continue;
+}
+case 7: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.name = value;
+else
+delete message.name;
+continue;
+}
+case 8: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.key = value;
+else
+delete message.key;
+continue;
+}
+case 9: {
+if (wireType !== 2)
+break;
+if (!(message.keys && message.keys.length))
+message.keys = [];
+message.keys.push(reader.stringVerify());
+continue;
+}
+case 10: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.invitation = value;
+else
+delete message.invitation;
+continue;
+}
+case 11: {
+if (wireType !== 2)
+break;
+if (!(message.overrides && message.overrides.length))
+message.overrides = [];
+message.overrides.push(reader.bytes());
+continue;
+}
+case 12: {
+if (wireType !== 0)
+break;
+if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+message.endsAt = value;
+else
+delete message.endsAt;
+continue;
+}
+case 13: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.label = value;
+else
+delete message.label;
+continue;
+}
+case 14: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.role = value;
+else
+delete message.role;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+MemberRecord.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults) {
+object.admins = [];
+object.kept = [];
+object.keys = [];
+object.overrides = [];
+}
+if (options.defaults) {
+object.kind = "";
+object.by = "";
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.madeAt = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.madeAt = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.version = 0;
+object.name = "";
+object.key = "";
+object.invitation = "";
+if ($util.Long) {
+let long = new $util.Long(0, 0, true);
+object.endsAt = options.longs === $String ? long.toString() : options.longs === $Number ? long.toNumber() : typeof $BigInt !== "undefined" && options.longs === $BigInt ? long.toBigInt() : long;
+} else
+object.endsAt = options.longs === $String ? "0" : typeof $BigInt !== "undefined" && options.longs === $BigInt ? $BigInt("0") : 0;
+object.label = "";
+object.role = "";
+}
+if (message.kind != null && $Object.hasOwnProperty.call(message, "kind"))
+object.kind = message.kind;
+if (message.by != null && $Object.hasOwnProperty.call(message, "by"))
+object.by = message.by;
+if (message.madeAt != null && $Object.hasOwnProperty.call(message, "madeAt"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.madeAt = typeof message.madeAt === "number" ? $BigInt(message.madeAt) : $util.Long.fromBits(message.madeAt.low >>> 0, message.madeAt.high >>> 0, true).toBigInt();
+else if (typeof message.madeAt === "number")
+object.madeAt = options.longs === $String ? $String(message.madeAt) : message.madeAt;
+else
+object.madeAt = options.longs === $String ? $util.Long.prototype.toString.call(message.madeAt) : options.longs === $Number ? new $util.LongBits(message.madeAt.low >>> 0, message.madeAt.high >>> 0).toNumber(true) : message.madeAt;
+if (message.version != null && $Object.hasOwnProperty.call(message, "version"))
+object.version = message.version;
+if (message.admins && message.admins.length) {
+object.admins = $Array(message.admins.length);
+for (let j = 0; j < message.admins.length; ++j)
+object.admins[j] = $root.swarm.NetworkAdmin.toObject(message.admins[j], options, _depth + 1);
+}
+if (message.kept && message.kept.length) {
+object.kept = $Array(message.kept.length);
+for (let j = 0; j < message.kept.length; ++j)
+object.kept[j] = options.bytes === $String ? $util.base64.encode(message.kept[j], 0, message.kept[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.kept[j]) : message.kept[j];
+}
+if (message.name != null && $Object.hasOwnProperty.call(message, "name"))
+object.name = message.name;
+if (message.key != null && $Object.hasOwnProperty.call(message, "key"))
+object.key = message.key;
+if (message.keys && message.keys.length) {
+object.keys = $Array(message.keys.length);
+for (let j = 0; j < message.keys.length; ++j)
+object.keys[j] = message.keys[j];
+}
+if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation"))
+object.invitation = message.invitation;
+if (message.overrides && message.overrides.length) {
+object.overrides = $Array(message.overrides.length);
+for (let j = 0; j < message.overrides.length; ++j)
+object.overrides[j] = options.bytes === $String ? $util.base64.encode(message.overrides[j], 0, message.overrides[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.overrides[j]) : message.overrides[j];
+}
+if (message.endsAt != null && $Object.hasOwnProperty.call(message, "endsAt"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.endsAt = typeof message.endsAt === "number" ? $BigInt(message.endsAt) : $util.Long.fromBits(message.endsAt.low >>> 0, message.endsAt.high >>> 0, true).toBigInt();
+else if (typeof message.endsAt === "number")
+object.endsAt = options.longs === $String ? $String(message.endsAt) : message.endsAt;
+else
+object.endsAt = options.longs === $String ? $util.Long.prototype.toString.call(message.endsAt) : options.longs === $Number ? new $util.LongBits(message.endsAt.low >>> 0, message.endsAt.high >>> 0).toNumber(true) : message.endsAt;
+if (message.label != null && $Object.hasOwnProperty.call(message, "label"))
+object.label = message.label;
+if (message.role != null && $Object.hasOwnProperty.call(message, "role"))
+object.role = message.role;
+return object;
+};
+
+MemberRecord.prototype.toJSON = function() {
+return MemberRecord.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return MemberRecord;
+})();
+
+swarm.SignedMemberRecord = (function() {
+
+const SignedMemberRecord = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+SignedMemberRecord.prototype.record = $util.newBuffer([]);
+SignedMemberRecord.prototype.signature = $util.newBuffer([]);
+
+SignedMemberRecord.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.record != null && $Object.hasOwnProperty.call(message, "record") && message.record.length)
+writer.uint32(10).bytes(message.record);
+if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
+writer.uint32(18).bytes(message.signature);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+SignedMemberRecord.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.SignedMemberRecord();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.bytes()).length)
+message.record = value;
+else
+delete message.record;
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.bytes()).length)
+message.signature = value;
+else
+delete message.signature;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+SignedMemberRecord.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+if (options.bytes === $String)
+object.record = "";
+else {
+object.record = [];
+if (options.bytes !== $Array)
+object.record = $util.newBuffer(object.record);
+}
+if (options.bytes === $String)
+object.signature = "";
+else {
+object.signature = [];
+if (options.bytes !== $Array)
+object.signature = $util.newBuffer(object.signature);
+}
+}
+if (message.record != null && $Object.hasOwnProperty.call(message, "record"))
+object.record = options.bytes === $String ? $util.base64.encode(message.record, 0, message.record.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.record) : message.record;
+if (message.signature != null && $Object.hasOwnProperty.call(message, "signature"))
+object.signature = options.bytes === $String ? $util.base64.encode(message.signature, 0, message.signature.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.signature) : message.signature;
+return object;
+};
+
+SignedMemberRecord.prototype.toJSON = function() {
+return SignedMemberRecord.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return SignedMemberRecord;
+})();
+
+swarm.MemberHello = (function() {
+
+const MemberHello = function (properties) {
+this.records = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+MemberHello.prototype.records = $util.emptyArray;
+MemberHello.prototype.ticket = $util.newBuffer([]);
+MemberHello.prototype.invitation = "";
+MemberHello.prototype.pass = $util.newBuffer([]);
+MemberHello.prototype.refusal = "";
+
+MemberHello.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.records != null && message.records.length)
+for (let i = 0; i < message.records.length; ++i)
+writer.uint32(10).bytes(message.records[i]);
+if (message.ticket != null && $Object.hasOwnProperty.call(message, "ticket") && message.ticket.length)
+writer.uint32(18).bytes(message.ticket);
+if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation") && message.invitation !== "")
+writer.uint32(26).string(message.invitation);
+if (message.pass != null && $Object.hasOwnProperty.call(message, "pass") && message.pass.length)
+writer.uint32(34).bytes(message.pass);
+if (message.refusal != null && $Object.hasOwnProperty.call(message, "refusal") && message.refusal !== "")
+writer.uint32(42).string(message.refusal);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+MemberHello.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.MemberHello();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if (!(message.records && message.records.length))
+message.records = [];
+message.records.push(reader.bytes());
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+if ((value = reader.bytes()).length)
+message.ticket = value;
+else
+delete message.ticket;
+continue;
+}
+case 3: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.invitation = value;
+else
+delete message.invitation;
+continue;
+}
+case 4: {
+if (wireType !== 2)
+break;
+if ((value = reader.bytes()).length)
+message.pass = value;
+else
+delete message.pass;
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.refusal = value;
+else
+delete message.refusal;
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+MemberHello.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.records = [];
+if (options.defaults) {
+if (options.bytes === $String)
+object.ticket = "";
+else {
+object.ticket = [];
+if (options.bytes !== $Array)
+object.ticket = $util.newBuffer(object.ticket);
+}
+object.invitation = "";
+if (options.bytes === $String)
+object.pass = "";
+else {
+object.pass = [];
+if (options.bytes !== $Array)
+object.pass = $util.newBuffer(object.pass);
+}
+object.refusal = "";
+}
+if (message.records && message.records.length) {
+object.records = $Array(message.records.length);
+for (let j = 0; j < message.records.length; ++j)
+object.records[j] = options.bytes === $String ? $util.base64.encode(message.records[j], 0, message.records[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.records[j]) : message.records[j];
+}
+if (message.ticket != null && $Object.hasOwnProperty.call(message, "ticket"))
+object.ticket = options.bytes === $String ? $util.base64.encode(message.ticket, 0, message.ticket.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.ticket) : message.ticket;
+if (message.invitation != null && $Object.hasOwnProperty.call(message, "invitation"))
+object.invitation = message.invitation;
+if (message.pass != null && $Object.hasOwnProperty.call(message, "pass"))
+object.pass = options.bytes === $String ? $util.base64.encode(message.pass, 0, message.pass.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.pass) : message.pass;
+if (message.refusal != null && $Object.hasOwnProperty.call(message, "refusal"))
+object.refusal = message.refusal;
+return object;
+};
+
+MemberHello.prototype.toJSON = function() {
+return MemberHello.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return MemberHello;
+})();
+
+swarm.MemberSync = (function() {
+
+const MemberSync = function (properties) {
+this.records = [];
+this.have = [];
+this.want = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+MemberSync.prototype.network = "";
+MemberSync.prototype.whole = false;
+MemberSync.prototype.digest = "";
+MemberSync.prototype.records = $util.emptyArray;
+MemberSync.prototype.have = $util.emptyArray;
+MemberSync.prototype.want = $util.emptyArray;
+
+MemberSync.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
+writer.uint32(10).string(message.network);
+if (message.whole != null && $Object.hasOwnProperty.call(message, "whole") && message.whole !== false)
+writer.uint32(16).bool(message.whole);
+if (message.digest != null && $Object.hasOwnProperty.call(message, "digest") && message.digest !== "")
+writer.uint32(26).string(message.digest);
+if (message.records != null && message.records.length)
+for (let i = 0; i < message.records.length; ++i)
+writer.uint32(34).bytes(message.records[i]);
+if (message.have != null && message.have.length)
+for (let i = 0; i < message.have.length; ++i)
+writer.uint32(42).bytes(message.have[i]);
+if (message.want != null && message.want.length)
+for (let i = 0; i < message.want.length; ++i)
+writer.uint32(50).bytes(message.want[i]);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+MemberSync.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.MemberSync();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.network = value;
+else
+delete message.network;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.whole = value;
+else
+delete message.whole;
+continue;
+}
+case 3: {
+if (wireType !== 2)
+break;
+if ((value = reader.stringVerify()).length)
+message.digest = value;
+else
+delete message.digest;
+continue;
+}
+case 4: {
+if (wireType !== 2)
+break;
+if (!(message.records && message.records.length))
+message.records = [];
+message.records.push(reader.bytes());
+continue;
+}
+case 5: {
+if (wireType !== 2)
+break;
+if (!(message.have && message.have.length))
+message.have = [];
+message.have.push(reader.bytes());
+continue;
+}
+case 6: {
+if (wireType !== 2)
+break;
+if (!(message.want && message.want.length))
+message.want = [];
+message.want.push(reader.bytes());
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+MemberSync.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults) {
+object.records = [];
+object.have = [];
+object.want = [];
+}
+if (options.defaults) {
+object.network = "";
+object.whole = false;
+object.digest = "";
+}
+if (message.network != null && $Object.hasOwnProperty.call(message, "network"))
+object.network = message.network;
+if (message.whole != null && $Object.hasOwnProperty.call(message, "whole"))
+object.whole = message.whole;
+if (message.digest != null && $Object.hasOwnProperty.call(message, "digest"))
+object.digest = message.digest;
+if (message.records && message.records.length) {
+object.records = $Array(message.records.length);
+for (let j = 0; j < message.records.length; ++j)
+object.records[j] = options.bytes === $String ? $util.base64.encode(message.records[j], 0, message.records[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.records[j]) : message.records[j];
+}
+if (message.have && message.have.length) {
+object.have = $Array(message.have.length);
+for (let j = 0; j < message.have.length; ++j)
+object.have[j] = options.bytes === $String ? $util.base64.encode(message.have[j], 0, message.have[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.have[j]) : message.have[j];
+}
+if (message.want && message.want.length) {
+object.want = $Array(message.want.length);
+for (let j = 0; j < message.want.length; ++j)
+object.want[j] = options.bytes === $String ? $util.base64.encode(message.want[j], 0, message.want[j].length) : options.bytes === $Array ? $Array.prototype.slice.call(message.want[j]) : message.want[j];
+}
+return object;
+};
+
+MemberSync.prototype.toJSON = function() {
+return MemberSync.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return MemberSync;
+})();
+
 return swarm;
 })();
 
