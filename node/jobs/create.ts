@@ -63,6 +63,9 @@ import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
 import { refundHandlerFor, askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
+import { MemberAdmin } from './members/admin.ts'
+import { mayReceive, onlyWithAccess } from './members/roles.ts'
+import { Upgrade } from './members/upgrade.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
 export interface CreateNodeOptions {
@@ -170,7 +173,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     self: base.self,
     isPrivate: base.closedNetwork !== undefined,
     ownName: name,
-    shownName: () => base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork.secret),
+    shownName: () => base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork),
     unrestrictedJobs: () => unrestrictedJobs(stateOf().requester),
     client: base.client
   })
@@ -185,6 +188,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     ownTokens,
     hosts: () => projects.machines,
     network: base.config.network,
+    isPrivate: base.closedNetwork !== undefined,
     secret: base.closedNetwork?.secret,
     name,
     members,
@@ -193,7 +197,14 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     client: base.client
   })
   const pool = (action: PoolAction): void => lateBound.poolRole?.act?.(action)
-  const running = runProtocol({ ...base, hosting, people, members, pool }, state, link, overrides.failure, cleanup)
+  const roles = { ...base, isOwnOrFriend, isGuest: (peer: string) => guests.peers.includes(peer) }
+  const running = runProtocol(
+    { ...base, hosting, people, members, pool, mayReceive: (message) => mayReceive(roles, message) },
+    state,
+    link,
+    overrides.failure,
+    cleanup
+  )
   const parts = { ...base, ...running, hosting }
   const { config, clock, self, sign, verify, events, host, warnings, p2p, reach, client, interpreter, bulk } = parts
   const poolRole = await openPoolRole({ ...parts, ownerLink }, overrides)
@@ -278,6 +289,14 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.defer(() => server.stop())
   await startUpkeep(parts, cleanup)
 
+  const { managed } = parts
+  const memberAdmin = new MemberAdmin({ network, managed, p2p, now })
+  const upgrade = cleanup.adopt(new Upgrade({ ...parts, machines, people, tokens, projects, now }), (each) =>
+    each.stop()
+  )
+  cleanup.defer(managed.onChange(onPeopleChange))
+
+  await managed.start()
   await p2p.start()
   await parts.maintainers.start()
   people.restoreAddresses()
@@ -298,8 +317,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   p2p.onPeerDown((peer) => interpreter.input({ type: 'peerDown', peer }))
   p2p.onPeerGone((peer) => interpreter.report({ type: 'peerGone', peer }))
   p2p.onPeerSlow((peer) => interpreter.report({ type: 'peerSlow', peer }))
-  p2p.handleStream(async (stream, from) => await server.serve(stream, from))
-  p2p.handleBlobStream(async (stream, from) => await bulk.serve(stream, from))
+  p2p.handleStream(onlyWithAccess(managed, async (stream, from) => await server.serve(stream, from)))
+  p2p.handleBlobStream(onlyWithAccess(managed, async (stream, from) => await bulk.serve(stream, from)))
   // Ignore a failure here: periodic housekeeping repeats this sweep, and reports it if it fails.
   await parts.uploadCache.sweep().catch(() => {})
   // Speed notes are requesters' signed statements about this provider's speed. They are optional extras in bids, so
@@ -346,6 +365,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     attestation,
     limit,
     machines,
+    memberAdmin,
+    upgrade,
     trust,
     stopping: new AbortController(),
     data: createDataNode(parts.library, clock, bulk.cache, parts.models, parts.images, parts.buckets, {

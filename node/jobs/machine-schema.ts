@@ -61,6 +61,7 @@ export const ReportSchema = z.object({
     .optional()
     .describe('it sends no report, so it may charge you less, or refuse your jobs'),
   isTemporary: z.literal(true).optional().describe('it belongs to a pool or to CI, or runs for a set time'),
+  hasToken: z.boolean().optional().describe('whether it joined with a token; absent up to version 0.7.0'),
   details: DetailsSchema.optional().describe("only from a machine that counts this node as its owner's")
 })
 

@@ -25,6 +25,7 @@ import {
   MismatchSchema
 } from './protocol-schema.ts'
 import { ReputationSchema } from './receipts/schema.ts'
+import { MembershipSchema } from './members/schema.ts'
 import { OwnerSchema } from './tokens/schema.ts'
 
 const IsOwn = z.literal(true).optional().describe('the requester is this node')
@@ -129,6 +130,7 @@ export const StatusSchema = z.object({
     .optional()
     .describe('bootstrap addresses, of this node or of more reachable ones; absent in version 0.2.0'),
   networkMark: z.string().optional().describe('distinguishes private networks with the same name'),
+  membership: MembershipSchema.optional().describe('set in a managed network'),
   owner: OwnerSchema.optional().describe('the node whose join token this provider uses'),
   reachability: ReachabilitySchema,
   reach: ReachViewSchema.optional().describe('how peers reach this node; absent in version 0.1.0'),

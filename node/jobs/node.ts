@@ -7,6 +7,9 @@ import type { WorkerLease } from '../../protocol/map/yielding.ts'
 import type { QuotedJob } from './prices/quote.ts'
 import type * as z from 'zod'
 import type { Duplex } from 'node:stream'
+import type { MemberAdmin } from './members/admin.ts'
+import type { ManagedNetwork } from './members/managed-network.ts'
+import type { Upgrade } from './members/upgrade.ts'
 import type { TrustNode } from './trust/trust.ts'
 import type { AuditNode } from './audit/audit.ts'
 import type { JobId, PeerId, Requirements } from '../../protocol/messages/messages.ts'
@@ -262,6 +265,10 @@ export interface SwarmNode {
   readonly audit: AuditNode
   /** The policy for how much each provider may be paid. */
   readonly trust: TrustNode
+  /** Who is in the network, if it is managed. */
+  readonly managed: Pick<ManagedNetwork, 'id' | 'roll' | 'accessOf' | 'isRemoved' | 'onChange'>
+  readonly memberAdmin: Pick<MemberAdmin, keyof MemberAdmin>
+  readonly upgrade: Pick<Upgrade, 'plan' | 'found' | 'follow'>
   readonly volumes: VolumesNode
   /** The rules that limit which providers may see a dataset. */
   readonly datasetRules: DatasetRules

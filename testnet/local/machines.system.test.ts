@@ -46,7 +46,7 @@ function offlineMachines(): object {
     const report = { name, version: HOSTILE_NAMES[at] ?? '99.0.0', units, warnings: [] }
     return [createIdentity().peer, { lastContactAt: Date.now() - 3 * HOUR_MS, report }] as const
   })
-  return { network: `lab@${networkFingerprintOf(SECRET)}`, machines: Object.fromEntries(entries) }
+  return { network: `lab@${networkFingerprintOf({ secret: SECRET })}`, machines: Object.fromEntries(entries) }
 }
 
 test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a node of 0.5.0 are listed`, async (t) => {

@@ -18,6 +18,7 @@ import { addJobCommands } from './job/commands.ts'
 import { addMaintainerCommands } from './maintainer/commands.ts'
 import { addSlurmCommands } from './slurm/commands.ts'
 import { addMapCommands } from './map/commands.ts'
+import { addNetworkCommands } from './network/commands.ts'
 import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, rejectRepeatedList, collectRepeated } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
@@ -228,26 +229,6 @@ const NOTEBOOK_HELP_OVERRIDES: Readonly<Record<string, string>> = {
   env: 'environment variable for the notebook; K alone copies the value from this shell; can be repeated',
   name: 'job name (default: notebook)',
   detach: 'print the URL and leave the notebook running'
-}
-
-function addNetworkCommands(program: Command): void {
-  const load = () => import('./network/network.ts')
-  const description = 'show the current network, or manage a private network'
-  const add = subcommandAdder(subcommandAdder(program)('network', description).runs(load, 'showNetwork'))
-  add('show', 'show the current network and, if it is private, its invitation').runs(load, 'showNetwork')
-  add('new', 'create and join a private network, and print its invitation')
-    .runs(load, 'newNetwork')
-    .argument('<name>', '1 to 32 lowercase letters, digits or dashes')
-  add('renew', 'rotate the secret of this private network; nodes need the new invitation to stay in it').runs(
-    load,
-    'renewNetwork'
-  )
-  const loadName = () => import('./network/shown-name.ts')
-  add('show-name', "show your name beside your jobs in this private network's queue")
-    .runs(loadName, 'showName')
-    .argument('<name>', '1 to 32 letters, digits, dots, dashes or underscores')
-  add('hide-name', "make your jobs anonymous in this private network's queue").runs(loadName, 'hideName')
-  add('leave', 'leave this network and return to the default one').runs(load, 'leaveNetwork')
 }
 
 function addProviderCommands(program: Command): void {

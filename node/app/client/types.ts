@@ -1871,6 +1871,22 @@ export interface NodeStatus {
   joinAddresses?: Array<string> | undefined
   /** distinguishes private networks with the same name */
   networkMark?: string | undefined
+  /** set in a managed network */
+  membership?:
+    | {
+        /** the network's ID, which is no secret */
+        id: string
+        /** `newcomer` waits for its admin, `provider` has a join token, and `runner` a project key */
+        role: 'member' | 'newcomer' | 'provider' | 'runner' | 'none'
+        /** this machine's person, as an admin signed it */
+        name?: string | undefined
+        isAdmin: boolean
+        /** why it is not in the network */
+        problem?: string | undefined
+        /** waiting does not solve the problem */
+        isRefused?: true | undefined
+      }
+    | undefined
   /** the node whose join token this provider uses */
   owner?:
     | {
@@ -2149,6 +2165,8 @@ export interface Operations {
         isFromAdvert?: true | undefined
         /** it belongs to a pool or to CI, or runs for a set time */
         isTemporary?: true | undefined
+        /** whether it joined with a token; absent up to version 0.7.0 */
+        hasToken?: boolean | undefined
         /** only from a machine that counts this node as its owner's */
         details?:
           | {
@@ -4027,6 +4045,188 @@ export interface Operations {
     answer: {
       url: string
       page: string
+    }
+  }
+  /** List the members, open invitations and removed machines */
+  'GET /v1/network/members': {
+    answer: {
+      /** one entry for each machine */
+      members: Array<{
+        peer: string
+        /** its person */
+        name: string
+        isAdmin: boolean
+        /** false if it was carried over by an upgrade, and has not been seen to follow; it then enforces nothing */
+        enforces: boolean
+        admittedAt: number
+        /** the admin's peer ID */
+        by: string
+        byName: string
+      }>
+      /** the open ones */
+      invitations: Array<{
+        name: string
+        expiresAt: number
+        /** the admin's peer ID */
+        by: string
+        byName: string
+      }>
+      removed: Array<{
+        peer: string
+        name: string
+        removedAt: number
+        /** the admin's peer ID */
+        by: string
+        byName: string
+      }>
+    }
+  }
+  /** Invite one machine of a person */
+  'POST /v1/network/invitations': {
+    body: {
+      name: string
+      expiresAt: number
+    }
+    answer: {
+      invitation: string
+    }
+  }
+  /** Remove a person or one machine */
+  'DELETE /v1/network/members/:who': {
+    params: { who: string }
+    answer: {
+      /** the machines that it changed */
+      machines: Array<{
+        peer: string
+        name: string
+      }>
+      /** how many open invitations ended */
+      invitations: number
+      /** how many other machines have the change */
+      confirmed: number
+      /** an unreachable machine learns it from any informed member; an outdated one enforces nothing */
+      unconfirmed: Array<{
+        peer: string
+        name: string
+        reason: 'unreachable' | 'outdated'
+      }>
+    }
+  }
+  /** Undo a removal */
+  'PUT /v1/network/members/:who': {
+    params: { who: string }
+    answer: {
+      /** the machines that it changed */
+      machines: Array<{
+        peer: string
+        name: string
+      }>
+      /** how many open invitations ended */
+      invitations: number
+      /** how many other machines have the change */
+      confirmed: number
+      /** an unreachable machine learns it from any informed member; an outdated one enforces nothing */
+      unconfirmed: Array<{
+        peer: string
+        name: string
+        reason: 'unreachable' | 'outdated'
+      }>
+    }
+  }
+  /** Appoint or drop an admin with the recovery key */
+  'POST /v1/network/admins': {
+    body: {
+      who: string
+      isAdmin: boolean
+      /** the node uses it once, and does not store it */
+      recoveryKey: string
+      /** discards what a dropped admin signed after this time */
+      discardSince?: number | undefined
+    }
+    answer: {
+      /** the machines that it changed */
+      machines: Array<{
+        peer: string
+        name: string
+      }>
+      /** how many open invitations ended */
+      invitations: number
+      /** how many other machines have the change */
+      confirmed: number
+      /** an unreachable machine learns it from any informed member; an outdated one enforces nothing */
+      unconfirmed: Array<{
+        peer: string
+        name: string
+        reason: 'unreachable' | 'outdated'
+      }>
+      /** the decisions of a dropped admin that stay valid */
+      kept: Array<{
+        action: 'admitted' | 'removed'
+        name: string
+        at: number
+      }>
+      discarded: Array<{
+        action: 'admitted' | 'removed'
+        name: string
+        at: number
+      }>
+    }
+  }
+  /** Show what an upgrade to a managed network would change */
+  'GET /v1/network/upgrade': {
+    answer: {
+      /** the other known machines that can become members; `name` is empty for your own */
+      machines: Array<{
+        peer: string
+        name: string
+        /** what the machine calls itself */
+        machine: string
+        /** whether `name` is your own or a friend's, and not the machine's claim */
+        isVerified: boolean
+        /** it has an older release, and does not say whether it joined with a token */
+        isOutdated: boolean
+      }>
+      /** this node's join tokens, which end */
+      tokens: Array<string>
+      /** this node's project keys, which end */
+      projects: Array<string>
+      /** upgrades that connected nodes have made */
+      offers: Array<{
+        id: string
+        admins: Array<{
+          peer: string
+          name: string
+          friend?: string | undefined
+        }>
+        /** the name under which it lists this machine; absent if it does not */
+        name?: string | undefined
+        /** connected peers that following would disconnect */
+        unlisted: Array<string>
+      }>
+    }
+  }
+  /** Follow another node's upgrade */
+  'POST /v1/network/upgrade': {
+    body: {
+      id: string
+    }
+    answer: {
+      id: string
+    }
+  }
+  /** Make this network a managed one, as its admin */
+  'POST /v1/network/charter': {
+    body: {
+      /** the node uses it once, and does not store it */
+      recoveryKey: string
+      name: string
+      members: Array<{
+        peer: string
+        name: string
+      }>
+    }
+    answer: {
+      id: string
     }
   }
   /** Read the wallet's balances and payment channels from its chain */

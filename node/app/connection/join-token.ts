@@ -114,7 +114,10 @@ function isWorldAccessible(path: string, permissionBit = 0o004): boolean {
 function checkNetwork({ network, secret }: Membership, { config, sources }: LoadedConfig): void {
   const savedNetwork = knownNetwork(config.dataDir, network)
   const isOtherName = sources.network !== 'default' && config.network !== network
-  if (!isOtherName && (savedNetwork === undefined || Buffer.from(savedNetwork.secret).toString('base64url') === secret))
+  if (
+    !isOtherName &&
+    (savedNetwork === undefined || Buffer.from(savedNetwork.secret ?? []).toString('base64url') === secret)
+  )
     return
   throw new UsageError(
     `the join token is for the network ${plain(network)}, but this node is in ${isOtherName ? config.network : 'another one with that name'}`,

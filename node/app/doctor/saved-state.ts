@@ -29,8 +29,8 @@ export const savedState = defineCheck(
 /** Repeats the checks that a starting node makes before it joins its network. */
 function networkFindings({ dataDir, network, projectKey }: Config): Finding[] {
   try {
-    const secret = knownNetwork(dataDir, network)?.secret ?? readProjectKey(projectKey ?? '')?.secret
-    if (secret === undefined) checkNetworkNotLost(dataDir, network)
+    const isPrivate = (knownNetwork(dataDir, network) ?? readProjectKey(projectKey ?? '')?.secret) !== undefined
+    if (!isPrivate) checkNetworkNotLost(dataDir, network)
     return []
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error

@@ -33,6 +33,8 @@ import type { JobDataView } from '../../files/data/schema.ts'
 import type { WalletView } from '../../jobs/wallet/schema.ts'
 import { NO_COSTS } from '../../jobs/costs/_no-costs.ts'
 
+const NO_MEMBERS_CHANGED = { machines: [], invitations: 0, confirmed: 0, unconfirmed: [] }
+
 const WALLET: WalletView = {
   chain: 'local',
   currency: 'TEST',
@@ -257,6 +259,25 @@ export function createNodeDouble(): NodeDouble {
     foundWrong: () => {},
     unattestedMembers: () => [],
     contestedLease: () => undefined,
+    managed: {
+      id: undefined,
+      roll: undefined,
+      accessOf: () => undefined,
+      isRemoved: () => false,
+      onChange: () => () => {}
+    },
+    memberAdmin: {
+      view: async () => ({ members: [], invitations: [], removed: [] }),
+      invite: () => 'swarm://member/lab#1',
+      remove: async () => NO_MEMBERS_CHANGED,
+      restore: async () => NO_MEMBERS_CHANGED,
+      changeAdmins: async () => ({ ...NO_MEMBERS_CHANGED, kept: [], discarded: [] })
+    },
+    upgrade: {
+      plan: async () => ({ machines: [], tokens: [], projects: [], offers: [] }),
+      found: async () => '0'.repeat(32),
+      follow: async () => {}
+    },
     trust: { view: () => ({ newcomerMicro: 1, providers: [] }), set: () => node.trust.view() },
     async openPort(_job, target) {
       const [near, far] = duplexPair()

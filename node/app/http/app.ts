@@ -9,6 +9,7 @@ import { COPY } from '../../core/installation.ts'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from '../schema/errors.ts'
+import { memberRoutes } from './routes/members.ts'
 import { trustRoutes } from './routes/trust.ts'
 import { auditRoutes } from './routes/audit.ts'
 import { billRoutes, MAX_STATEMENT_BYTES } from './routes/bills.ts'
@@ -60,6 +61,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1', nodeRoutes(context))
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
+    .route('/v1/network', memberRoutes(context))
     .route('/v1/attestation', attestationRoutes(context))
     .route('/v1/privacy', privacyRoutes(context))
     .route('/v1/limit', limitRoutes(context))

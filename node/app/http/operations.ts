@@ -12,6 +12,7 @@ import { JobsSchema } from '../schema/job-list.ts'
 import { QuoteSchema } from '../schema/models.ts'
 import * as sharing from '../schema/sharing.ts'
 import * as node from '../schema/status.ts'
+import * as members from '../../jobs/members/schema.ts'
 import { TrustSchema } from '../../jobs/trust/schema.ts'
 import { AuditNamesSchema, DatasetTrailSchema, JobHoldersSchema } from '../../jobs/audit/schema.ts'
 import {
@@ -312,6 +313,16 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       'application/octet-stream'
     ],
     'POST /v1/jobs/:job/notebook': ['Serve the JupyterLab of a `swarm notebook` job on loopback', jobs.DashboardSchema]
+  },
+  'Managed networks': {
+    'GET /v1/network/members': ['List the members, open invitations and removed machines', members.MembersSchema],
+    'POST /v1/network/invitations': ['Invite one machine of a person', z.object({ invitation: z.string() }), 201],
+    'DELETE /v1/network/members/:who': ['Remove a person or one machine', members.MembersChangedSchema],
+    'PUT /v1/network/members/:who': ['Undo a removal', members.MembersChangedSchema],
+    'POST /v1/network/admins': ['Appoint or drop an admin with the recovery key', members.AdminsChangedSchema],
+    'GET /v1/network/upgrade': ['Show what an upgrade to a managed network would change', members.UpgradePlanSchema],
+    'POST /v1/network/charter': ['Make this network a managed one, as its admin', z.object({ id: z.string() }), 201],
+    'POST /v1/network/upgrade': ["Follow another node's upgrade", z.object({ id: z.string() })]
   },
   Wallet: {
     'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],

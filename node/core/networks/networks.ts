@@ -10,16 +10,30 @@ import { ownValue } from '../../../protocol/own-value.ts'
 import { NETWORK_NAME, NETWORK_NAME_IN_WORDS, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../protocol/network/names.ts'
 import { configFileOf, patchConfigFile, readConfigFile } from '../config/index.ts'
 import { makeFolderSync } from '../disk/folder.ts'
+import { omitUndefined } from '../given.ts'
 import { errorsNamed } from '../../../protocol/errors.ts'
 import { damageOf, keptCopyPath, readStateText, saveState } from '../state/last-good.ts'
 import { unconfirmedRecoveries } from '../state/recoveries.ts'
 import { SECRET_BYTES, StoredNetworkSecrets } from '../state/secrets-file.ts'
 
+/** It has a secret, or an ID if it is managed, or both if it was upgraded to a managed network. */
 export interface ClosedNetwork {
-  secret: Uint8Array
+  secret?: Uint8Array | undefined
+  id?: string | undefined
+  /** Set while this node is no member of the managed network. */
+  credential?: OwnCredential | undefined
   /** The inviter's addresses, as multiaddrs without a peer ID. */
   addresses: string[]
 }
+
+/** An invitation has a seed. A join token or project key has a ticket, and a seed unless that names this node. */
+export interface OwnCredential {
+  seed?: Uint8Array | undefined
+  ticket?: Uint8Array | undefined
+}
+
+type StoredNetwork = StoredNetworkSecrets[string]
+type NetworkIdentity = Pick<ClosedNetwork, 'secret' | 'id'>
 
 /** @throws NetworkError */
 export function checkPrivateNetworkName(name: string): void {
@@ -36,9 +50,21 @@ export function newSecret(): Uint8Array {
   return randomBytes(SECRET_BYTES)
 }
 
-/** A short fingerprint that distinguishes private networks of the same name, without revealing the secret. */
-export function networkFingerprintOf(secret: Uint8Array): string {
-  return createHash('sha256').update('mark').update(secret).digest('hex').slice(0, 6)
+/**
+ * A short fingerprint that distinguishes private networks of the same name, without revealing the secret. An upgrade
+ * does not change it, so the user's answers about the network still hold.
+ */
+export function networkFingerprintOf({ secret, id = '' }: NetworkIdentity): string {
+  return createHash('sha256')
+    .update('mark')
+    .update(secret ?? id)
+    .digest('hex')
+    .slice(0, 6)
+}
+
+export function isSameNetwork(one: NetworkIdentity, other: NetworkIdentity): boolean {
+  if (one.id !== undefined && other.id !== undefined) return one.id === other.id
+  return one.secret !== undefined && other.secret !== undefined && Buffer.from(one.secret).equals(other.secret)
 }
 
 /**
@@ -48,7 +74,19 @@ export function networkFingerprintOf(secret: Uint8Array): string {
 export function knownNetwork(dataDir: string, name: string): ClosedNetwork | undefined {
   const stored = readSecrets(secretsFile(dataDir))
   const found = ownValue(stored, name)
-  return found && { secret: Buffer.from(found.secret, 'base64url'), addresses: found.addresses }
+  return found && decodeNetwork(found)
+}
+
+function decodeNetwork({ secret, id, credential, addresses }: StoredNetwork): ClosedNetwork {
+  const bytesOf = (text: string | undefined) => (text === undefined ? undefined : Buffer.from(text, 'base64url'))
+  const decoded = { secret: bytesOf(secret), id, credential: credential && { seed: bytesOf(credential.seed) } }
+  return { ...omitUndefined(decoded), addresses }
+}
+
+function encodeNetwork({ secret, id, credential, addresses }: ClosedNetwork): StoredNetwork {
+  const textOf = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString('base64url')
+  const encoded = { secret: textOf(secret), id, credential: credential && { seed: textOf(credential.seed) } }
+  return { ...omitUndefined(encoded), addresses }
 }
 
 /**
@@ -107,23 +145,19 @@ export function peersFolder(dataDir: string, name: string): string {
  * user wants to return to it.
  * @throws NetworkError
  */
-export function saveNetworkSecret(
-  dataDir: string,
-  name: string,
-  { secret, addresses }: ClosedNetwork
-): SavedNetworkResult {
+export function saveNetworkSecret(dataDir: string, name: string, network: ClosedNetwork): SavedNetworkResult {
   const file = secretsFile(dataDir)
   const previousNetworks = readSecrets(file)
   const earlier = knownNetwork(dataDir, name)
-  const isReplaced = earlier !== undefined && networkFingerprintOf(earlier.secret) !== networkFingerprintOf(secret)
-  const replaced = isReplaced ? `${name}@${networkFingerprintOf(earlier.secret)}` : undefined
+  const isReplaced = earlier !== undefined && !isSameNetwork(earlier, network)
+  const replaced = isReplaced ? `${name}@${networkFingerprintOf(earlier)}` : undefined
   const next: StoredNetworkSecrets = {
     ...previousNetworks,
-    [name]: { ...entryWith(previousNetworks, secret), secret: Buffer.from(secret).toString('base64url'), addresses }
+    [name]: { ...entryOf(previousNetworks, network), ...encodeNetwork(network) }
   }
   if (replaced !== undefined) {
     for (const other of Object.keys(next)) if (other.startsWith(`${name}@`)) delete next[other]
-    next[replaced] = previousNetworks[name] as StoredNetworkSecrets[string]
+    next[replaced] = previousNetworks[name] as StoredNetwork
   }
   writeSecrets(file, next)
   return { replaced, undo: () => writeSecrets(file, previousNetworks) }
@@ -131,23 +165,35 @@ export function saveNetworkSecret(
 
 /**
  * The name that the user agreed to show in a network's queue: empty after a no, and undefined without an answer.
- * Consent belongs to the secret, because another network may have the same name.
+ * Consent belongs to the secret or ID, because another network may have the same name.
  * @throws NetworkError
  */
-export function shownNameIn(dataDir: string, secret: Uint8Array): string | undefined {
-  return entryWith(readSecrets(secretsFile(dataDir)), secret)?.shownName
+export function shownNameIn(dataDir: string, network: NetworkIdentity): string | undefined {
+  return entryOf(readSecrets(secretsFile(dataDir)), network)?.shownName
 }
 
 /** @throws NetworkError */
 export function saveShownName(dataDir: string, network: string, shownName: string): void {
+  updateEntry(dataDir, network, { shownName })
+}
+
+/**
+ * Records that this node is a member of a managed network, and deletes its invitation.
+ * @throws NetworkError
+ */
+export function saveAsMember(dataDir: string, network: string, id: string): void {
+  updateEntry(dataDir, network, { id, credential: undefined })
+}
+
+function updateEntry(dataDir: string, network: string, change: Partial<StoredNetwork>): void {
   const file = secretsFile(dataDir)
   const networks = readSecrets(file)
   const entry = ownValue(networks, network)
-  if (entry !== undefined) writeSecrets(file, { ...networks, [network]: { ...entry, shownName } })
+  if (entry !== undefined) writeSecrets(file, { ...networks, [network]: { ...entry, ...change } })
 }
 
-function entryWith(networks: StoredNetworkSecrets, secret: Uint8Array): StoredNetworkSecrets[string] | undefined {
-  return Object.values(networks).find((entry) => Buffer.from(entry.secret, 'base64url').equals(secret))
+function entryOf(networks: StoredNetworkSecrets, network: NetworkIdentity): StoredNetwork | undefined {
+  return Object.values(networks).find((entry) => isSameNetwork(decodeNetwork(entry), network))
 }
 
 /** The result of saving a network's secret. */

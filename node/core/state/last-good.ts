@@ -19,6 +19,7 @@ import { parseState } from './parse.ts'
 const KEY_FILE = 'identity.key'
 const SETTINGS_FILE = 'config.json'
 const PEOPLE_FILE = 'people.json'
+const MEMBERS_FILE = 'members.json'
 const COPIES_FOLDER = 'last-good'
 /** The suffix of an empty marker file beside an archived copy. It is removed once a start has warned the owner. */
 const UNREPORTED_SUFFIX = '.unreported'
@@ -125,10 +126,11 @@ export function updateLastGoodCopy(file: string): void {
 }
 
 /**
- * Whether a missing file is restored automatically. Only people.json is, because a node without its bans would let
- * anyone in.
+ * Whether a missing file is restored automatically. Only people.json and members.json are, because a node without its
+ * bans and removals would let anyone in.
  */
 function shouldAutoRestore(file: string, copy: Buffer): boolean {
+  if (basename(file) === MEMBERS_FILE) return true
   // If it was restored once and is missing again, the owner wants to reset it.
   if (basename(file) !== PEOPLE_FILE || unconfirmedRecoveries(dirname(file))?.[PEOPLE_FILE] === 'missing') return false
   const { friends, bans, invitations } = tryParseJsonObject(decodeText(copy, file)) ?? {}

@@ -4,6 +4,7 @@
  */
 import type * as z from 'zod'
 import { type DamageTest, isDamagedKey, isDamagedSecrets, isDamagedSettings } from './damage.ts'
+import { isDamagedMemberLists } from './member-lists.ts'
 import { SCHEMAS } from './schemas.ts'
 
 /** Marks a directory as managed by Swarm. */
@@ -47,6 +48,7 @@ export const STATE: readonly StateRow[] = [
   rows('identity.key', 'restore', ['private', 'backup', 'early'], { isDamaged: isDamagedKey }),
   rows('config.json', 'restore', ['private', 'backup', 'early'], { isDamaged: isDamagedSettings }),
   rows('networks.json', 'restore', ['private', 'backup', 'early'], { isDamaged: isDamagedSecrets }),
+  rows('members.json', 'restore', ['private', 'backup'], { isDamaged: isDamagedMemberLists }),
   rows('people.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.people }),
   rows('tokens.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.tokens }),
   rows('guests.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.guests }),

@@ -14,7 +14,8 @@ const TOKEN_FORMATS = {
   wandbLogin: /\bwandb[. ]login\b.{1,20}\b[0-9a-f]{40}\b/,
   jsonWebToken: /(?<![\w-])eyJ[\w-]{8,}\.eyJ[\w-]{8,}\./,
   privateKey: /PRIVATE KEY-----/,
-  joinToken: /swarm-token-[A-Za-z0-9]{64}/
+  joinToken: /swarm-token-[A-Za-z0-9]{64}/,
+  recoveryKey: /swarm-recovery-[A-Za-z0-9]{40}/
 }
 
 export type TokenFormat = keyof typeof TOKEN_FORMATS

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
-import { networkFingerprintOf } from '../../core/networks/networks.ts'
+import { type ClosedNetwork, networkFingerprintOf } from '../../core/networks/networks.ts'
 import type { QueueReport } from '../machine-schema.ts'
 import type { MemberNames } from '../people/member-names.ts'
 import { KnownMachines } from './known-machines.ts'
@@ -19,7 +19,7 @@ export type OpenMachinesOptions = Omit<MachinesOptions, 'known' | 'isPrivate' | 
     clock: Clock
     members: MemberNames
     config: Pick<Config, 'dataDir' | 'network' | 'shareStatus'>
-    closedNetwork?: { secret: Uint8Array } | undefined
+    closedNetwork?: ClosedNetwork | undefined
   }
 
 export function openMachines(options: OpenMachinesOptions): { machines: Machines; reporter: Reporter } {
@@ -40,7 +40,7 @@ export function openMachines(options: OpenMachinesOptions): { machines: Machines
   const reporter = new Reporter({ ...options, isPrivate, queueFor, sharesStatus: config.shareStatus })
   // After the network's secret is rotated, list only the members that have the new one.
   const network =
-    closedNetwork === undefined ? config.network : `${config.network}@${networkFingerprintOf(closedNetwork.secret)}`
+    closedNetwork === undefined ? config.network : `${config.network}@${networkFingerprintOf(closedNetwork)}`
   const known = new KnownMachines(join(config.dataDir, 'machines.json'), network)
   const machines = new Machines({
     ...options,

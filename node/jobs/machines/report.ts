@@ -54,7 +54,8 @@ export function publicReport({ status, live, isGuest }: OwnState, to: PeerId): R
     units: settings.offering ? gpusOrCpu(unitsOf(settings.units)) : [],
     warnings: [],
     ...(settings.offering && isAllowed ? { price: priceFor(live, status.peer, to) } : { notOffered: refusal }),
-    ...(isTemporary && { isTemporary })
+    ...(isTemporary && { isTemporary }),
+    ...(status.networkMark !== undefined && { hasToken: status.owner !== undefined })
   }
 }
 

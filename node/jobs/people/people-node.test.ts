@@ -36,6 +36,7 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
     'his ci': { name: 'ci', owner: BEN }
   }
   const node = new PeopleNode({
+    isPrivate: false,
     people,
     config: { dataDir, only: '' },
     network: 'lab',

@@ -32,6 +32,7 @@ export interface PeopleNodeOptions {
   members: Pick<MemberNames, 'all'>
   config: Pick<Config, 'dataDir' | 'only'>
   network: string
+  isPrivate: boolean
   /** The private network's secret. */
   secret?: Uint8Array | undefined
   /** This machine's public name. */
@@ -235,7 +236,7 @@ export class PeopleNode {
    * tokens count as friends.
    */
   get contacts(): Contacts {
-    const { p2p, hosts, config, ownTokens, secret } = this.#options
+    const { p2p, hosts, config, ownTokens, isPrivate } = this.#options
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
@@ -245,7 +246,7 @@ export class PeopleNode {
       ),
       banned: [...this.banned, ...ownTokens.revoked],
       ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),
-      ...(secret !== undefined && { isPrivate: true }),
+      ...(isPrivate && { isPrivate: true }),
       ...(isOwnerOnly(config.dataDir) ? { confinedTo: p2p.self } : {})
     }
   }

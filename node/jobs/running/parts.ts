@@ -7,6 +7,8 @@ import type { TransferServer } from '../../files/transfer/server.ts'
 import type { Alerts } from '../alerts/watch.ts'
 import type { ServiceInvitations } from '../invitations/invited.ts'
 import type { Machines } from '../machines/machines.ts'
+import type { MemberAdmin } from '../members/admin.ts'
+import type { Upgrade } from '../members/upgrade.ts'
 import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
@@ -44,6 +46,9 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   limit: MonthlyLimit
   /** The list of the user's, friends' and private network's machines. */
   machines: Machines
+  /** The members of a managed network. */
+  memberAdmin: MemberAdmin
+  upgrade: Upgrade
   /** Friends, bans and other contacts. */
   people: PeopleNode
   /** Project keys. */

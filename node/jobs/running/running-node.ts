@@ -56,6 +56,9 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly invited: ServiceInvitations
   readonly limit: MonthlyLimit
   readonly machines: NodeParts['machines']
+  readonly managed: NodeParts['managed']
+  readonly memberAdmin: NodeParts['memberAdmin']
+  readonly upgrade: NodeParts['upgrade']
   /** Friends and bans. */
   readonly people: PeopleNode
   readonly projects: ProjectNode
@@ -78,6 +81,9 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.invited = parts.invited
     this.limit = parts.limit
     this.machines = parts.machines
+    this.managed = parts.managed
+    this.memberAdmin = parts.memberAdmin
+    this.upgrade = parts.upgrade
     this.people = parts.people
     this.projects = parts.projects
     this.trust = parts.trust
@@ -135,6 +141,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
         ...recoveryWarnings(config.dataDir),
+        ...this.managed.warnings,
+        ...this.upgrade.warnings,
         ...(twin === undefined ? [] : [twinWarning(this.peer, twin)]),
         ...clockWarnings(clock),
         ...(isConfined() ? [...(handover()?.warnings ?? []), ...lateDriverWarnings()] : []),
@@ -161,7 +169,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       standing: reputationView(this.parts.interpreter.state.standing, this.parts.clock.wallMs()),
       ...omitUndefined({ owner: this.ownerLink.view, pools: ownPools(this.tokens.view) }),
       ...omitUndefined({
-        networkMark: closedNetwork && networkFingerprintOf(closedNetwork.secret),
+        networkMark: closedNetwork && networkFingerprintOf(closedNetwork),
+        membership: this.managed.membership,
         twin,
         networkFile,
         installed

@@ -90,6 +90,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       : undefined
   const node = await composeLibp2p({
     network: { name: network, secret: options.secret },
+    managedId: options.managedId,
     identity,
     profile,
     rules: { ...rules, announce: ownAddresses.announce },

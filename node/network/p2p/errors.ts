@@ -59,3 +59,6 @@ function listenProblem(reason: string): string {
   if (/EADDRNOTAVAIL/.test(reason)) return 'this host has no such address'
   return reason
 }
+
+/** Begins the reason of a dial that failed in a managed network. libp2p keeps only the message of such an error. */
+export const MEMBERSHIP_REFUSED = 'the member list forbids the connection'

@@ -16,7 +16,7 @@ import type { Bans } from './peers/bans.ts'
 import { WINDOW_BYTES } from './frames.ts'
 import { type GossipMetrics, gossipService } from './gossip/gossip.ts'
 import type { Identity } from './identity.ts'
-import { localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
+import { discoveryKeysOf, localTagOf, type NetworkKey, prologueOf } from './network-key.ts'
 import { coalescingTcp } from './connections/packed-tcp.ts'
 import { withLoginRelay } from './connections/tunneled-tcp.ts'
 import { cachePeers } from './peers/cache.ts'
@@ -35,6 +35,7 @@ import {
 /** See `P2pOptions` for the settings. */
 export interface CompositionOptions {
   network: NetworkKey
+  managedId?: string | undefined
   identity: Identity
   profile: Profile
   rules: AddressRules
@@ -133,7 +134,9 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       filterMultiaddrForPeer: (_, address) => rules.mayStore(address)
     },
     ...(await metricsOf(options.registry)),
-    ...(options.mdns ? { peerDiscovery: [await localDiscovery(network)] } : {}),
+    ...(options.mdns
+      ? { peerDiscovery: await Promise.all(discoveryKeysOf(network, options.managedId).map(localDiscovery)) }
+      : {}),
     services: {
       identify: identify({ timeout: 5000, protocolPrefix: PROTOCOL_PREFIX }),
       identifyPush: identifyPush({ protocolPrefix: PROTOCOL_PREFIX }),
@@ -151,6 +154,9 @@ export async function composeLibp2p(options: CompositionOptions): Promise<SwarmL
       }),
       pubsub: gossipService(profile, bans, await gossipMetricsOf(options.registry)),
       upgrader: ({ upgrader }) => upgrader,
+      noise: (components) => ({
+        withPrologue: (prologueBytes: Uint8Array) => noise({ prologueBytes, crypto: noiseCrypto })(components)
+      }),
       transports: ({ transportManager }) => ({
         dial: (address: Multiaddr, signal: AbortSignal) => transportManager.dial(address, { signal })
       }),

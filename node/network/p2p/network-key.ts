@@ -8,6 +8,15 @@ export interface NetworkKey {
   secret?: Uint8Array | undefined
 }
 
+/**
+ * The keys under which a network's nodes find each other. A managed network uses its ID like a secret. After an upgrade,
+ * members with an older release still look under the secret, and later members know only the ID.
+ */
+export function discoveryKeysOf({ name, secret }: NetworkKey, managedId?: string): [NetworkKey, ...NetworkKey[]] {
+  if (managedId === undefined) return [{ name, secret }]
+  return [{ name, secret: Buffer.from(managedId, 'hex') }, ...(secret === undefined ? [] : [{ name, secret }])]
+}
+
 const NO_SECRET = new Uint8Array()
 
 /** The Noise prologue. A handshake fails unless both sides use the same one. */

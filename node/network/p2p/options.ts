@@ -14,6 +14,8 @@ export interface P2pOptions {
   network: string
   /** The pre-shared key of a private network (`network-key.ts`). */
   secret?: Uint8Array | undefined
+  /** The ID of a managed network, for mDNS. `MemberGate` decides who may connect. */
+  managedId?: string | undefined
   identity: Identity
   /** @default 'public' */
   profile?: ProfileName

@@ -1,7 +1,7 @@
 /** Shared types and protocol IDs of the libp2p node that `libp2p.ts` creates. */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub'
 import type { Identify, IdentifyPush } from '@libp2p/identify'
-import type { Connection, Libp2p, Upgrader } from '@libp2p/interface'
+import type { Connection, ConnectionEncrypter, Libp2p, Upgrader } from '@libp2p/interface'
 import type { Ping } from '@libp2p/ping'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
@@ -20,6 +20,8 @@ export type Services = {
   pubsub: GossipSub
   /** Exposed for hole-punched connections, which do not come from a libp2p transport (`direct/`). */
   upgrader: Upgrader
+  /** For the handshake of a managed network, which wraps Noise (`members/`). */
+  noise: { withPrologue: (prologue: Uint8Array) => ConnectionEncrypter }
   /** Dials exactly one address. */
   transports: { dial: (address: Multiaddr, signal: AbortSignal) => Promise<Connection> }
   storeErrors: StoreErrors

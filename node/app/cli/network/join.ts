@@ -1,10 +1,14 @@
 /** `swarm join` with an invitation to a private network, or with a network's name. */
-import { NETWORK_INVITATION_PREFIX, decodeNetworkInvitation } from '../../../core/networks/invitation.ts'
+import {
+  MEMBER_INVITATION_PREFIX,
+  NETWORK_INVITATION_PREFIX,
+  decodeNetworkInvitation
+} from '../../../core/networks/invitation.ts'
 import { EVERYBODY } from '../../../core/offering/allowed.ts'
 import { knownNetwork, knownNetworks } from '../../../core/networks/networks.ts'
 import { NETWORK_NAME, OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { FRIEND_INVITATION_PREFIX } from '../../../jobs/people/friend-text.ts'
-import { responseJson } from '../../http/client.ts'
+import { type ApiClient, responseJson } from '../../http/client.ts'
 import { waitForFirstPeer } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
@@ -12,7 +16,8 @@ import { UsageError } from '../../command/errors.ts'
 import { plain } from '../../format/text.ts'
 import { count } from '../../format/units.ts'
 import { printJson } from '../../terminal/output.ts'
-import { enterNetwork, type NetworkTarget } from './enter.ts'
+import { waitForAdmission } from './admission.ts'
+import { type NetworkTarget, tryNetwork } from './enter.ts'
 import { networkKindOf } from './network.ts'
 import { noPeersHint, OPEN_NETWORK_NOTICE } from './open.ts'
 import { askDefaultAudience } from './questions.ts'
@@ -20,7 +25,8 @@ import { askToShowName } from './shown-name.ts'
 
 /** Whether the argument refers to a network, as opposed to a friend's or a service's invitation. */
 export function isForNetwork(argument: string): boolean {
-  return argument.toLowerCase().startsWith(NETWORK_INVITATION_PREFIX) || isNetworkName(argument)
+  const prefixes = [NETWORK_INVITATION_PREFIX, MEMBER_INVITATION_PREFIX]
+  return prefixes.some((prefix) => argument.toLowerCase().startsWith(prefix)) || isNetworkName(argument)
 }
 
 /**
@@ -42,17 +48,21 @@ export async function joinNetwork(invocation: Invocation<object>, argument: stri
   const target = isNetworkName(argument) ? targetFromName(argument, dataDir) : targetFromInvitation(argument)
   const { name } = target
   if (name === OPEN_NETWORK) for (const line of OPEN_NETWORK_NOTICE) err.line(line)
-  const client = await enterNetwork(invocation, target)
+  const admit = async (client: ApiClient): Promise<ApiClient> => {
+    if (target.closed?.credential !== undefined) await waitForAdmission(client, err)
+    return client
+  }
+  const client = await tryNetwork(invocation, target, admit)
   if (name === OPEN_NETWORK) await askDefaultAudience(client, output)
   await waitForFirstPeer(client, err)
   const status = await responseJson(client.status.$get())
-  const { connectedPeers, joinFailures } = status
-  const kind = networkKindOf(name, knownNetwork(dataDir, name) !== undefined)
-  if (output.json) return printJson(output, { network: name, kind, connectedPeers, joinFailures })
+  const { connectedPeers, joinFailures, membership } = status
+  const kind = networkKindOf(name, knownNetwork(dataDir, name) !== undefined, membership?.id)
+  if (output.json) return printJson(output, { network: name, kind, connectedPeers, joinFailures, membership })
   const peersText =
     connectedPeers === 0 ? 'with no peers yet; still trying' : `with ${count(connectedPeers, 'other node')} connected`
   err.line(
-    `this node is now in the network ${name}, ${peersText}${name === DEFAULT_NETWORK ? '' : '; to go back: swarm network leave'}`
+    `this node is now in the network ${name}${membership?.name === undefined ? '' : ` as ${membership.name}'s`}, ${peersText}${name === DEFAULT_NETWORK ? '' : '; to go back: swarm network leave'}`
   )
   if (connectedPeers === 0) for (const { address, reason } of joinFailures) err.line(plain(`  ${address}: ${reason}`))
   if (connectedPeers === 0 && name !== DEFAULT_NETWORK) err.line(noPeersHint(status))

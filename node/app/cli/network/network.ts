@@ -8,7 +8,7 @@ import {
   shownNameIn
 } from '../../../core/networks/networks.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
-import type { NodeStatus } from '../../../jobs/node.ts'
+import type { Membership } from '../../../jobs/members/schema.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
 import { responseJson } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
@@ -18,22 +18,25 @@ import { apiClient } from '../../http/client.ts'
 import { UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { count } from '../../format/units.ts'
-import { printJson, type Sink } from '../../terminal/output.ts'
-import { enterNetwork, isInNetwork } from './enter.ts'
+import { printJson } from '../../terminal/output.ts'
+import { enterNetwork, isInNetwork, tryNetwork } from './enter.ts'
+import type { FounderFlags } from './founder.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
 import { invitationOf } from './invitation.ts'
 import { noPeersHint } from './open.ts'
+import { hasPublicNode, printLanOnlyNote } from './public-node.ts'
 
 /**
- * How nodes join: `usual` is the default network, and `closed` is a private one. `usual` and `named` networks have no
- * secret, so anyone who knows an address can join.
+ * How nodes join: `usual` is the default network, `closed` is a private one, and `managed` a private one with members.
+ * `usual` and `named` networks have no secret, so anyone who knows an address can join.
  */
-export type NetworkKind = 'usual' | 'open' | 'closed' | 'named'
+export type NetworkKind = 'usual' | 'open' | 'closed' | 'managed' | 'named'
 
 const KIND_DESCRIPTIONS: Readonly<Record<NetworkKind, string>> = {
   usual: "the default network: anyone who knows a node's address can join",
   open: 'the open network: anyone can join',
   closed: 'private: anyone with the invitation can join',
+  managed: 'private and managed: admins invite and remove its members',
   named: "no secret: anyone who knows its name and a node's address can join"
 }
 
@@ -42,10 +45,12 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   const { dataDir, socket, config } = await findNode(flags, env)
   const status = (await isAlive(socket)) ? await responseJson(apiClient(socket).status.$get()) : undefined
   const network = status?.network ?? config.network
-  const hasJoinedByToken = membershipIn({ dataDir, network })?.secret !== undefined
-  const secret = knownNetwork(dataDir, network)?.secret
-  const kind = networkKindOf(network, hasJoinedByToken || secret !== undefined)
-  const shownName = secret && (shownNameIn(dataDir, secret) ?? '')
+  const closed = knownNetwork(dataDir, network)
+  const membership = status?.membership
+  const hasJoinedByToken =
+    membershipIn({ dataDir, network })?.secret !== undefined || (membership !== undefined && closed === undefined)
+  const kind = networkKindOf(network, hasJoinedByToken || closed !== undefined, membership?.id ?? closed?.id)
+  const shownName = closed && (shownNameIn(dataDir, closed) ?? '')
   const invitation = invitationOf(status ?? { network, addrs: [] }, dataDir)
   const others = knownNetworks(dataDir).filter((name) => name !== network)
   const isOutdated = !hasJoinedByToken && status !== undefined && !isInNetwork(status, dataDir, { name: network })
@@ -57,6 +62,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
       connectedPeers: status?.connectedPeers ?? 0,
       ...(invitation === undefined ? {} : { invitation, hasPublicNode: hasPublicNode(status) }),
       shownName,
+      membership,
       others
     })
   const { out, err } = output
@@ -67,6 +73,8 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
       status === undefined
         ? `not running; start it with: swarm start${nodeFlags}`
         : `${count(status.connectedPeers, 'other node')} connected`,
+    id: membership?.id ?? closed?.id ?? '',
+    member: membership?.problem ?? memberText(membership),
     'your name': shownName === '' ? 'hidden in the queue; show it: swarm network show-name NAME' : (shownName ?? ''),
     'also known': others.map((name) => `${name}; join it: swarm join ${name}${nodeFlags}`).join('\n')
   })
@@ -80,7 +88,11 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   if (status !== undefined) printLanOnlyNote(err, status)
 }
 
-export async function newNetwork(invocation: Invocation<object>): Promise<void> {
+function memberText({ name, isAdmin = false }: Partial<Membership> = {}): string {
+  return name === undefined ? '' : `${name}${isAdmin ? ', admin' : ''}; list all: swarm network members`
+}
+
+export async function newNetwork(invocation: Invocation<FounderFlags & { managed?: true }>): Promise<void> {
   const { flags, args, env } = invocation
   const [name = ''] = args
   checkPrivateNetworkName(name)
@@ -90,16 +102,48 @@ export async function newNetwork(invocation: Invocation<object>): Promise<void> 
       `this node already knows a private network named ${name}`,
       `join it with \`swarm join ${name}\`, give it a new secret with \`swarm network renew\`, or choose another name`
     )
+  if (flags.managed === true) return await newManagedNetwork(invocation, name)
+  if ((flags.name ?? flags.key) !== undefined)
+    throw new UsageError('--name and --key are for a managed network', 'add --managed')
   await enterWithNewSecret(invocation, name, [
     `this node is now in the private network ${name}. Others join with: swarm join INVITATION`,
-    'anyone with this invitation can join: send it only to people you want in the network'
+    'anyone with this invitation can join, and it never expires: send it only to people you want in the network'
   ])
+}
+
+async function newManagedNetwork(invocation: Invocation<FounderFlags>, network: string): Promise<void> {
+  const { flags, env, output } = invocation
+  const { founderName, recoveryKeyNote, writeRecoveryKey } = await import('./founder.ts')
+  const name = founderName(flags, env)
+  const keyFile = writeRecoveryKey(network, flags, env)
+  const { id, recoveryKey } = keyFile
+  const target = { name: network, closed: { id, credential: {}, addresses: [] } }
+  const status = await tryNetwork(invocation, target, async (client) => {
+    await responseJson(client.network.charter.$post({ json: { recoveryKey, name, members: [] } }))
+    return await responseJson(client.status.$get())
+  }).catch((error: unknown) => {
+    keyFile.remove()
+    throw error
+  })
+  if (output.json)
+    return printJson(output, { network, id, name, keyFile: keyFile.file, hasPublicNode: hasPublicNode(status) })
+  output.err.line(
+    `you, ${name}, are the admin of the managed network ${network}; invite others: swarm network invite NAME`
+  )
+  output.err.line(recoveryKeyNote(keyFile))
+  printLanOnlyNote(output.err, status)
+  await (await import('./shown-name.ts')).askToShowName(invocation)
 }
 
 export async function renewNetwork(invocation: Invocation<object>): Promise<void> {
   const { flags, env } = invocation
   const { dataDir, socket, config } = await findNode(flags, env)
   const name = (await isAlive(socket)) ? (await responseJson(apiClient(socket).status.$get())).network : config.network
+  if (knownNetwork(dataDir, name)?.id !== undefined)
+    throw new UsageError(
+      `${name} is a managed network, which has no secret to renew`,
+      'remove a member: swarm network remove NAME'
+    )
   if (knownNetwork(dataDir, name) === undefined)
     throw new UsageError(
       `this node's network, ${name}, has no secret`,
@@ -144,24 +188,9 @@ export async function leaveNetwork(invocation: Invocation<object>): Promise<void
   )
 }
 
-export function networkKindOf(network: string, isPrivate: boolean): NetworkKind {
+export function networkKindOf(network: string, isPrivate: boolean, managedId?: string): NetworkKind {
+  if (managedId !== undefined) return 'managed'
   if (isPrivate) return 'closed'
   if (network === OPEN_NETWORK) return 'open'
   return network === DEFAULT_NETWORK ? 'usual' : 'named'
-}
-
-/**
- * Whether a publicly reachable node is known, through which nodes behind NAT can connect: this node, or one of its
- * relays.
- */
-function hasPublicNode(status: NodeStatus | undefined): boolean {
-  const { isPublic = false, relays = [] } = status?.reach ?? {}
-  return isPublic || relays.length > 0
-}
-
-function printLanOnlyNote({ line, colors }: Sink, status: NodeStatus): void {
-  if (hasPublicNode(status)) return
-  line(
-    `${colors.yellow('note:')} so far, only machines on the same LAN can find each other in ${status.network}. To connect others, add a machine with a public address or a forwarded port, and send them the invitation that \`swarm network\` prints on it.`
-  )
 }

@@ -13,7 +13,11 @@ export const OPEN_NETWORK_NOTICE = [
  * Advice for a node that has no peers. `networkMark`, the fingerprint of the network's secret, is set only in a private
  * network. `seeds` are the bootstrap nodes.
  */
-export function noPeersHint({ network, networkMark, networkFile, reach }: NodeStatus): string {
+export function noPeersHint({ network, networkMark, networkFile, reach, membership }: NodeStatus): string {
+  if (membership !== undefined)
+    return (
+      membership.problem ?? `no other member of ${network} is online at an address that this node knows; still retrying`
+    )
   if (networkMark !== undefined && reach?.isPublic === true)
     return `this node is reachable: send others the invitation that \`${SUGGESTED_COMMANDS.swarm} network\` prints here, even if they have already joined ${network}`
   if (networkMark !== undefined)

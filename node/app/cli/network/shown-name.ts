@@ -20,8 +20,8 @@ const PROMPT_TIMEOUT_MS = 30_000
 export async function askToShowName(invocation: Invocation<object>): Promise<void> {
   const { flags, env, output } = invocation
   if (!canAsk(output) || 'yes' in flags || isInBackground()) return
-  const { dataDir, network, secret, nodeName } = await currentNetwork(invocation)
-  if (secret === undefined || shownNameIn(dataDir, secret) !== undefined) return
+  const { dataDir, network, closed, nodeName } = await currentNetwork(invocation)
+  if (closed === undefined || shownNameIn(dataDir, closed) !== undefined) return
   const login = safeName(env['SUDO_USER'] ?? env['USER'] ?? '')
   const proposed = login === '' || login === 'root' ? nodeName : login
   const question = `Show the members of ${network} your name, ${proposed}, beside your jobs in the queue? [y/N]`
@@ -47,8 +47,8 @@ export async function hideName(invocation: Invocation<object>): Promise<void> {
 
 async function choose(invocation: Invocation<object>, name: string): Promise<void> {
   const { output } = invocation
-  const { dataDir, network, secret } = await currentNetwork(invocation)
-  if (secret === undefined)
+  const { dataDir, network, closed } = await currentNetwork(invocation)
+  if (closed === undefined)
     throw new UsageError(
       `your jobs are anonymous in ${network}: names show only in a private network that you joined by invitation`,
       'join one: swarm join INVITATION'
@@ -61,7 +61,7 @@ async function choose(invocation: Invocation<object>, name: string): Promise<voi
 async function currentNetwork({ flags, env }: Invocation<object>) {
   const { dataDir, socket, config } = await findNode(flags, env)
   const { network, name } = (await isAlive(socket)) ? await responseJson(apiClient(socket).status.$get()) : config
-  return { dataDir, network, secret: knownNetwork(dataDir, network)?.secret, nodeName: safeName(name) }
+  return { dataDir, network, closed: knownNetwork(dataDir, network), nodeName: safeName(name) }
 }
 
 function choiceText(network: string, name: string): string {

@@ -49,7 +49,7 @@ const NO_REPUTATION = { gaveMs: 0, roomMs: 0, providers: 0 }
 export function nodeIdentityFields(sink: Sink, status: NodeStatus): Fields {
   return {
     node: `${plain(status.name)}  ${status.peer}`,
-    version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : ', private'}`,
+    version: `swarm ${status.installed?.running ?? status.version}, network ${status.network}${status.networkMark === undefined ? '' : status.membership === undefined ? ', private' : ', managed'}`,
     'newer version': newerVersion(status),
     process: `pid ${status.pid}, up ${duration(Math.max(0, Date.now() - status.startedAt))}, data in ${status.dataDir}`,
     confined: confinedText(status),
@@ -64,7 +64,7 @@ export function nodeIdentityFields(sink: Sink, status: NodeStatus): Fields {
     'join through':
       status.networkMark === undefined
         ? status.joinLine
-        : status.owner === undefined
+        : status.owner === undefined && status.membership === undefined
           ? 'the invitation that `swarm network` prints'
           : '',
     maintainers: maintainersText(status),

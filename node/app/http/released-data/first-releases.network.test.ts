@@ -54,7 +54,7 @@ test('nodes of 0.3.0 keep their friends, bans and projects, and meet again in th
 
   const { secret } = decodeNetworkInvitation(printed(dir, 'network.txt').split('\n').at(-1) ?? '')
   for (const { node } of [olga, ann])
-    t.like(await node.status(), { network: 'lab', networkMark: networkFingerprintOf(secret) })
+    t.like(await node.status(), { network: 'lab', networkMark: networkFingerprintOf({ secret }) })
   await eventually(async () =>
     (await responseJson(ann.client.peers.$get())).peers.find(({ peer }) => peer === olga.node.peer)
   )

@@ -8,7 +8,9 @@ import type { PeerSource } from '../../../network/p2p/peer-source.ts'
 import { udpProbe } from '../../../network/paths/stun-probe.ts'
 import { Maintainers } from '../../../network/maintainers/maintainers.ts'
 import { createP2p } from '../../../network/p2p/create-p2p.ts'
-import { rendezvousKeyOf } from '../../../network/p2p/network-key.ts'
+import { ManagedNetwork } from '../../members/managed-network.ts'
+import { onlyWithAccess } from '../../members/roles.ts'
+import { discoveryKeysOf, rendezvousKeyOf } from '../../../network/p2p/network-key.ts'
 import { type Outside, withDhtNodes } from '../../../network/p2p/outside.ts'
 import { createPublicDht } from '../../../network/p2p/public-dht/public-dht.ts'
 import { relayJoiner } from '../../../network/relay/client.ts'
@@ -47,21 +49,32 @@ export async function connect(
       return allow.includes(peer) || friends.includes(peer)
     }
   })
-  const networkInfo = { name: config.network, secret: closedNetwork?.secret, isOpen: maintainers.isOpen }
-  const key = config.publicDht ? rendezvousKeyOf(networkInfo) : undefined
+  const managed: ManagedNetwork = new ManagedNetwork({
+    ...foundation,
+    now: () => clock.wallMs(),
+    connect: async (peer, signal) => await p2p.connect(peer, signal)
+  })
+  const discoveryKeys = discoveryKeysOf({ name: config.network, secret: closedNetwork?.secret }, closedNetwork?.id)
+  const [key, formerKey] = config.publicDht
+    ? discoveryKeys.map((each) => rendezvousKeyOf({ ...each, isOpen: maintainers.isOpen }))
+    : []
   /** Peer discovery through the public DHT. Undefined if it is disabled, or the network must not be discoverable. */
-  const publicDht = key && createPublicDht({ key, outside: withDhtNodes(outside, config.dhtNodes) })
+  const publicDht = key && createPublicDht({ key, formerKey, outside: withDhtNodes(outside, config.dhtNodes) })
   cleanup.defer(async () => await publicDht?.close())
   const bootstrapSources = maintainers.sources(publicDht, () => p2p.reach().isPublic)
   const p2p = await createP2p({
     mayDial: (peer) => maintainers.mayDial(peer),
-    onComposed: (node) => maintainers.attach(node),
+    onComposed: (node) => {
+      maintainers.attach(node)
+      managed.attach(node)
+    },
     onForeignAdvert: (advert) => {
       link.report({ type: 'advertSeen', seq: advert.body.seq, ended: advert.body.ttlMs === 0 })
       twins.recordAdvert(advert, { name: link.stateOf().provider.live.settings?.name ?? '', addrs: p2p.addrs() })
     },
     network: config.network,
     secret: closedNetwork?.secret,
+    managedId: closedNetwork?.id,
     sources: [
       ...bootstrapSources,
       ...[closedNetwork && invitationSource(closedNetwork), publicDht?.source].filter((one) => one !== undefined)
@@ -88,6 +101,7 @@ export async function connect(
   })
   cleanup.defer(async () => await p2p.stop())
   cleanup.defer(async () => await maintainers.stop())
+  cleanup.defer(() => managed.stop())
   const reach = new ReachWatch({
     config,
     isClosed: closedNetwork !== undefined,
@@ -115,7 +129,7 @@ export async function connect(
       : undefined
   if (relays !== undefined) {
     cleanup.defer(async () => await relays.stop())
-    p2p.handleRelayStream(async (stream, from) => await relays.serve(stream, from))
+    p2p.handleRelayStream(onlyWithAccess(managed, async (stream, from) => await relays.serve(stream, from)))
   }
   /** NAT traversal services for the members of a job. */
   const natTraversal: NatTraversal = {
@@ -127,7 +141,7 @@ export async function connect(
     forwardPort: async (port) => await reach.openUdp(port),
     returnPort: (port) => reach.closeUdp(port)
   }
-  return { p2p, maintainers, reach, relays, publicDht, twins, natTraversal }
+  return { p2p, maintainers, managed, reach, relays, publicDht, twins, natTraversal }
 }
 
 export type Connection = Awaited<ReturnType<typeof connect>>

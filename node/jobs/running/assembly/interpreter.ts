@@ -4,7 +4,7 @@ import { jobIdOf } from '../../../../protocol/job-id.ts'
 import { LOOKUP_TIMEOUT_MS, MAX_PEERS_WITHOUT_ADVERT } from '../../../network/interpreter/outbox.ts'
 import { PriceInquiries } from '../../prices/inquiries.ts'
 import { isDeadlineForOthers } from '../../../../protocol/patience.ts'
-import type { PeerId } from '../../../../protocol/messages/messages.ts'
+import type { Message, PeerId, Signed } from '../../../../protocol/messages/messages.ts'
 import { beginsPayment, type PeerRecord, type PeerState, withoutVolatile } from '../../../../protocol/peer.ts'
 import type { PoolAction } from '../../../../protocol/pool/types.ts'
 import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
@@ -35,6 +35,8 @@ export function runProtocol(
       hosting: Hosting
       people: PeopleNode
       members: MemberNames
+      /** False for a message that its signer's role in a managed network does not allow. */
+      mayReceive: (message: Signed<Message>) => boolean
       wallet: Wallet
       pool: (action: PoolAction) => void
     },
@@ -96,6 +98,7 @@ export function runProtocol(
     wallet: (effect) => parts.wallet.handle(effect),
     networkName: config.network,
     take: (message) => {
+      if (!parts.mayReceive(message)) return true
       parts.members.observe(message)
       parts.passedBy.observe(message, link.stateOf().provider.live.settings)
       return priceInquiries.take(message) || lateMessages.take(message)

@@ -10,7 +10,7 @@ import type { Candidate } from '../../../../protocol/network/joining-candidates.
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { shuffled } from '../../../core/shuffled.ts'
 import { createRng } from '../../../../protocol/rng.ts'
-import { reasonOf, WebSocketError } from '../errors.ts'
+import { MEMBERSHIP_REFUSED, reasonOf, WebSocketError } from '../errors.ts'
 import type { JoinerMemory } from './memory.ts'
 import { candidateOf, peerIn } from './address-groups.ts'
 import { dnsaddrDomain, resolveDnsaddr, type ResolveTxt } from '../names.ts'
@@ -180,6 +180,7 @@ function dialProblem(error: unknown): string {
   if (/Timeout|aborted due to timeout|ETIMEDOUT/i.test(text))
     return 'connection timed out: the host is down, or a firewall drops the connection'
   if (/UnexpectedPeer/i.test(text)) return `another peer has that address (${reason})`
+  if (reason.startsWith(MEMBERSHIP_REFUSED)) return reason
   if (/EncryptionFailed|Cipher|decrypt|noise|invalid tag|handshake/i.test(text)) {
     return `it belongs to another network, which may have the same name, or is not a Swarm node (${reason})`
   }

@@ -42,13 +42,16 @@ export type PublicDht = ReturnType<typeof createPublicDht>
 export interface PublicDhtOptions {
   /** The network's rendezvous key, from `rendezvousKeyOf`. */
   key: Uint8Array
+  /** The key from before an upgrade to a managed network. */
+  formerKey?: Uint8Array | undefined
   /** The policy for contacting third-party hosts, and the DHT's bootstrap nodes. */
   outside: Outside
   /** For tests. */
   host?: DhtHost
 }
 
-export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
+export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOptions) {
+  const keys = formerKey === undefined ? [key] : [key, formerKey]
   const closed = new AbortController()
   const running = new Set<Promise<unknown>>()
   let isUnresponsive = false
@@ -66,12 +69,15 @@ export function createPublicDht({ key, outside, host }: PublicDhtOptions) {
     return await operation.finally(() => running.delete(operation))
   }
   const announcer = new Announcer(async (port) => {
-    const storedCount = await runOperation<number>((client, done) =>
-      client.announce(key, port, (error, count) => done(error === null ? count : 0))
-    )
-    return storedCount ?? 0
+    const announce = async (key: Uint8Array): Promise<number> =>
+      (await runOperation<number>((client, done) =>
+        client.announce(key, port, (error, count) => done(error === null ? count : 0))
+      )) ?? 0
+    return Math.min(...(await Promise.all(keys.map(announce))))
   })
-  const find: PeerSource['find'] = async (found, signal) => {
+  const find: PeerSource['find'] = async (found, signal) =>
+    void (await Promise.all(keys.map(async (key) => await findUnder(key, found, signal))))
+  const findUnder = async (key: Uint8Array, ...[found, signal]: Parameters<PeerSource['find']>): Promise<void> => {
     const candidates = new Candidates(outside.mayReach)
     let hasResponse = false
     let hasFound = false

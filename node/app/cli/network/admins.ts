@@ -1,0 +1,83 @@
+/** `swarm network admin add` and `remove`. */
+import { expandPath } from '../../../core/config/paths.ts'
+import { readTextFile, TextFileError } from '../../../core/disk/text-file.ts'
+import { readRecoveryKey } from '../../../jobs/members/recovery-key.ts'
+import type { AdminsChanged } from '../../../jobs/members/schema.ts'
+import type { Invocation } from '../../command/command.ts'
+import { UsageError } from '../../command/errors.ts'
+import { connect } from '../../connection/connect.ts'
+import { plain } from '../../format/text.ts'
+import { count, dateTime } from '../../format/units.ts'
+import { responseJson } from '../../http/client.ts'
+import { time } from '../../submit/job/values.ts'
+import { printJson } from '../../terminal/output.ts'
+import { printConfirmations } from './members.ts'
+
+interface AdminFlags {
+  key: string
+  discard?: string
+}
+
+const MAX_SHOWN_DECISIONS = 10
+
+export async function addAdmin(invocation: Invocation<AdminFlags>): Promise<void> {
+  const { args, output } = invocation
+  const result = await changeAdmins(invocation, true)
+  if (output.json) return printJson(output, result)
+  const who = plain(args[0] ?? '')
+  const { length } = result.machines
+  output.err.line(
+    length === 0 ? `${who} is an admin already` : `${who} is now an admin, on ${count(length, 'machine')}`
+  )
+  printConfirmations(output.err, result)
+}
+
+export async function removeAdmin(invocation: Invocation<AdminFlags>): Promise<void> {
+  const { args, output } = invocation
+  const result = await changeAdmins(invocation, false)
+  if (output.json) return printJson(output, result)
+  const who = plain(args[0] ?? '')
+  const { err } = output
+  if (result.machines.length === 0) return err.line(`${who} is no admin`)
+  err.line(`${who} is no admin any more, but still a member; to remove: swarm network remove ${who}`)
+  const printDecisions = (heading: string, decisions: AdminsChanged['kept']): void => {
+    if (decisions.length === 0) return
+    err.line(heading)
+    for (const { action, name, at } of decisions.toSorted((a, b) => b.at - a.at).slice(0, MAX_SHOWN_DECISIONS))
+      err.line(`  ${dateTime(at)}  ${action} ${name}`)
+    if (decisions.length > MAX_SHOWN_DECISIONS) err.line(`  and ${decisions.length - MAX_SHOWN_DECISIONS} earlier ones`)
+  }
+  printDecisions('discarded:', result.discarded)
+  printDecisions(
+    'these decisions stay valid; a thief can backdate them, so check `swarm network members`:',
+    result.kept
+  )
+  printConfirmations(err, result)
+}
+
+async function changeAdmins(invocation: Invocation<AdminFlags>, isAdmin: boolean): Promise<AdminsChanged> {
+  const { flags, args, env } = invocation
+  const recoveryKey = readKeyFile(expandPath(flags.key, env))
+  const discard =
+    flags.discard === undefined ? {} : { discardSince: Date.now() - time('--discard', flags.discard, ['1s', '3650d']) }
+  const client = await connect(invocation)
+  return await responseJson(
+    client.network.admins.$post({ json: { who: args[0] ?? '', isAdmin, recoveryKey, ...discard } })
+  )
+}
+
+/** Checks the key here, so that a wrong file's content goes nowhere. */
+function readKeyFile(file: string): string {
+  let text: string
+  try {
+    text = readTextFile(file)
+  } catch (error) {
+    if (error instanceof TextFileError) throw error
+    throw new UsageError(
+      `the recovery key cannot be read from ${plain(file)} (${(error as NodeJS.ErrnoException).code})`,
+      'name the file that `swarm network new --managed` or `swarm network upgrade` wrote'
+    )
+  }
+  readRecoveryKey(text)
+  return text
+}

@@ -1,0 +1,192 @@
+/** What admins and the holder of the recovery key do in a managed network. */
+import { randomBytes } from 'node:crypto'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { draftAdmit, draftCharter, draftInvite, draftRemove } from '../../../protocol/network/members/drafts.ts'
+import type { MemberList } from '../../../protocol/network/members/list.ts'
+import {
+  type Admit,
+  MAX_ADMINS,
+  MAX_LISTED,
+  type Remove,
+  type SignedRecord,
+  signRecord
+} from '../../../protocol/network/members/records.ts'
+import type { Roll } from '../../../protocol/network/members/roll.ts'
+import { encodeNetworkInvitation, INVITATION_SEED_BYTES } from '../../core/networks/invitation.ts'
+import { nameKey } from '../../core/text/only.ts'
+import { PEER_ID } from '../../core/text/peer-id.ts'
+import { bootstrapAddresses } from '../../network/join-addresses.ts'
+import { idOfRecoveryKey, keyOfSeed } from '../../network/members/keys.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
+import { confirmChange } from './confirmation.ts'
+import { MembersError } from './errors.ts'
+import type { ManagedNetwork } from './managed-network.ts'
+import { personOf } from './membership.ts'
+import { readRecoveryKey } from './recovery-key.ts'
+import type { AdminsChanged, MembersChanged, MembersView } from './schema.ts'
+import { membersView } from './view.ts'
+
+/** As many characters of a peer ID as tables show. */
+const SHORT_PEER_CHARS = 8
+
+export interface MemberAdminOptions {
+  network: string
+  managed: ManagedNetwork
+  p2p: Pick<P2p, 'self' | 'addrs' | 'joinAddresses' | 'connect'>
+  now: () => number
+}
+
+export interface AdminChange {
+  /** A person, or one machine. */
+  who: string
+  isAdmin: boolean
+  recoveryKey: string
+  /** Discards what a dropped admin signed after this time, as a thief may have. */
+  discardSince?: number | undefined
+}
+
+/** A person or one machine, as a command names them. */
+type Subject = { name: string } | { peer: PeerId }
+
+/** Each method throws `MembersError` if it is refused, and then changes nothing. */
+export class MemberAdmin {
+  readonly #options: MemberAdminOptions
+
+  constructor(options: MemberAdminOptions) {
+    this.#options = options
+  }
+
+  async view(): Promise<MembersView> {
+    return await membersView(this.#options.managed, this.#options.now())
+  }
+
+  /** Returns an invitation for one machine of this person. */
+  invite(name: string, expiresAt: number): string {
+    const { network, managed, p2p, now } = this.#options
+    const list = this.#listOfAdmin()
+    if (expiresAt <= now()) throw new MembersError('expiresAt: use a time in the future, in ms since 1970')
+    const seed = randomBytes(INVITATION_SEED_BYTES)
+    const invite = { key: keyOfSeed(seed).peer, name: nameKey(name), endsAt: expiresAt, madeAt: now() }
+    managed.publish(draftInvite(list, invite))
+    const addresses = bootstrapAddresses({ addrs: p2p.addrs(), joinAddresses: p2p.joinAddresses() })
+    return encodeNetworkInvitation({ name: network, id: list.keys.id, credential: { seed }, addresses })
+  }
+
+  /** Removes a person with her machines and invitations, or one machine. Repeating it asks for confirmations again. */
+  async remove(who: string): Promise<MembersChanged> {
+    const { managed, now } = this.#options
+    const list = this.#listOfAdmin()
+    const { roll } = list
+    const subject = subjectOf(roll, who)
+    const peers = machinesOf(roll, subject)
+    if (peers.some((peer) => roll.members.get(peer)?.isAdmin === true))
+      throw new MembersError(
+        `${who} is an admin, whom only the recovery key can drop; first run: swarm network admin remove ${who} --key FILE`
+      )
+    const name = 'name' in subject ? subject.name : ''
+    const invitations = roll.openInvites(now()).filter(({ body }) => body.name === name).length
+    // A peer ID may also be that of a machine with a join token, or of a member that this node has not heard of.
+    const keys = 'peer' in subject ? [subject.peer] : peers
+    const isRemoved =
+      'peer' in subject ? roll.removalsAgainst(subject.peer).length > 0 : peers.length + invitations === 0
+    if (!isRemoved) managed.publish(draftRemove(list, { name, keys: keys.slice(0, MAX_LISTED), madeAt: now() }))
+    return await this.#report(isRemoved ? [] : keys, invitations)
+  }
+
+  /** Admits again the machines that a person's latest removal ended, or one machine. */
+  async restore(who: string): Promise<MembersChanged> {
+    const { managed, now } = this.#options
+    const list = this.#listOfAdmin()
+    const { roll } = list
+    const subject = subjectOf(roll, who)
+    const removed = [...roll.admits.keys()].filter(
+      (peer) =>
+        !roll.members.has(peer) && ('peer' in subject ? peer === subject.peer : personOf(roll, peer) === subject.name)
+    )
+    // A machine that an earlier removal ended too, such as a stolen laptop, stays out.
+    const latest = roll.removals.find((removal) => removed.some((peer) => roll.removalsAgainst(peer).includes(removal)))
+    const peers = removed.filter(
+      (peer) => 'peer' in subject || roll.removalsAgainst(peer).every((each) => each === latest)
+    )
+    if (peers.length === 0)
+      throw new MembersError(`no removed machine of ${who} can return this way; invite it: swarm network invite NAME`)
+    const admitOf = (key: PeerId) => draftAdmit(list, { key, name: personOf(roll, key), invitation: '', madeAt: now() })
+    managed.publish(...peers.map(admitOf))
+    return await this.#report(peers, 0)
+  }
+
+  /** Works on any node that has been a member, since a stolen admin may have removed all others. */
+  async changeAdmins({ who, isAdmin, recoveryKey, discardSince = Infinity }: AdminChange): Promise<AdminsChanged> {
+    const { network, managed, p2p, now } = this.#options
+    const gate = managed.gateWithCharter()
+    const { list } = gate
+    const { roll } = list
+    const key = readRecoveryKey(recoveryKey)
+    if (idOfRecoveryKey(key) !== list.keys.id) throw new MembersError(`this is not the recovery key of ${network}`)
+    const subject = subjectOf(roll, who)
+    const isSelf = 'peer' in subject ? subject.peer === p2p.self : subject.name === personOf(roll, p2p.self)
+    const named = isSelf && !roll.members.has(p2p.self) ? [p2p.self] : machinesOf(roll, subject)
+    const current = [...roll.members.values()].filter((member) => member.isAdmin).map(({ peer }) => peer)
+    const changed = named.filter((peer) => current.includes(peer) !== isAdmin)
+    if (named.length === 0) throw new MembersError(`${who} has no machine in ${network}; see \`swarm network members\``)
+    const admins = isAdmin ? [...current, ...changed] : current.filter((peer) => !changed.includes(peer))
+    if (admins.length === 0)
+      throw new MembersError(
+        `${network} would have no admin; first appoint another: swarm network admin add NAME --key FILE`
+      )
+    if (admins.length > MAX_ADMINS) throw new MembersError(`at most ${MAX_ADMINS} machines can be admins`)
+    const decisions = [...[...roll.admits.values()].flat(), ...roll.removals].filter(
+      ({ body }) => !isAdmin && changed.includes(body.by)
+    )
+    // An admin's own admission stays, or she could neither be named nor removed afterwards.
+    const isDiscarded = ({ body }: SignedRecord<Admit | Remove>): boolean =>
+      body.madeAt >= discardSince && !(body.kind === 'admit' && admins.concat(changed).includes(body.key))
+    const describe = ({ body }: SignedRecord<Admit | Remove>): AdminsChanged['kept'][number] => ({
+      action: body.kind === 'admit' ? 'admitted' : 'removed',
+      name: body.name || (body.kind === 'remove' ? body.keys.map((peer) => personOf(roll, peer)).join(', ') : ''),
+      at: body.madeAt
+    })
+    if (changed.length > 0)
+      gate.add([signRecord(draftCharter(list, { admins, madeAt: now() }, isDiscarded), key, list.keys)])
+    return {
+      ...(await this.#report(changed, 0)),
+      kept: decisions.filter((record) => !isDiscarded(record)).map(describe),
+      discarded: decisions.filter(isDiscarded).map(describe)
+    }
+  }
+
+  #listOfAdmin(): MemberList {
+    const { network, managed, p2p } = this.#options
+    const { list } = managed.gateOfMember()
+    const members = [...list.roll.members.values()]
+    if (list.roll.members.get(p2p.self)?.isAdmin === true) return list
+    const admins = [...new Set(members.filter(({ isAdmin }) => isAdmin).map(({ name }) => name))].join(', ')
+    throw new MembersError(
+      `this machine is no admin of ${network}; ask ${admins}, or appoint it with the recovery key: swarm network admin add NAME --key FILE`
+    )
+  }
+
+  async #report(peers: readonly PeerId[], invitations: number): Promise<MembersChanged> {
+    const { managed, p2p } = this.#options
+    const gate = managed.gateWithCharter()
+    const machines = peers.map((peer) => ({ peer, name: personOf(gate.list.roll, peer) }))
+    return { machines, invitations, ...(await confirmChange(gate, p2p)) }
+  }
+}
+
+/** @throws MembersError */
+function subjectOf(roll: Roll, who: string): Subject {
+  if (PEER_ID.test(who)) return { peer: who }
+  const name = nameKey(who).replace(/^member:/, '')
+  const records = [...[...roll.admits.values()].flat(), ...roll.invites.values()]
+  if (records.some(({ body }) => body.name === name)) return { name }
+  const idEnd = who.replace(/^…/, '')
+  const [peer, another] = [...roll.admits.keys()].filter((each) => each.endsWith(idEnd))
+  if (idEnd.length >= SHORT_PEER_CHARS && peer !== undefined && another === undefined) return { peer }
+  throw new MembersError(`no member is named ${who}; \`swarm network members\` lists the names and peer IDs`)
+}
+
+function machinesOf(roll: Roll, subject: Subject): PeerId[] {
+  if ('name' in subject) return roll.machinesOf(subject.name).map(({ peer }) => peer)
+  return roll.members.has(subject.peer) ? [subject.peer] : []
+}

@@ -1,0 +1,79 @@
+/** API schemas of managed networks. */
+import * as z from 'zod'
+import { Count } from '../../core/schema.ts'
+
+export const MembershipSchema = z.object({
+  id: z.string().describe("the network's ID, which is no secret"),
+  role: z
+    .enum(['member', 'newcomer', 'provider', 'runner', 'none'])
+    .describe('`newcomer` waits for its admin, `provider` has a join token, and `runner` a project key'),
+  name: z.string().optional().describe("this machine's person, as an admin signed it"),
+  isAdmin: z.boolean(),
+  problem: z.string().optional().describe('why it is not in the network'),
+  isRefused: z.literal(true).optional().describe('waiting does not solve the problem')
+})
+
+const SignerFields = { by: z.string().describe("the admin's peer ID"), byName: z.string() }
+
+const MemberMachineSchema = z.object({
+  peer: z.string(),
+  name: z.string().describe('its person'),
+  isAdmin: z.boolean(),
+  enforces: z
+    .boolean()
+    .describe('false if it was carried over by an upgrade, and has not been seen to follow; it then enforces nothing'),
+  admittedAt: Count,
+  ...SignerFields
+})
+
+export const MembersSchema = z.object({
+  members: z.array(MemberMachineSchema).describe('one entry for each machine'),
+  invitations: z.array(z.object({ name: z.string(), expiresAt: Count, ...SignerFields })).describe('the open ones'),
+  removed: z.array(z.object({ peer: z.string(), name: z.string(), removedAt: Count, ...SignerFields }))
+})
+
+const NamedMachineSchema = z.object({ peer: z.string(), name: z.string() })
+
+export const MembersChangedSchema = z.object({
+  machines: z.array(NamedMachineSchema).describe('the machines that it changed'),
+  invitations: Count.describe('how many open invitations ended'),
+  confirmed: Count.describe('how many other machines have the change'),
+  unconfirmed: z
+    .array(NamedMachineSchema.extend({ reason: z.enum(['unreachable', 'outdated']) }))
+    .describe('an unreachable machine learns it from any informed member; an outdated one enforces nothing')
+})
+
+const DecisionSchema = z.object({ action: z.enum(['admitted', 'removed']), name: z.string(), at: Count })
+
+export const AdminsChangedSchema = MembersChangedSchema.extend({
+  kept: z.array(DecisionSchema).describe('the decisions of a dropped admin that stay valid'),
+  discarded: z.array(DecisionSchema)
+})
+
+const UpgradeOfferSchema = z.object({
+  id: z.string(),
+  admins: z.array(NamedMachineSchema.extend({ friend: z.string().optional() })),
+  name: z.string().optional().describe('the name under which it lists this machine; absent if it does not'),
+  unlisted: z.array(z.string()).describe('connected peers that following would disconnect')
+})
+
+export const UpgradePlanSchema = z.object({
+  machines: z
+    .array(
+      NamedMachineSchema.extend({
+        machine: z.string().describe('what the machine calls itself'),
+        isVerified: z.boolean().describe("whether `name` is your own or a friend's, and not the machine's claim"),
+        isOutdated: z.boolean().describe('it has an older release, and does not say whether it joined with a token')
+      })
+    )
+    .describe('the other known machines that can become members; `name` is empty for your own'),
+  tokens: z.array(z.string()).describe("this node's join tokens, which end"),
+  projects: z.array(z.string()).describe("this node's project keys, which end"),
+  offers: z.array(UpgradeOfferSchema).describe('upgrades that connected nodes have made')
+})
+
+export type Membership = z.infer<typeof MembershipSchema>
+export type MembersView = z.infer<typeof MembersSchema>
+export type MembersChanged = z.infer<typeof MembersChangedSchema>
+export type AdminsChanged = z.infer<typeof AdminsChangedSchema>
+export type UpgradePlan = z.infer<typeof UpgradePlanSchema>

@@ -1,0 +1,96 @@
+/**
+ * The handshake of a managed network. After Noise, the dialer sends a hello, and the listener replies with its own or
+ * refuses. That is one more round trip, and libp2p never sees a connection that fails it.
+ */
+import type { AbortOptions, ConnectionEncrypter, SecuredConnection } from '@libp2p/interface'
+import { lpStream } from '@libp2p/utils'
+import { wire } from '../../../proto/wire.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { type Proof, type Refusal, REFUSALS } from '../../../protocol/network/members/access.ts'
+import { decoded, MEMBERSHIP_REFUSED } from '../p2p/errors.ts'
+
+export const MEMBER_NOISE = '/swarm/member-noise/1.0.0'
+
+/** Room for a charter that keeps as many records of former admins as it may. */
+const MAX_HELLO_BYTES = 2 ** 20
+/** Bounds the signatures that one handshake can make a node verify. An honest hello has at most nine records. */
+const MAX_HELLO_RECORDS = 16
+
+export interface Hello extends Proof {
+  records: Uint8Array[]
+}
+
+export interface Judge {
+  /** @param theirs the peer's hello, if it came first */
+  helloFor(peer: PeerId, theirs?: Hello): Hello
+  /** Learns from a peer's hello. Returns why that peer and this node may not connect, if so. */
+  judge(peer: PeerId, hello: Hello): Refusal | undefined
+  /** Called when a listener has refused this node. */
+  onRefused(peer: PeerId, refusal: Refusal): void
+}
+
+export function memberEncrypter(noise: ConnectionEncrypter, judge: Judge): ConnectionEncrypter {
+  return {
+    protocol: MEMBER_NOISE,
+    async secureOutbound(connection, options) {
+      const secured = await noise.secureOutbound(connection, options)
+      const peer = secured.remotePeer.toString()
+      const hellos = helloStream(secured, options)
+      await hellos.write(judge.helloFor(peer))
+      const reply = await hellos.read()
+      const refusal = judge.judge(peer, reply)
+      if (reply.refusal !== '') {
+        const reason = REFUSALS.find((each) => each === reply.refusal) ?? 'unknown'
+        judge.onRefused(peer, reason)
+        throw new Error(`${MEMBERSHIP_REFUSED}: that node refuses this one (${reason})`)
+      }
+      if (refusal !== undefined) throw refusalError(refusal)
+      return { ...secured, connection: hellos.unwrap() }
+    },
+    async secureInbound(connection, options) {
+      const secured = await noise.secureInbound(connection, options)
+      const peer = secured.remotePeer.toString()
+      const hellos = helloStream(secured, options)
+      const hello = await hellos.read()
+      const refusal = judge.judge(peer, hello)
+      await hellos.write({ ...judge.helloFor(peer, hello), refusal: refusal ?? '' })
+      if (refusal === undefined) return { ...secured, connection: hellos.unwrap() }
+      // An abort would discard the reply.
+      await secured.connection.close(options)
+      throw refusalError(refusal)
+    }
+  }
+}
+
+/** After an upgrade, nodes of older releases still connect with the network's secret, but only if they are listed. */
+export function onlyListed(noise: ConnectionEncrypter, isListed: (peer: PeerId) => boolean): ConnectionEncrypter {
+  const check = (secured: SecuredConnection): SecuredConnection => {
+    if (isListed(secured.remotePeer.toString())) return secured
+    throw refusalError('unknown')
+  }
+  return {
+    protocol: noise.protocol,
+    secureOutbound: async (connection, options) => check(await noise.secureOutbound(connection, options)),
+    secureInbound: async (connection, options) => check(await noise.secureInbound(connection, options))
+  }
+}
+
+function refusalError(refusal: Refusal): Error {
+  return new Error(`${MEMBERSHIP_REFUSED}: this node refuses that one (${refusal})`)
+}
+
+/** libp2p's signal limits the time of the whole handshake. */
+function helloStream({ connection }: SecuredConnection, options: AbortOptions | undefined) {
+  const frames = lpStream(connection, { maxDataLength: MAX_HELLO_BYTES })
+  return {
+    write: async (hello: Hello & { refusal?: string }): Promise<void> =>
+      await frames.write(wire.MemberHello.encode(hello).finish(), options),
+    async read(): Promise<Hello & { refusal: string }> {
+      const frame = await frames.read(options)
+      const hello = decoded(() => wire.MemberHello.decode(frame.subarray()))
+      if (hello.records.length > MAX_HELLO_RECORDS) throw new Error('its hello has too many records')
+      return hello
+    },
+    unwrap: () => frames.unwrap()
+  }
+}
