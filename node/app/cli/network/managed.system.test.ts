@@ -1,0 +1,95 @@
+/** The commands of managed networks, with real nodes. */
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { until } from '../../../network/p2p/_net.ts'
+import { makePlace, swarm } from '../_harness.ts'
+
+function machine(t: ExecutionContext, name: string) {
+  const place = makePlace(t)
+  const env = {
+    ...place.env,
+    USER: name,
+    SWARM_NAME: `${name}-pc`,
+    SWARM_PROFILE: 'testnet',
+    SWARM_MDNS: 'false',
+    SWARM_OFFER: 'false',
+    SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0'
+  }
+  const run = async (...args: string[]) => await swarm(args, { cwd: place.workDir, env })
+  const json = async (...args: string[]) => {
+    const { code, stdout, stderr } = await run(...args, '--json')
+    t.is(code, 0, stdout + stderr)
+    return JSON.parse(stdout)
+  }
+  t.teardown(async () => void (await run('stop', '--force')))
+  return { ...place, run, json }
+}
+
+test.serial('a lab invites and removes, and a join that fails changes nothing', async (t) => {
+  const [anna, ben, eve] = [machine(t, 'anna'), machine(t, 'ben'), machine(t, 'eve')]
+  const { stderr: made } = await anna.run('network', 'new', 'lab', '--managed')
+  const keyFile = join(anna.dir, 'swarm-lab-recovery.key')
+  t.true(made.includes(`the recovery key is in ${keyFile}`), made)
+  t.is(statSync(keyFile).mode & 0o777, 0o600)
+  t.like(await anna.json('network'), {
+    kind: 'managed',
+    invitation: undefined,
+    membership: { name: 'anna', isAdmin: true }
+  })
+
+  const invitation = (await anna.run('network', 'invite', 'Ben')).stdout.trim()
+  t.like(await ben.json('join', invitation), { kind: 'managed', membership: { role: 'member', name: 'ben' } })
+  t.like(await ben.json('join', invitation), { membership: { role: 'member' } }, 'repeating it is harmless')
+
+  const stopped = await eve.run('join', invitation)
+  t.like(stopped, { code: 120 })
+  t.regex(stopped.stderr, /was used by another machine/)
+  t.like(await eve.json('network'), { network: 'swarm', running: false, others: [] })
+  await eve.json('network', 'new', 'club')
+  t.like(await eve.run('join', invitation), { code: 120 })
+  t.like(await eve.json('network'), { network: 'club', running: true, others: [] })
+
+  await anna.run('network', 'invite', 'carl')
+  const { stdout: table } = await ben.run('network', 'members')
+  t.regex(table, /\nanna +admin +anna-pc .*\nben +member +ben-pc .* anna\ncarl +invited +until /)
+  t.regex((await ben.run('network', 'remove', 'anna')).stderr, /no admin of lab; ask anna/)
+
+  t.regex((await anna.run('network', 'remove', 'ben')).stderr, /^removed ben, with 1 machine; to undo: /)
+  await until(async () => /anna removed this machine from lab/.test((await ben.run('status')).stdout), 'ben says so')
+  t.regex((await anna.run('network', 'members', '--all')).stdout, /\nben +removed /)
+  t.like(await anna.json('network', 'remove', 'ben', '--undo'), { machines: [{ name: 'ben' }] })
+  await until(async () => (await ben.json('status')).membership.role === 'member', 'ben is back', 60_000)
+
+  const wrongKey = await ben.run('network', 'admin', 'add', 'ben', '--key', join(ben.workDir, 'train.py'))
+  t.regex(wrongKey.stderr, /not a complete recovery key/)
+  await ben.run('network', 'admin', 'add', 'ben', '--key', keyFile)
+  t.regex((await ben.run('network', 'admin', 'remove', 'anna', '--key', keyFile)).stderr, /stay valid[^]* admitted ben/)
+  t.like(await anna.json('status'), { membership: { role: 'member', isAdmin: false } })
+  const [, secret = ''] = /swarm-recovery-(\w+)/.exec(readFileSync(keyFile, 'utf8')) ?? []
+  for (const file of ['events.ndjson', 'node.log', 'members.json'])
+    t.false(readFileSync(join(ben.dataDir, file), 'utf8').includes(secret), file)
+})
+
+test.serial('an upgrade needs a yes from its admin, and its ID on the other machines', async (t) => {
+  const [anna, ben, eve] = [machine(t, 'anna'), machine(t, 'ben'), machine(t, 'eve')]
+  const { invitation } = await anna.json('network', 'new', 'lab')
+  for (const each of [ben, eve]) await each.json('join', invitation)
+  const keyFile = join(anna.dir, 'lab.key')
+  const flags = ['--key', keyFile, '--member', 'ben=ben-pc', '--without', 'eve-pc']
+  const unconfirmed = await anna.run('network', 'upgrade', ...flags)
+  t.regex(unconfirmed.stderr, /\nben +ben-pc [^]*cannot reach members that join later\n.*needs your confirmation/)
+  t.notRegex(unconfirmed.stderr, /eve-pc/)
+  t.false(existsSync(keyFile) || existsSync(join(anna.dataDir, 'members.json')))
+
+  const { pid } = await anna.json('status')
+  const { id } = await anna.json('network', 'upgrade', ...flags, '--yes')
+  t.like(await anna.json('status'), { pid, membership: { id } })
+  t.like(await anna.json('network'), { invitation: undefined })
+  t.regex((await anna.run('network', 'members')).stdout, /\nben +member, enforces nothing /)
+  const unnamed = await ben.run('network', 'upgrade', '--yes')
+  t.regex(unnamed.stderr, new RegExp(`upgraded already: ${id}, by "anna"`))
+  t.like(await ben.json('network', 'upgrade', id, '--yes'), { id, name: 'ben' })
+  await until(async () => (await eve.json('status')).connectedPeers === 0, 'eve is disconnected')
+  t.like(await ben.json('join', invitation), { kind: 'managed' }, 'the old invitation does not undo it')
+})
