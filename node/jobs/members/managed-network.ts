@@ -4,7 +4,7 @@
  */
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import type { Access } from '../../../protocol/network/members/access.ts'
+import type { Access, Refusal } from '../../../protocol/network/members/access.ts'
 import type { MemberList } from '../../../protocol/network/members/list.ts'
 import {
   type Draft,
@@ -24,7 +24,7 @@ import { networkKeysOf } from '../../network/members/keys.ts'
 import { loadMemberList, memberListsFile, saveMemberList } from '../../network/members/store.ts'
 import type { SwarmLibp2p } from '../../network/p2p/swarm-libp2p.ts'
 import { MembersError } from './errors.ts'
-import { membershipOf } from './membership.ts'
+import { membershipOf, refusalOf } from './membership.ts'
 import type { Membership } from './schema.ts'
 
 const FIND_ADMIN_EVERY_MS = 1000
@@ -97,6 +97,11 @@ export class ManagedNetwork {
     return this.#gate && membershipOf(this.#gate, identity.peer, config.network, this.#isJoining)
   }
 
+  /** The reason behind `membership.problem`, if this node was refused. */
+  get refusal(): Refusal | undefined {
+    return this.#gate && refusalOf(this.#gate, this.#options.identity.peer)
+  }
+
   get warnings(): string[] {
     const problem = this.membership?.problem
     return problem === undefined ? [] : [problem]
@@ -106,6 +111,11 @@ export class ManagedNetwork {
   accessOf(peer: PeerId): Access | undefined {
     const access = this.#gate?.accessOf(peer)
     return typeof access === 'string' ? undefined : access
+  }
+
+  /** In a private network that is not managed, every peer that can connect is a member. */
+  isNonMember(peer: PeerId): boolean {
+    return this.roll?.members.has(peer) === false
   }
 
   /** Whether this node may have nothing more to do with a peer, because that peer or this node has lost its access. */
@@ -139,7 +149,10 @@ export class ManagedNetwork {
 
   /** Signs a record with this node's key, and passes it on. @throws MembersError */
   publish(...drafts: Array<Draft<RecordBody>>): void {
-    const gate = this.gateOfMember()
+    this.#publishOn(this.gateOfMember(), drafts)
+  }
+
+  #publishOn(gate: MemberGate, drafts: Array<Draft<RecordBody>>): void {
     const records = drafts.map((draft) => signRecord(draft, this.#options.identity, gate.list.keys))
     gate.add(records)
     if (records.every(({ id }) => gate.list.get(id) !== undefined)) return
@@ -152,9 +165,13 @@ export class ManagedNetwork {
     return signRecord({ kind: 'ticket', madeAt: now(), ...terms }, identity, this.gateOfMember().list.keys).bytes
   }
 
-  /** Ends all of this node's tickets with this label, on every member. @throws MembersError unless it is a member */
+  /**
+   * Ends all of this node's tickets with this label, if the network is managed. A removed node keeps the record, and
+   * passes it on if its removal is undone.
+   * @throws MembersError
+   */
   revokeTickets(label: string): void {
-    this.publish({ kind: 'revoke', madeAt: this.#options.now(), label })
+    if (this.#gate !== undefined) this.#publishOn(this.#gate, [{ kind: 'revoke', madeAt: this.#options.now(), label }])
   }
 
   /** Shows a ticket for this node's own peer ID in later handshakes, in place of its token's. */

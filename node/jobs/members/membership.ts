@@ -12,14 +12,20 @@ export function personOf(roll: Roll, peer: PeerId): string {
   return roll.members.get(peer)?.name || (roll.admits.get(peer)?.[0]?.body.name ?? `…${peer.slice(-8)}`)
 }
 
+/** Why this node is not let in. Another node's refusal can tell of what this node's own list lacks. */
+export function refusalOf(gate: MemberGate, self: PeerId): Refusal | undefined {
+  if (gate.list.roll.members.has(self)) return undefined
+  const access = gate.accessOf(self)
+  return typeof access === 'string' && access !== 'unknown' ? access : gate.lastRefusal
+}
+
 /** @param isJoining whether this node has an invitation that no admin has redeemed yet */
 export function membershipOf(gate: MemberGate, self: PeerId, network: string, isJoining: boolean): Membership {
   const { roll, keys } = gate.list
   const access = gate.accessOf(self)
   const common = { id: keys.id, isAdmin: roll.members.get(self)?.isAdmin === true }
   if (typeof access !== 'string' && access.role === 'member') return { ...common, role: 'member', name: access.name }
-  // A refusal can tell of what this node's own list lacks.
-  const refusal = typeof access === 'string' && access !== 'unknown' ? access : gate.lastRefusal
+  const refusal = refusalOf(gate, self)
   if (refusal !== undefined && refusal !== 'unknown') {
     const problem = refusal === 'removed' ? removalText(roll, self, network) : refusalText(refusal, network, isJoining)
     return { ...common, role: 'none', problem, isRefused: true }

@@ -141,8 +141,9 @@ export class MemberGate implements Judge {
     return undefined
   }
 
-  onRefused(_peer: PeerId, refusal: Refusal): void {
-    this.lastRefusal = refusal
+  /** Only a member is believed, because a token's machine stops when it is told that its token has ended. */
+  onRefused(peer: PeerId, refusal: Refusal): void {
+    if (refusal === 'unknown' || this.list.roll.members.has(peer)) this.lastRefusal = refusal
   }
 
   /** Only the inviting admin redeems an invitation, so that it works once even if the network is partitioned. */
