@@ -64,7 +64,7 @@ import type { PoolRole } from './running/pool-role.ts'
 import { refundHandlerFor, askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
 import { MemberAdmin } from './members/admin.ts'
-import { mayReceive, onlyWithAccess } from './members/roles.ts'
+import { isBystander, mayReceive, onlyWithAccess } from './members/roles.ts'
 import { Upgrade } from './members/upgrade.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
 
@@ -190,6 +190,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     network: base.config.network,
     isPrivate: base.closedNetwork !== undefined,
     secret: base.closedNetwork?.secret,
+    tickets: base.managed,
     name,
     members,
     attested: () => attestation.verdicts,
@@ -253,6 +254,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     members,
     ownTokens,
     isBanned,
+    isBystander: (peer) => isBystander(roles, peer),
     stateOf,
     async state() {
       const status = await (await assembled.promise).status(INSTALL_SCAN_MAX_AGE_MS)
@@ -274,7 +276,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       admitNeededCheck(parts, key, from) ??
       refundHandlerFor(parts, key, from) ??
       projects.admit(key, from) ??
-      members.admit(key) ??
+      (parts.managed.isNonMember(from) && !isOwnOrFriend(from) ? undefined : members.admit(key)) ??
       reporter.admit(key, from) ??
       people.admit(key, from) ??
       (await invited.admit(key, from)),

@@ -13,8 +13,9 @@ import { expandPath } from '../../core/config/paths.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { readTextFile, TextFileError } from '../../core/disk/text-file.ts'
 import { checkDisk } from '../../core/disk/unwritable.ts'
-import { knownNetwork } from '../../core/networks/networks.ts'
+import { isSameNetwork, knownNetwork } from '../../core/networks/networks.ts'
 import { readToken, JOIN_TOKEN_PREFIX } from '../../jobs/tokens/token.ts'
+import { networkOpenedBy } from '../../network/members/tickets.ts'
 import { UsageError } from '../command/errors.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type Sink, warn } from '../terminal/output.ts'
@@ -111,14 +112,11 @@ function isWorldAccessible(path: string, permissionBit = 0o004): boolean {
   return (statSync(path).mode & permissionBit) !== 0 && (path === '/' || isWorldAccessible(dirname(path), 0o001))
 }
 
-function checkNetwork({ network, secret }: Membership, { config, sources }: LoadedConfig): void {
+function checkNetwork({ network, secret, key }: Membership, { config, sources }: LoadedConfig): void {
   const savedNetwork = knownNetwork(config.dataDir, network)
   const isOtherName = sources.network !== 'default' && config.network !== network
-  if (
-    !isOtherName &&
-    (savedNetwork === undefined || Buffer.from(savedNetwork.secret ?? []).toString('base64url') === secret)
-  )
-    return
+  const tokenNetwork = networkOpenedBy(secret, key) ?? {}
+  if (!isOtherName && (savedNetwork === undefined || isSameNetwork(savedNetwork, tokenNetwork))) return
   throw new UsageError(
     `the join token is for the network ${plain(network)}, but this node is in ${isOtherName ? config.network : 'another one with that name'}`,
     isOtherName && sources.network !== 'file'

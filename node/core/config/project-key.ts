@@ -3,6 +3,7 @@
  * peer key, and uses the project key to prove to the owner's friends that it works for the project.
  */
 import * as z from 'zod'
+import { networkAccessSchema } from '../state/schemas.ts'
 import { pastedToken } from '../text/pasted.ts'
 
 const KEY_PREFIX = 'swarm-project-'
@@ -19,8 +20,8 @@ const ProjectKeySchema = z.object({
   grant: z.string(),
   signature: z.base64url(),
   network: z.string(),
-  /** The network's secret, if it is private. */
-  secret: z.base64url().optional(),
+  /** Set if the network is private. */
+  secret: networkAccessSchema().optional(),
   /** The owner's and friends' machines, with their last known addresses. */
   machines: z.array(z.object({ peer: z.string(), addrs: z.array(z.string()) }))
 })

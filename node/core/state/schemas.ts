@@ -95,9 +95,9 @@ export const SCHEMAS = {
       owner: z.string(),
       network: z.string(),
       /**
-       * The secret of a private network. It is not stored in networks.json, from which `swarm network` prints invitations.
+       * Set for a private network. It is not stored in networks.json, from which `swarm network` prints invitations.
        */
-      secret: z.base64url().optional(),
+      secret: networkAccessSchema().optional(),
       bootstrap: z.array(z.string()),
       /** The token's secret. Kept only until the owner has exchanged it for `pass`. */
       key: z.string().optional(),
@@ -137,3 +137,12 @@ export const SCHEMAS = {
 
 /** The content of a file whose schema has all its fields. */
 export type Stored<Name extends keyof typeof SCHEMAS> = z.infer<ReturnType<(typeof SCHEMAS)[Name]>>
+
+/**
+ * What a join token or project key holds to enter a private network: its secret, or a managed network's ID and a
+ * ticket. They share a field, so that older releases reject a ticket instead of running in a network without a secret.
+ */
+export function networkAccessSchema() {
+  return z.union([z.base64url(), z.object({ id: z.hex(), ticket: z.base64url() })])
+}
+export type NetworkAccess = z.infer<ReturnType<typeof networkAccessSchema>>

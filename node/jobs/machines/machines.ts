@@ -47,6 +47,8 @@ type Relation = MachineView['relation']
 export interface MachinesOptions {
   known: KnownMachines
   isPrivate: boolean
+  /** In a managed network: whether a peer is neither a member nor a provider for this node. */
+  isBystander: (peer: PeerId) => boolean
   version: string
   people: Pick<PeopleNode, 'contacts' | 'owners' | 'friendWith'>
   ownTokens: Pick<OwnTokens, 'machines' | 'find'>
@@ -247,7 +249,7 @@ export class Machines {
 
   /** The other machines that belong in the list. */
   #relations(connected: ReadonlyMap<PeerId, PeerView>): Map<PeerId, Relation> {
-    const { known, isPrivate, people, ownTokens, p2p, now } = this.#options
+    const { known, isPrivate, isBystander, people, ownTokens, p2p, now } = this.#options
     const relations = new Map<PeerId, Relation>()
     if (isPrivate) for (const peer of connected.keys()) relations.set(peer, 'member')
     for (const [peer, { lastContactAt, report, token = '' }] of known.all) {
@@ -260,6 +262,7 @@ export class Machines {
       if (joinedWith !== undefined) relations.set(peer, joinedWith.mine ? 'mine' : 'friend')
       else if (isPrivate) relations.set(peer, 'member')
     }
+    for (const peer of relations.keys()) if (isBystander(peer)) relations.delete(peer)
     for (const [peer, relation] of this.#contacts()) relations.set(peer, relation)
     for (const peer of [p2p.self, ...people.contacts.banned]) relations.delete(peer)
     return relations

@@ -1,6 +1,7 @@
 /** Serves this machine's status report to other machines, and decides how much detail each of them gets. */
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { Tickets } from '../../network/members/tickets.ts'
 import type { Earnings } from '../bills/earnings.ts'
 import { encodeJsonLine } from '../people/one-line.ts'
 import type { PeopleNode } from '../people/people-node.ts'
@@ -13,8 +14,8 @@ const EARNINGS_TTL_MS = 60_000
 
 export interface ReporterOptions {
   self: PeerId
-  /** In a private network, every peer that can connect is a member. */
   isPrivate: boolean
+  managed: Pick<Tickets, 'isNonMember'>
   sharesStatus: boolean
   people: Pick<PeopleNode, 'owners' | 'marked' | 'friendly' | 'contacts'>
   isBanned: (peer: PeerId) => boolean
@@ -60,10 +61,11 @@ export class Reporter {
   }
 
   #isAuthorized(peer: PeerId): boolean {
-    const { people, isPrivate, isBanned } = this.#options
+    const { people, isPrivate, managed, isBanned } = this.#options
     const { friends, banned } = people.contacts
     if (isBanned(peer) || banned.includes(peer)) return false
-    return isPrivate || peer in friends || [...people.owners, ...people.marked, ...people.friendly].includes(peer)
+    if (isPrivate && !managed.isNonMember(peer)) return true
+    return peer in friends || [...people.owners, ...people.marked, ...people.friendly].includes(peer)
   }
 
   async #recentEarnings(): Promise<Earnings> {

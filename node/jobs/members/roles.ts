@@ -13,8 +13,8 @@ export interface RoleContext {
 }
 
 /** Every lease begins with these messages, and all others refer to a lease or a job that exists. */
-const SUBMITTING: ReadonlyArray<Message['type']> = ['jobOffer', 'award']
-const PROVIDING: ReadonlyArray<Message['type']> = ['bid', 'leaseGrant']
+const SUBMITTING: ReadonlyArray<Message['type']> = ['jobOffer', 'poolDemand', 'award']
+const PROVIDING: ReadonlyArray<Message['type']> = ['bid', 'poolStatus', 'leaseGrant']
 
 export function mayReceive({ self, managed, isOwnOrFriend, isGuest }: RoleContext, message: Signed<Message>): boolean {
   const { from, body } = message
@@ -25,7 +25,8 @@ export function mayReceive({ self, managed, isOwnOrFriend, isGuest }: RoleContex
     case 'member':
       return true
     case 'provider':
-      return !SUBMITTING.includes(body.type) && (!PROVIDING.includes(body.type) || isOwnOrFriend(access.issuer))
+      if (SUBMITTING.includes(body.type) || asksForMoney(body)) return false
+      return !PROVIDING.includes(body.type) || isOwnOrFriend(access.issuer)
     case 'runner':
       return !PROVIDING.includes(body.type) && (!SUBMITTING.includes(body.type) || isGuest(from))
     case 'newcomer':
@@ -34,6 +35,18 @@ export function mayReceive({ self, managed, isOwnOrFriend, isGuest }: RoleContex
       // A token's machine learns that a gossiped offer is a member's only when it connects to bid.
       return body.type === 'jobOffer' && managed.accessOf(self)?.role === 'provider'
   }
+}
+
+/** Members may bill each other. A token's machine charges nobody. */
+function asksForMoney(body: Message): boolean {
+  return (body.type === 'bid' || body.type === 'leaseGrant') && body.payment !== undefined
+}
+
+/** Whether a peer is connected to this node without being a member, or a provider that may get this node's jobs. */
+export function isBystander({ managed, isOwnOrFriend }: RoleContext, peer: PeerId): boolean {
+  const access = managed.accessOf(peer)
+  if (access === undefined || access.role === 'member') return false
+  return access.role !== 'provider' || !isOwnOrFriend(access.issuer)
 }
 
 /** Refuses the streams of a newcomer, and of a removed peer whose connection is not closed yet. */

@@ -37,6 +37,7 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
   }
   const node = new PeopleNode({
     isPrivate: false,
+    tickets: { id: undefined, isNonMember: () => false },
     people,
     config: { dataDir, only: '' },
     network: 'lab',

@@ -8,8 +8,10 @@ import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contac
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
+import { isSameNetwork } from '../../core/networks/networks.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import { nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import type { Tickets } from '../../network/members/tickets.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
@@ -17,7 +19,7 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { checkRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation } from './friend-text.ts'
+import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
 import { encodeJsonLine, readOneLine } from './one-line.ts'
 import type { MemberNames } from './member-names.ts'
 import { Parties } from './parties.ts'
@@ -35,6 +37,7 @@ export interface PeopleNodeOptions {
   isPrivate: boolean
   /** The private network's secret. */
   secret?: Uint8Array | undefined
+  tickets: Pick<Tickets, 'id' | 'isNonMember'>
   /** This machine's public name. */
   name: () => string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn' | 'peers'>
@@ -103,27 +106,22 @@ export class PeopleNode {
 
   /** Creates an invitation for one machine of a friend. @throws PeopleError */
   invite(name: string, expiresAt: number): string {
-    const { people, network, secret, p2p } = this.#options
+    const { people, network, secret, tickets, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
+    if (tickets.isNonMember(p2p.self)) throw membersOnly(network)
     const key = people.invite(name, expiresAt)
-    return encodeFriendInvitation({ network, secret, peer: p2p.self, addrs: this.#addrs(), key })
+    const access = tickets.id === undefined ? { secret } : { managed: { id: tickets.id } }
+    return encodeFriendInvitation({ network, ...access, peer: p2p.self, addrs: this.#addrs(), key })
   }
 
   /** Accepts an invitation, after which each side can run jobs on the other. @throws InvitationError, PeopleError */
   async join(text: string, name?: string): Promise<Friend> {
-    const { people, network, secret, p2p } = this.#options
+    const { people, p2p } = this.#options
     this.#options.ownerLink.checkMayInvite()
     const invitation = decodeFriendInvitation(text)
     if (invitation.peer === p2p.self)
       throw new InvitationError('this invitation was created by this node: use it on another node')
-    if (invitation.network !== network)
-      throw new InvitationError(
-        `your friend's node is in the network ${invitation.network}, and this one in ${network}: switch this node to that network with \`swarm join --yes INVITATION\``
-      )
-    if (!Buffer.from(invitation.secret ?? []).equals(Buffer.from(secret ?? [])))
-      throw new InvitationError(
-        `your friend's node and this one are in two networks that are both called ${network}: switch this node to your friend's network with \`swarm join --yes INVITATION\``
-      )
+    this.#checkNetwork(invitation)
     people.checkNotBanned(invitation.peer)
     if (name !== undefined) {
       people.checkNotBanned(name)
@@ -134,6 +132,23 @@ export class PeopleNode {
     const friendName = name ?? people.nameOf(invitation.peer) ?? this.#uniqueName(greeting.name)
     this.#options.ownTokens.readmit(invitation.peer)
     return people.befriend(friendName, { peer: invitation.peer, addrs: greeting.addrs })
+  }
+
+  /** After an upgrade, the nodes of older releases still invite with the secret. @throws InvitationError */
+  #checkNetwork(invitation: FriendInvitation): void {
+    const { network, secret, isPrivate, tickets, p2p } = this.#options
+    if (invitation.network !== network)
+      throw new InvitationError(
+        `your friend's node is in the network ${invitation.network}, and this one in ${network}: switch this node to that network with \`swarm join --yes INVITATION\``
+      )
+    const theirs = { secret: invitation.secret, id: invitation.managed?.id }
+    if (theirs.id !== undefined && (theirs.id !== tickets.id || tickets.isNonMember(p2p.self)))
+      throw membersOnly(network)
+    const isEitherPrivate = isPrivate || theirs.secret !== undefined
+    if (isEitherPrivate && !isSameNetwork(theirs, { secret, id: tickets.id }))
+      throw new InvitationError(
+        `your friend's node and this one are in two networks that are both called ${network}: switch this node to your friend's network with \`swarm join --yes INVITATION\``
+      )
   }
 
   /**
@@ -174,7 +189,8 @@ export class PeopleNode {
    * connection. Returns undefined for other keys.
    */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    const { people, p2p, ownTokens } = this.#options
+    const { people, p2p, ownTokens, tickets } = this.#options
+    if (tickets.isNonMember(from)) return undefined
     const isUnused = people.isUnused(key)
     const friend = people.admit(key, { peer: from, addrs: [] })
     if (friend === undefined) return undefined

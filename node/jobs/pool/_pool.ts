@@ -59,6 +59,7 @@ export interface TestPoolOptions {
   stage?: Stage
   /** Changes to the pool's file. */
   file?: Record<string, unknown>
+  startOwner?: (network: TestNetwork) => Promise<SwarmNode>
   /** For all nodes. */
   overrides?: NodeOverrides & PoolOverrides
 }
@@ -66,7 +67,7 @@ export interface TestPoolOptions {
 export async function testPool(t: ExecutionContext, options: TestPoolOptions = {}) {
   const { stage = { program: async () => 0 }, overrides = {} } = options
   const network = await TestNetwork.create(t, stage, overrides)
-  const owner = await network.start('owner', 'requester', {}, { allow: 'friends' })
+  const owner = await (options.startOwner?.(network) ?? network.start('owner', 'requester', {}, { allow: 'friends' }))
   const token = readToken(owner.tokens.create({ mine: true, expiresAt: Date.now() + 3_600_000 }).token) as Membership
   const file = join(network.dir, 'pool.json')
   writeFileSync(file, JSON.stringify({ max: 2, idle: '1s', gpus: '', cpus: 2, memoryMib: 2560, ...options.file }))

@@ -6,6 +6,8 @@
 import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
+import type { Refusal } from '../../../protocol/network/members/access.ts'
+import { END_OF_TIME } from '../../../protocol/network/members/records.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import { type ProjectKey, PROJECT_REJECTED_WARNING, writeProjectKey } from '../../core/config/project-key.ts'
@@ -13,6 +15,8 @@ import type { Clock } from '../../core/clock.ts'
 import type { LogEvent } from '../../core/events/events.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
+import { keyOfSeed } from '../../network/members/keys.ts'
+import type { Tickets } from '../../network/members/tickets.ts'
 import { createIdentity } from '../../network/p2p/identity.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
@@ -36,11 +40,18 @@ const PASS_RENEWAL_MS = 5 * 60_000
 /** More addresses make the key longer. The best addresses come first. */
 const MAX_ADDRS = 3
 const MAX_MACHINES = 64
+/** Why a managed network does not let a project's node connect at all. */
+const TICKET_REFUSALS: Partial<Record<Refusal, string>> = {
+  revoked: 'the project owner has revoked the project key',
+  expired: 'the project key has expired',
+  'issuer-removed': 'the machine that created the project key was removed from the network'
+}
 
 export interface ProjectNodeOptions {
   network: string
   /** The private network's secret. */
   secret?: Uint8Array | undefined
+  managed: Tickets
   /** The project key that this node uses, if any. */
   key?: ProjectKey | undefined
   /** The project keys that this node's owner has created. */
@@ -89,9 +100,10 @@ export class ProjectNode {
 
   /** Warnings for the user if no machine accepts this node's project key. */
   get warnings(): string[] {
-    const { key } = this.#options
-    if (key === undefined || this.machines.length > 0) return []
-    const reasons = [...new Set([...this.#passResponses.values()].map(({ why = '' }) => why))]
+    const { key, managed } = this.#options
+    const refusal = managed.refusal && TICKET_REFUSALS[managed.refusal]
+    if (key === undefined || (refusal === undefined && this.machines.length > 0)) return []
+    const reasons = [...new Set([...this.#passResponses.values()].map(({ why = '' }) => refusal ?? why))]
     return [`${PROJECT_REJECTED_WARNING} ${readGrant(key.grant)?.name ?? ''}: ${reasons.join('; ')}`]
   }
 
@@ -110,10 +122,10 @@ export class ProjectNode {
   /**
    * Creates a project, whose key lets ephemeral nodes use the machines of this node's owner and their friends.
    * @returns the key
-   * @throws PeopleError
+   * @throws PeopleError, MembersError
    */
   add({ name, unitMs, endsAt }: Pick<OwnProject, 'name' | 'unitMs' | 'endsAt'>): string {
-    const { network, secret, own, people, p2p, sign, clock, stateOf } = this.#options
+    const { network, own, people, p2p, sign, clock, stateOf } = this.#options
     const friends = people.view.friends.flatMap((friend) => friend.machines)
     const self = { peer: p2p.self, addrs: p2p.addrs('invitation').map(withoutPeer) }
     const bootstrapNodes: Machine[] = [self, ...friends]
@@ -130,14 +142,24 @@ export class ProjectNode {
     const id = createIdentity(seed).peer
     const peers = machines.map(({ peer }) => peer)
     const signedGrant = signGrant({ id, owner: p2p.self, name, network, machines: peers, unitMs, endsAt }, sign)
+    const secret = this.#networkAccess(id, seed, endsAt)
     own.add({ id, name, unitMs, endsAt, machines, createdAt: clock.wallMs() })
     return writeProjectKey({
       seed: Buffer.from(seed).toString('base64url'),
       ...signedGrant,
       network,
       machines: bootstrapNodes,
-      ...(secret === undefined ? {} : { secret: Buffer.from(secret).toString('base64url') })
+      secret
     })
+  }
+
+  /** An upgraded network still has its secret, which is never handed out again. */
+  #networkAccess(project: PeerId, seed: Uint8Array, endsAt: number): ProjectKey['secret'] {
+    const { secret, managed } = this.#options
+    if (managed.id === undefined) return secret && Buffer.from(secret).toString('base64url')
+    const key = keyOfSeed(seed).peer
+    const ticket = managed.issueTicket({ label: project, key, role: 'runner', endsAt: Math.min(endsAt, END_OF_TIME) })
+    return { id: managed.id, ticket: Buffer.from(ticket).toString('base64url') }
   }
 
   /**
@@ -148,6 +170,7 @@ export class ProjectNode {
   async remove(name: string): Promise<{ project: OwnProject; untold: PeerId[] }> {
     const project = this.#options.own.withdraw(name)
     await this.#sendRevocations()
+    this.#options.managed.revokeTickets(project.id)
     return { project, untold: this.#options.own.withdrawn.find(({ id }) => id === project.id)?.untold ?? [] }
   }
 
@@ -218,9 +241,9 @@ export class ProjectNode {
 
   /** Ends the jobs of those nodes whose only access here is through a project. */
   #endGuestJobs(peers: readonly PeerId[]): void {
-    const { stateOf, endJobs } = this.#options
+    const { stateOf, endJobs, managed } = this.#options
     const { allow = [] } = stateOf().provider.live.settings ?? {}
-    const guests = allow.includes('*') ? [] : peers.filter((peer) => !allow.includes(peer))
+    const guests = peers.filter((peer) => managed.isNonMember(peer) || !(allow.includes('*') || allow.includes(peer)))
     if (guests.length > 0) endJobs(guests)
   }
 

@@ -61,6 +61,8 @@ export type CheckIn = z.infer<typeof CheckInSchema>
 export const CheckInResponseSchema = z.union([
   z.object({
     pass: z.string().max(128),
+    /** In a managed network: a ticket for the machine's own peer ID, which outlasts the token's. */
+    ticket: z.base64url().optional(),
     roster: RosterSchema.optional(),
     /** Why the token admits no new machine. */
     closed: z.string().max(300).optional(),

@@ -3,11 +3,10 @@
  * was revoked.
  */
 import type * as z from 'zod'
-import { hash, randomBytes } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
-import { KEY_BYTES } from '../people/friend-text.ts'
 import type { Machine } from '../people/people.ts'
 import { idOf } from './token.ts'
 import type { TokenMachineSchema, TokenSchema } from './schema.ts'
@@ -74,16 +73,14 @@ export class OwnTokens {
     return this.#tokens.find((token) => token.id === id)
   }
 
-  /** @returns the key @throws PeopleError tooMany */
-  add(terms: Omit<TokenView, 'id' | 'machines'>): string {
+  /** @throws PeopleError tooMany */
+  add(key: string, terms: Omit<TokenView, 'id' | 'machines'>): void {
     if (this.#tokens.length >= MAX_TOKENS)
       throw new PeopleError(
         PeopleErrorCode.tooMany,
         `this node has ${MAX_TOKENS} join tokens; revoke one first: swarm token revoke ID`
       )
-    const key = randomBytes(KEY_BYTES).toString('base64url')
     this.#save([...this.#tokens, { id: idOf(key), ...terms, machines: [], digest: hash('sha256', key) }])
-    return key
   }
 
   /** @throws PeopleError unknown */

@@ -11,6 +11,7 @@ import type { Config } from '../../core/config/index.ts'
 import { type Membership, membershipFile, type Roster, saveMembership } from '../../core/config/membership.ts'
 import { knownNetwork } from '../../core/networks/networks.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
+import type { Tickets } from '../../network/members/tickets.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { qualifyingData } from '../attestation/evidence/quote.ts'
@@ -27,7 +28,7 @@ import {
   CHECK_IN_PROMPT_KEY,
   rosterDigest
 } from './check-in.ts'
-import { JoinTokenError } from './token.ts'
+import { JoinTokenError, NEW_TOKEN_HINT } from './token.ts'
 import type { OwnerSchema } from './schema.ts'
 
 /** How long shutdown waits for the owner to acknowledge that this machine is leaving. */
@@ -45,6 +46,7 @@ export interface OwnerLinkOptions {
   config: Pick<Config, 'dataDir' | 'name' | 'pool'>
   /** Undefined on a node without a token. */
   membership: Membership | undefined
+  managed: Pick<Tickets, 'refusal' | 'showTicket'>
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn'>
   client: Pick<TransferClient, 'service'>
   checkInMs: number
@@ -121,6 +123,8 @@ export class OwnerLink {
 
   get warnings(): string[] {
     if (this.#membership === undefined || !('refusal' in this.#lastResponse)) return []
+    // The managed network reports why it refuses this machine, which then serves nobody.
+    if (this.#options.managed.refusal === 'issuer-removed' || this.#options.managed.refusal === 'removed') return []
     const state = this.#membership.pass === undefined ? 'has not joined yet' : "still serves the owner's friends"
     return [`${this.#lastResponse.refusal}; this machine ${state}, and keeps trying`]
   }
@@ -218,8 +222,19 @@ export class OwnerLink {
         await sendLineRequest(client, { peer: owner, key: CHECK_IN_KEY, body }, signal)
       )
     } catch {
-      return UNREACHABLE
+      return this.#endOfTicket() ?? UNREACHABLE
     }
+  }
+
+  /**
+   * In a managed network, a token that has ended no longer even connects to its owner. The owner's removal is not
+   * final, because it can be undone.
+   */
+  #endOfTicket(): CheckInResponse | undefined {
+    const { refusal } = this.#options.managed
+    if (refusal !== 'revoked' && refusal !== 'expired') return undefined
+    const what = refusal === 'revoked' ? 'was revoked' : 'has expired'
+    return { refusal: `the join token ${what}; ${NEW_TOKEN_HINT}`, isFinal: true }
   }
 
   #setAdmissionProblem(problem: string | undefined): void {
@@ -241,10 +256,18 @@ export class OwnerLink {
       const hint = `to run this node without a token, delete ${membershipFile(config.dataDir)}`
       this.#refused.resolve(new JoinTokenError(`${response.refusal.replaceAll(/\p{C}/gu, ' ')}; ${hint}`))
     } else if (response.roster !== undefined) {
-      this.#updateMembership({ ...previous, pass: response.pass, roster: response.roster, key: undefined })
+      const secret = this.#takeTicket(previous, response.ticket)
+      this.#updateMembership({ ...previous, secret, pass: response.pass, roster: response.roster, key: undefined })
       const { view } = this
       if (previous.pass === undefined && view !== undefined) this.#options.onJoined(view)
     }
+  }
+
+  /** Replaces the token's ticket with this machine's own. Returns what to save as the network's secret. */
+  #takeTicket({ secret }: Membership, ticket: string | undefined): Membership['secret'] {
+    if (ticket === undefined || typeof secret !== 'object') return secret
+    this.#options.managed.showTicket(Buffer.from(ticket, 'base64url'))
+    return { ...secret, ticket }
   }
 
   /** Applies and saves a membership. Bans take effect even if saving fails. */

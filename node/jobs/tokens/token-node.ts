@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { END_OF_TIME } from '../../../protocol/network/members/records.ts'
 import type { PeerState } from '../../../protocol/peer.ts'
 import { gangOf, memberOf } from '../../../protocol/requester/job.ts'
 import type { Config } from '../../core/config/index.ts'
@@ -16,9 +17,12 @@ import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { EVERYBODY, LET_FRIENDS_IN } from '../../core/offering/allowed.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
+import { keyOfSeed } from '../../network/members/keys.ts'
+import type { Tickets } from '../../network/members/tickets.ts'
 import { addressKind } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { Attestation } from '../attestation/attestation.ts'
+import type { FriendInvitation } from '../people/friend-text.ts'
 import type { Machine, People } from '../people/people.ts'
 import {
   type CheckInResponse,
@@ -34,7 +38,7 @@ import {
 } from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
-import { idOf, JoinTokenError, writeToken } from './token.ts'
+import { idOf, JoinTokenError, NEW_TOKEN_HINT, newTokenKey, writeToken } from './token.ts'
 
 /**
  * The number of missed check-ins after which a machine counts as gone. Check-ins are counted rather than timed, so that
@@ -48,12 +52,12 @@ const MAX_ADDRS = 12
 const UNRESPONSIVE_POOL_PROBLEM = 'its node does not answer, so its counts may be outdated'
 /** The token's encoding has one byte for the length of an address. */
 const MAX_ADDR_BYTES = 255
-const NEW_TOKEN_HINT = 'its owner can create a new one with `swarm token create`'
 
 export interface TokenNodeOptions {
   config: Pick<Config, 'dataDir' | 'network' | 'bootstrap' | 'listen' | 'name'>
   /** The private network's secret, if any. */
   secret?: Uint8Array | undefined
+  managed: Tickets
   /** The store of this node's tokens. */
   own: OwnTokens
   attestation: Attestation
@@ -107,13 +111,20 @@ export class TokenNode {
     this.#stopped.abort()
   }
 
-  /** @throws JoinTokenError, PeopleError */
+  /** The secret that a new token carries. An upgraded network still has one, which is never handed out again. */
+  get #secret(): Uint8Array | undefined {
+    const { secret, managed } = this.#options
+    return managed.id === undefined ? secret : undefined
+  }
+
+  /** @throws JoinTokenError, PeopleError, MembersError */
   create({ mine, expiresAt, attested }: Pick<TokenView, 'mine' | 'expiresAt'> & { attested?: boolean | undefined }): {
     id: string
     token: string
     warnings: string[]
   } {
-    const { config, secret, own, ownerLink, p2p, now, stateOf } = this.#options
+    const { config, own, ownerLink, p2p, now, stateOf } = this.#options
+    const secret = this.#secret
     ownerLink.checkMayInvite()
     if (expiresAt <= now()) throw new JoinTokenError('expiresAt: use a time in the future, in ms since 1970')
     if (secret !== undefined && stateOf().provider.live.settings?.allow.includes(EVERYBODY) === true)
@@ -128,15 +139,33 @@ export class TokenNode {
       .slice(0, MAX_ADDRS)
     if (addrs.length === 0)
       throw new JoinTokenError('this node has no address that a machine could join; start it with --announce ADDRESS')
-    const key = own.add({ mine, ...(attested === true && { attested }), createdAt: now(), expiresAt })
-    const token = writeToken({ network: config.network, secret, peer: p2p.self, addrs, key })
+    const key = newTokenKey()
+    const managed = this.#ticketForToken(key, expiresAt)
+    own.add(key, { mine, ...(attested === true && { attested }), createdAt: now(), expiresAt })
+    const token = writeToken({ network: config.network, secret, managed, peer: p2p.self, addrs, key })
     return { id: idOf(key), token, warnings: [...this.#warnings(addrs)] }
   }
 
+  #ticketForToken(key: string, expiresAt: number): FriendInvitation['managed'] {
+    const { managed } = this.#options
+    if (managed.id === undefined) return undefined
+    const { peer } = keyOfSeed(Buffer.from(key, 'base64url'))
+    const endsAt = Math.min(expiresAt, END_OF_TIME)
+    return { id: managed.id, ticket: managed.issueTicket({ label: idOf(key), key: peer, role: 'provider', endsAt }) }
+  }
+
+  /** A machine that has joined stays until its token is revoked. */
+  #ticketForMachine(token: string, peer: PeerId): string | undefined {
+    const { managed } = this.#options
+    if (managed.id === undefined) return undefined
+    const ticket = managed.issueTicket({ label: token, key: peer, role: 'provider', endsAt: END_OF_TIME })
+    return Buffer.from(ticket).toString('base64url')
+  }
+
   *#warnings(addrs: readonly string[]): Iterable<string> {
-    const { config, secret, p2p } = this.#options
-    if (secret !== undefined)
-      yield `the token lets its holder into the private network ${config.network}, and so to providers there that allow everyone; if it leaks, also run: swarm network renew`
+    const { config, p2p } = this.#options
+    if (this.#secret !== undefined)
+      yield `the token lets its holder into the private network ${config.network}, and so to providers there that allow everyone; that part never expires, so if it leaks, also run: swarm network renew`
     if (addrs.every((address) => ['private', 'loopback'].includes(addressKind(multiaddr(address)))))
       yield 'this node has no public address or relay, so only machines in its LAN can join; see `swarm doctor`'
     if (addrs.every((address) => address.endsWith(p2p.self)) && config.listen.every((one) => one.endsWith('/tcp/0')))
@@ -150,7 +179,10 @@ export class TokenNode {
   async revoke(id: string): Promise<{ token: TokenView; untold: PeerId[] }> {
     const token = this.#options.own.revoke(id)
     for (const { peer } of token.machines) this.#missedCheckIns.set(peer, GONE_AFTER_MISSES)
-    return { token, untold: await this.#requestCheckIn(token.machines) }
+    // The machines are told first, because they lose their connections with their tickets.
+    const untold = await this.#requestCheckIn(token.machines)
+    this.#options.managed.revokeTickets(id)
+    return { token, untold }
   }
 
   /** Asks all machines to check in, which updates their friends and bans. */
@@ -190,7 +222,8 @@ export class TokenNode {
     // Why the token admits no new machine, if it does not.
     const closed = this.#newcomerRefusal(token, false)?.refusal
     const challenge = isAttested && !isLeaving ? this.#options.attestation.challenge(peer) : undefined
-    return { pass, closed, challenge, ...(rosterDigest(roster) !== checkIn.roster && { roster }) }
+    const ticket = checkIn.key === undefined ? undefined : this.#ticketForMachine(token, peer)
+    return { pass, ticket, closed, challenge, ...(rosterDigest(roster) !== checkIn.roster && { roster }) }
   }
 
   /**

@@ -85,6 +85,7 @@ export async function showNetwork(invocation: Invocation<object>): Promise<void>
   if (kind === 'open' && status?.connectedPeers === 0) err.line(noPeersHint(status))
   if (invitation === undefined) return
   await printInvitation(output, invitation)
+  err.line('anyone with this invitation can join, and it never expires')
   if (status !== undefined) printLanOnlyNote(err, status)
 }
 

@@ -1,9 +1,10 @@
 /** `swarm invite`, `join`, `friends`, `friend remove`, `ban` and `unban`: manage who can run jobs on this machine. */
 import { asRoot } from '../../../core/installation.ts'
+import { knownNetwork } from '../../../core/networks/networks.ts'
 import { LET_FRIENDS_IN, servesFriends } from '../../../core/offering/allowed.ts'
 import { type Friend, FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { isDirect } from '../../../network/direct.ts'
-import { responseJson, type ApiClient, apiClient } from '../../http/client.ts'
+import { responseJson, apiClient } from '../../http/client.ts'
 import { isAlive } from '../../http/socket.ts'
 import type { Invocation } from '../../command/command.ts'
 import { requestCommand, connect, findNode, type NodeLocation } from '../../connection/connect.ts'
@@ -42,8 +43,10 @@ export async function inviteFriend(invocation: Invocation<{ expires?: string }>)
   const { err } = output
   await printInvitation(output, invitation)
   err.line(`send this to ${plain(name)}, who runs: swarm join INVITATION`)
-  const { network, networkMark, provider } = await responseJson(client.status.$get())
-  if (networkMark !== undefined) err.line(`it also lets ${plain(name)} join this node's private network, ${network}`)
+  const { network, networkMark, membership, provider } = await responseJson(client.status.$get())
+  if (membership !== undefined) err.line(`it works only on a machine that is a member of ${network}`)
+  else if (networkMark !== undefined)
+    err.line(`it also lets ${plain(name)} join this node's private network, ${network}; that part never expires`)
   if (!servesFriends(provider.settings.allow))
     err.line(
       `friends cannot run jobs here yet because this machine accepts only your jobs; allow them with: ${LET_FRIENDS_IN}`
@@ -69,9 +72,11 @@ export async function join(invocation: Invocation<JoinFlags>): Promise<void> {
   const { isForNetwork, joinNetwork } = await import('../network/join.ts')
   if (isForNetwork(invitation)) return await joinNetwork(invocation, invitation)
   if (flags.name !== undefined) checkFriendName(flags.name)
-  const client = await nodeForInvitation(invitation, invocation)
   const json = { invitation, ...(flags.name === undefined ? {} : { name: flags.name }) }
-  const friend = (await responseJson(client.people.friends.$post({ json }))) as Friend
+  const { client, friend } = await inNetworkOfFriend(invitation, invocation, async () => {
+    const client = await ensureLocalNode(invocation)
+    return { client, friend: (await responseJson(client.people.friends.$post({ json }))) as Friend }
+  })
   if (output.json) return printJson(output, friend)
   const { provider } = await responseJson(client.status.$get())
   const name = plain(friend.name)
@@ -101,22 +106,25 @@ function checkFriendName(name: string): void {
   )
 }
 
-/** Connects to the local node, after switching it to the friend's network if the user agrees. */
-async function nodeForInvitation(invitation: string, invocation: Invocation<JoinFlags>): Promise<ApiClient> {
-  const { decodeFriendInvitation } = await import('../../../jobs/people/friend-text.ts')
-  const { network: name, secret, addrs } = decodeFriendInvitation(invitation)
+/** Switches the local node to the friend's network if the user agrees, and back again if `attempt` fails. */
+async function inNetworkOfFriend<T>(
+  invitation: string,
+  invocation: Invocation<JoinFlags>,
+  attempt: () => Promise<T>
+): Promise<T> {
+  const { decodeFriendInvitation, membersOnly } = await import('../../../jobs/people/friend-text.ts')
+  const { network: name, secret, managed, addrs } = decodeFriendInvitation(invitation)
   const node = await findNode(invocation.flags, invocation.env)
+  if (managed !== undefined && knownNetwork(node.dataDir, name)?.id !== managed.id) throw membersOnly(name)
   const direct = addrs.filter(isDirect)
   // `closed` holds the secret and addresses of a private network.
   const target = { name, closed: secret && { secret, addresses: direct } }
-  if (await isInTargetNetwork(node, target)) return await ensureLocalNode(invocation)
+  if (await isInTargetNetwork(node, target)) return await attempt()
   const isNetworkUnconfigured = node.sources.network === 'default' && !(await isAlive(node.socket))
   // If the user declines, stay in this network. The node then rejects the invitation, with a hint.
-  if (!isNetworkUnconfigured && !(await confirmNetworkSwitch(invocation, node, target)))
-    return await ensureLocalNode(invocation)
-  const { enterNetwork } = await import('../network/enter.ts')
-  await enterNetwork(invocation, target)
-  return await ensureLocalNode(invocation)
+  if (!isNetworkUnconfigured && !(await confirmNetworkSwitch(invocation, node, target))) return await attempt()
+  const { tryNetwork } = await import('../network/enter.ts')
+  return await tryNetwork(invocation, target, attempt)
 }
 
 async function isInTargetNetwork({ socket, dataDir, config }: NodeLocation, target: NetworkTarget): Promise<boolean> {

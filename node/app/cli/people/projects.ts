@@ -2,13 +2,14 @@
  * `swarm project add`, `list` and `remove`: manage project keys, which let ephemeral machines such as CI runners use
  * friends' machines.
  */
+import { readProjectKey } from '../../../core/config/project-key.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { requestCommand, connect } from '../../connection/connect.ts'
 import { printTable } from '../../format/table.ts'
 import { plain } from '../../format/text.ts'
 import { count, DAY_MS, dateTime, HOUR_MS, hours } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { readAs, time } from '../../submit/job/values.ts'
 import { amount } from '../../../jobs/fields/kinds.ts'
 
@@ -25,6 +26,12 @@ export async function addProject(invocation: Invocation<{ hours?: string; expire
   const { key } = await responseJson(client.people.projects.$post({ json: { name, unitMs, endsAt } }))
   const { projects } = await responseJson(client.people.projects.$get())
   const machines = projects.find((project) => project.name === name)?.machines ?? []
+  const { network, secret } = readProjectKey(key) ?? {}
+  if (typeof secret === 'string')
+    warn(
+      output.err,
+      `the key lets its holder into the private network ${network}; that part never expires, so if it leaks, also run: swarm network renew`
+    )
   if (output.json) return printJson(output, { name, key, unitMs, endsAt, machines })
   const { err, out } = output
   out.line(key)

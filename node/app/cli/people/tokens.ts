@@ -99,12 +99,13 @@ export async function revokeToken(invocation: Invocation<object>): Promise<void>
   }
   await warnOfRunningJobs(client, err)
   const { only } = await responseJson(client.privacy.$get())
-  if (parseRule(only || ANYONE) === undefined)
+  const { network, networkMark, membership } = await responseJson(client.status.$get())
+  // A managed network no longer admits the token's holder under any key.
+  if (membership === undefined && parseRule(only || ANYONE) === undefined)
     warn(
       err,
       'with a new key, a machine can return as a stranger; to keep your jobs from strangers: swarm only friends'
     )
-  const { network, networkMark } = await responseJson(client.status.$get())
-  if (networkMark !== undefined)
+  if (networkMark !== undefined && membership === undefined)
     warn(err, `the token contains the secret of the private network ${network}; to replace it: swarm network renew`)
 }

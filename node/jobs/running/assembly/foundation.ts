@@ -4,16 +4,17 @@ import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { setOwnerReserveMib } from '../../../core/disk/disk-space.ts'
 import { publicName } from '../../../core/text/public-name.ts'
-import { checkNetworkNotLost, type ClosedNetwork, knownNetwork } from '../../../core/networks/networks.ts'
+import { checkNetworkNotLost, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { membershipIn, membershipFile } from '../../../core/config/membership.ts'
-import { type ProjectKey, readProjectKey } from '../../../core/config/project-key.ts'
+import { readProjectKey } from '../../../core/config/project-key.ts'
 import type { EmitTo, ReportTo } from '../../../network/interpreter/world.ts'
 import type { NodeOverrides } from './overrides.ts'
 import { EventLog } from '../../../core/events/events.ts'
 import { MachineUsage } from '../../../core/usage/machine.ts'
 import { MonthlyTraffic } from '../../../core/usage/traffic.ts'
 import { NO_METRICS } from '../../../core/events/metrics.ts'
+import { networkOpenedBy } from '../../../network/members/tickets.ts'
 import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
 import { openStore } from '../../../core/store/store.ts'
@@ -56,7 +57,9 @@ export async function openFoundation(
   /** Set if this node is a provider that joined with a token. */
   const membership = membershipIn(inputConfig)
   /** The secret and addresses of the configured network, if it is private. */
-  const closedNetwork = knownNetwork(inputConfig.dataDir, inputConfig.network) ?? networkOf(projectKey ?? membership)
+  const closedNetwork =
+    knownNetwork(inputConfig.dataDir, inputConfig.network) ??
+    networkOpenedBy((projectKey ?? membership)?.secret, projectKey?.seed ?? membership?.key)
   if (closedNetwork === undefined) checkNetworkNotLost(inputConfig.dataDir, inputConfig.network)
   warnings.push(...takeMissingFileWarnings(inputConfig.dataDir))
   const config: Config = { ...inputConfig, name: inputConfig.name || publicName(self) }
@@ -114,11 +117,6 @@ export async function openFoundation(
 }
 
 export type Foundation = Awaited<ReturnType<typeof openFoundation>>
-
-/** The private network named in a project key or join token. Nodes that use these have no invitation to it. */
-function networkOf(key: Pick<ProjectKey, 'secret'> | undefined): ClosedNetwork | undefined {
-  return key?.secret === undefined ? undefined : { secret: Buffer.from(key.secret, 'base64url'), addresses: [] }
-}
 
 /**
  * A late-bound handle to the interpreter, which runs the protocol's state machine. The interpreter depends on most
