@@ -7,14 +7,14 @@ import { lpStream } from '@libp2p/utils'
 import { wire } from '../../../proto/wire.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Proof, type Refusal, REFUSALS } from '../../../protocol/network/members/access.ts'
-import { decoded, MEMBERSHIP_REFUSED } from '../p2p/errors.ts'
+import { decoded, MEMBERSHIP_REFUSED, MessageError } from '../p2p/errors.ts'
 
 export const MEMBER_NOISE = '/swarm/member-noise/1.0.0'
 
 /** Room for a charter that keeps as many records of former admins as it may. */
-const MAX_HELLO_BYTES = 2 ** 20
+export const MAX_HELLO_BYTES = 2 ** 20
 /** Bounds the signatures that one handshake can make a node verify. An honest hello has at most nine records. */
-const MAX_HELLO_RECORDS = 16
+export const MAX_HELLO_RECORDS = 16
 
 export interface Hello extends Proof {
   records: Uint8Array[]
@@ -75,6 +75,13 @@ export function onlyListed(noise: ConnectionEncrypter, isListed: (peer: PeerId) 
   }
 }
 
+/** @throws MessageError */
+export function decodeHello(frame: Uint8Array): Hello & { refusal: string } {
+  const hello = decoded(() => wire.MemberHello.decode(frame))
+  if (hello.records.length > MAX_HELLO_RECORDS) throw new MessageError('its hello has too many records')
+  return hello
+}
+
 function refusalError(refusal: Refusal): Error {
   return new Error(`${MEMBERSHIP_REFUSED}: this node refuses that one (${refusal})`)
 }
@@ -85,12 +92,7 @@ function helloStream({ connection }: SecuredConnection, options: AbortOptions | 
   return {
     write: async (hello: Hello & { refusal?: string }): Promise<void> =>
       await frames.write(wire.MemberHello.encode(hello).finish(), options),
-    async read(): Promise<Hello & { refusal: string }> {
-      const frame = await frames.read(options)
-      const hello = decoded(() => wire.MemberHello.decode(frame.subarray()))
-      if (hello.records.length > MAX_HELLO_RECORDS) throw new Error('its hello has too many records')
-      return hello
-    },
+    read: async () => decodeHello((await frames.read(options)).subarray()),
     unwrap: () => frames.unwrap()
   }
 }

@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { wire } from '../../../proto/wire.ts'
 import type { MemberList } from '../../../protocol/network/members/list.ts'
 import { bytesOfId, idOfBytes, type NetworkId, type SignedRecord } from '../../../protocol/network/members/records.ts'
-import { decoded } from '../p2p/errors.ts'
+import { decoded, MessageError } from '../p2p/errors.ts'
 import { type FrameLimits, readFrames, sendFrame } from '../p2p/frames.ts'
 
 export const MEMBERS_PROTOCOL = '/swarm/members/1.0.0'
@@ -18,9 +18,10 @@ const MAX_ROUNDS = 500
 export type SyncMessage = ReturnType<typeof wire.MemberSync.decode>
 type SyncFields = Parameters<typeof wire.MemberSync.encode>[0]
 
+/** @throws MessageError */
 export function decodeSync(frame: Uint8Array): SyncMessage {
   const message = decoded(() => wire.MemberSync.decode(frame))
-  if (Math.max(message.records.length, message.want.length) > PAGE_RECORDS) throw new Error('too many records')
+  if (Math.max(message.records.length, message.want.length) > PAGE_RECORDS) throw new MessageError('too many records')
   return message
 }
 

@@ -141,7 +141,7 @@ export interface Line {
   remove: () => void
 }
 
-export async function makeLine({ p2p }: TestNode): Promise<Line> {
+export async function makeLine({ p2p }: TestNode, onData?: (isFromNode: boolean) => void): Promise<Line> {
   const port = Number(/tcp\/(\d+)/.exec(p2p.addrs()[0] as string)?.[1])
   const sockets: Socket[] = []
   const server = createServer((near) => {
@@ -149,6 +149,7 @@ export async function makeLine({ p2p }: TestNode): Promise<Line> {
     sockets.push(near, far)
     for (const socket of [near, far]) socket.on('error', () => {})
     near.pipe(far).pipe(near)
+    for (const socket of [near, far]) socket.on('data', () => onData?.(socket === far))
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   return {
