@@ -90,7 +90,10 @@ export class MemberAdmin {
     const isRemoved =
       'peer' in subject ? roll.removalsAgainst(subject.peer).length > 0 : peers.length + invitations === 0
     if (!isRemoved) managed.publish(draftRemove(list, { name, keys: keys.slice(0, MAX_LISTED), madeAt: now() }))
-    return await this.#report(isRemoved ? [] : keys, invitations)
+    const report = await this.#report(isRemoved ? [] : keys, invitations)
+    const isInvited = list.roll.openInvites(now()).some(({ body }) => body.name === name)
+    if (isInvited || machinesOf(list.roll, subject).length > 0) throw overtakenError(`${who} is not removed`)
+    return report
   }
 
   /** Admits again the machines that a person's latest removal ended, or one machine. */
@@ -112,7 +115,9 @@ export class MemberAdmin {
       throw new MembersError(`no removed machine of ${who} can return this way; invite it: swarm network invite NAME`)
     const admitOf = (key: PeerId) => draftAdmit(list, { key, name: personOf(roll, key), invitation: '', madeAt: now() })
     managed.publish(...peers.map(admitOf))
-    return await this.#report(peers, 0)
+    const report = await this.#report(peers, 0)
+    if (!peers.every((peer) => list.roll.members.has(peer))) throw overtakenError(`${who} is still removed`)
+    return report
   }
 
   /** Works on any node that has been a member, since a stolen admin may have removed all others. */
@@ -120,9 +125,11 @@ export class MemberAdmin {
     const { network, managed, p2p, now } = this.#options
     const gate = managed.gateWithCharter()
     const { list } = gate
-    const { roll } = list
     const key = readRecoveryKey(recoveryKey)
     if (idOfRecoveryKey(key) !== list.keys.id) throw new MembersError(`this is not the recovery key of ${network}`)
+    // A dropped admin's decisions lapse unless this node knows them, and it may have started a moment ago.
+    await confirmChange(gate, p2p)
+    const { roll } = list
     const subject = subjectOf(roll, who)
     const isSelf = 'peer' in subject ? subject.peer === p2p.self : subject.name === personOf(roll, p2p.self)
     const named = isSelf && !roll.members.has(p2p.self) ? [p2p.self] : machinesOf(roll, subject)
@@ -148,8 +155,11 @@ export class MemberAdmin {
     })
     if (changed.length > 0)
       gate.add([signRecord(draftCharter(list, { admins, madeAt: now() }, isDiscarded), key, list.keys)])
+    const report = await this.#report(changed, 0)
+    if (named.some((peer) => (list.roll.members.get(peer)?.isAdmin === true) !== isAdmin))
+      throw overtakenError('the admins are not as you asked')
     return {
-      ...(await this.#report(changed, 0)),
+      ...report,
       kept: decisions.filter((record) => !isDiscarded(record)).map(describe),
       discarded: decisions.filter(isDiscarded).map(describe)
     }
@@ -172,6 +182,11 @@ export class MemberAdmin {
     const machines = peers.map((peer) => ({ peer, name: personOf(gate.list.roll, peer) }))
     return { machines, invitations, ...(await confirmChange(gate, p2p)) }
   }
+}
+
+/** Asking for confirmations also brings the records that this node had missed. */
+function overtakenError(outcome: string): MembersError {
+  return new MembersError(`${outcome}, because this node's member list was outdated; repeat the command`)
 }
 
 /** @throws MembersError */
