@@ -26,6 +26,7 @@ const ENGINE_TESTS = [
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
 const CONFINED_TESTS = [...local('confined', 'confined-offer'), ...cli('grant/grant', 'start/confined')]
+const MANAGED_NETWORK_TESTS = [...cli('network/managed'), 'scripts/docs/pages/lab.system.test.ts']
 const MANUAL_TESTS = 'scripts/docs'
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const INTEROP_TEST = 'testnet/examples/py-libp2p'
@@ -49,6 +50,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'protocol/map': [...local('map'), differential('map')],
   'protocol/market': local('split-placement'),
   'protocol/network': [...local('closed-network'), ...cli('network/network', 'open-network', 'maintainer/maintainer')],
+  'protocol/network/members': MANAGED_NETWORK_TESTS,
   'protocol/path': NAT_TESTS,
   'protocol/payment': local('payment'),
   'protocol/pool': ['testnet/clusters'],
@@ -146,6 +148,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/jobs/prices': ['testnet/guarantees/prices.system.test.ts'],
   'node/jobs/machines': local('machines'),
   'node/jobs/measuring': cli('providers'),
+  'node/jobs/members': MANAGED_NETWORK_TESTS,
   'node/jobs/people': cli('strangers'),
   'node/jobs/pool': ['testnet/clusters'],
   'node/jobs/projects': ['testnet/examples/ci'],
@@ -180,6 +183,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/network': [...NAT_TESTS, ...RELEASE_TESTS, UNRESPONSIVE_PEER_TEST, OUTAGE_TEST],
   'node/network/login-relay': ['testnet/clusters/relay.system.test.ts'],
   'node/network/maintainers': cli('maintainer/maintainer', 'open-network'),
+  'node/network/members': MANAGED_NETWORK_TESTS,
   'node/network/p2p': [
     ...local('closed-network', 'mdns', 'proxy'),
     ...cli('network/network'),

@@ -103,6 +103,11 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'token create': [['--mine --expires soon', /soon/]],
   'token revoke': [['token-00000000', /no join token/]],
   'network new': [['My.Lab', /My\.Lab/]],
+  'network invite': [['ben', /not a managed network/]],
+  'network remove': [['ben', /not a managed network/]],
+  'network admin add': [['ben --key train.py', /not a complete recovery key/]],
+  'network admin remove': [['ben --key train.py', /not a complete recovery key/]],
+  'network upgrade': [['', /only a private network/]],
   'network renew': [['', /has no secret/]],
   'network show-name': [['anna', /only in a private network/]],
   'network hide-name': [['', /only in a private network/]],
@@ -125,14 +130,15 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
 /** By the reason why they have no row. */
 export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> = {
   'it only has subcommands':
-    'job,data,volume,grant,serve key,pipeline,service,slurm,friend,project,token,maintainer'.split(','),
+    'job,data,volume,grant,serve key,pipeline,service,slurm,friend,project,token,network admin,maintainer'.split(','),
   'it only reads': `
     ps, logs, dev status, job list, job show, job logs, job wait, providers, data list, data where, volume list,
     grant list, ssh-config, serve list, serve show, serve logs, serve schema, serve key list, map list, map show,
     map watch, tune list, tune show, tune watch, tune schema, pipeline list, pipeline show, pipeline watch, status,
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
-    queue, peers, maintainer check, doctor, config, config get, key, completion, attest, attest identify, consent`
+    network members, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
+    attest identify, consent`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

@@ -12,6 +12,7 @@ export interface RouteRow {
 
 const FUTURE = 4_000_000_000_000
 const NO_FRIEND = /nobody/
+const NOT_MANAGED = /not a managed network/
 const NOT_RUNNING = /not running|has ended|already ended/
 const NO_DIRECTORY = /missing/
 
@@ -82,6 +83,12 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   ],
 
   'POST /v1/network-file': [{ body: { file: 'AAAA' }, error: /network file|maintainers/ }],
+  'POST /v1/network/invitations': [{ body: { name: 'ben', expiresAt: FUTURE }, error: NOT_MANAGED }],
+  'DELETE /v1/network/members/:who': [{ param: 'ben', error: NOT_MANAGED }],
+  'PUT /v1/network/members/:who': [{ param: 'ben', error: NOT_MANAGED }],
+  'POST /v1/network/admins': [{ body: { who: 'ben', isAdmin: true, recoveryKey: '' }, error: NOT_MANAGED }],
+  'POST /v1/network/charter': [{ body: { recoveryKey: 'cut', name: 'ben', members: [] }, error: /recovery key/ }],
+  'POST /v1/network/upgrade': [{ body: { id: '0'.repeat(32) }, error: /only a private network/ }],
   'POST /v1/people/invitations': [{ body: { name: 'mallory', expiresAt: FUTURE }, error: /is banned/ }],
   'POST /v1/people/friends': [{ body: { name: 'ben', invitation: 'swarm-friend-cut' }, error: /invitation/ }],
   'DELETE /v1/people/friends/:who': [{ param: 'nobody', error: NO_FRIEND }],
