@@ -10,3 +10,9 @@ test('no request is answered with a fault of the node, and none is left waiting'
   t.deepEqual(sent.failures, [], formatApiFuzzReport(sent))
   t.true((sent.statuses.get(200) ?? 0) > REQUESTS / 10, 'most requests were refused, so they tried little')
 })
+
+test('the same holds for the admin of a managed network', async (t) => {
+  t.log(`seed ${seed}`)
+  const sent = await fuzzApi({ requests: REQUESTS, seed, isManaged: true })
+  t.deepEqual(sent.failures, [], formatApiFuzzReport(sent))
+})

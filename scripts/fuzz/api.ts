@@ -12,7 +12,10 @@ import { OPERATIONS } from '../../node/app/http/operations.ts'
 import { socketPath } from '../../node/app/http/socket.ts'
 import { unixFetch } from '../../node/app/http/unix-fetch.ts'
 import { stateDir } from '../../node/core/config/paths.ts'
+import { saveNetworkSecret } from '../../node/core/networks/networks.ts'
+import { newRecoveryKey, readRecoveryKey } from '../../node/jobs/members/recovery-key.ts'
 import { until } from '../../node/machine/privileged/host/wait.ts'
+import { idOfRecoveryKey } from '../../node/network/members/keys.ts'
 import { type FuzzRequest, type Document, requestsFor } from './requests.ts'
 
 /** Long-polling and streaming operations. They only need to accept the request. */
@@ -21,6 +24,8 @@ const LONG_POLL_TIMEOUT_MS = 50
 /** A request that takes longer than this counts as hung, even on a busy machine. */
 const REQUEST_TIMEOUT_MS = 20_000
 const EXIT_TIMEOUT_MS = 30_000
+const NETWORK = 'fuzz'
+const MANAGED_PATHS = /^\/v1\/(network|people|audit|status)\b/
 
 /** The results of a fuzzing run. */
 export interface ApiFuzzReport {
@@ -31,22 +36,38 @@ export interface ApiFuzzReport {
   failures: string[]
 }
 
+interface ApiFuzzOptions {
+  requests: number
+  seed: number
+  /** Makes the node the admin of a managed network, and sends only the requests that depend on that. */
+  isManaged?: boolean
+}
+
 /** @throws Error if the node is unresponsive afterwards */
-export async function fuzzApi({ requests, seed }: { requests: number; seed: number }): Promise<ApiFuzzReport> {
+export async function fuzzApi({ requests, seed, isManaged = false }: ApiFuzzOptions): Promise<ApiFuzzReport> {
   const folder = mkdtempSync(join(tmpdir(), 'swarm-fuzz-'))
   const work = join(folder, 'work')
   const dataDir = join(folder, 'data')
   mkdirSync(work)
   writeFileSync(join(work, 'train.py'), 'print(1)\n')
+  const recoveryKey = isManaged ? newRecoveryKey() : undefined
+  if (recoveryKey !== undefined) {
+    const id = idOfRecoveryKey(readRecoveryKey(recoveryKey))
+    saveNetworkSecret(dataDir, NETWORK, { id, credential: {}, addresses: [] })
+  }
   const node = await startInBackground(dataDir, [], isolatedEnv(folder))
   try {
     const client = apiClient(socketPath(dataDir))
     const send = unixFetch(socketPath(dataDir))
     const document = (await (await send('http://localhost/openapi.json')).json()) as Document
+    if (recoveryKey !== undefined) {
+      await responseJson(client.network.charter.$post({ json: { recoveryKey, name: 'a', members: [] } }))
+      document.paths = Object.fromEntries(Object.entries(document.paths).filter(([path]) => MANAGED_PATHS.test(path)))
+    }
     const report: ApiFuzzReport = { seconds: 0, statuses: new Map(), slowest: { ms: 0, operation: '' }, failures: [] }
     const createdIds = new Map<string, string[]>()
     const startMs = performance.now()
-    for (const request of fc.sample(requestsFor(document, work), { numRuns: requests, seed })) {
+    for (const request of fc.sample(requestsFor(document, work, recoveryKey), { numRuns: requests, seed })) {
       await sendOne(send, request, createdIds, report)
     }
     report.seconds = (performance.now() - startMs) / 1000
@@ -77,7 +98,7 @@ function isolatedEnv(folder: string): NodeJS.ProcessEnv {
     HOME: folder,
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     XDG_STATE_HOME: dirname(stateDir()),
-    SWARM_NETWORK: 'fuzz',
+    SWARM_NETWORK: NETWORK,
     SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
     SWARM_OFFER: 'false',
     SWARM_MDNS: 'false',

@@ -1,6 +1,6 @@
 /**
  * `npm run fuzz -- [--inputs N] [--seed N] [NAME…]`: fuzzes the parsers with N inputs in total, and a node's API with a
- * tenth as many requests.
+ * tenth as many requests. An admin of a managed network gets a hundredth.
  */
 import { parseArgs } from 'node:util'
 import { fuzzApi, formatApiFuzzReport } from './api.ts'
@@ -25,7 +25,10 @@ async function main(): Promise<void> {
     return
   }
   const parsers = PARSERS.filter(({ name }) => positionals.length === 0 || positionals.includes(name))
-  if (positionals.length === 0 || positionals.includes(API)) await runApiFuzzer(Math.ceil(inputs / 10), seed)
+  if (positionals.length === 0 || positionals.includes(API)) {
+    await runApiFuzzer(Math.ceil(inputs / 10), seed, false)
+    await runApiFuzzer(Math.ceil(inputs / 100), seed, true)
+  }
   if (parsers.length === 0) return
   const inputsPerParser = Math.ceil(inputs / parsers.length)
   console.log(`seed ${seed}, ${inputsPerParser} inputs for each of ${parsers.length} parsers`)
@@ -44,9 +47,9 @@ async function main(): Promise<void> {
   }
 }
 
-async function runApiFuzzer(requests: number, seed: number): Promise<void> {
-  process.stdout.write(`seed ${seed}, ${requests} requests\n${API} `)
-  const report = await fuzzApi({ requests, seed })
+async function runApiFuzzer(requests: number, seed: number, isManaged: boolean): Promise<void> {
+  process.stdout.write(`seed ${seed}, ${requests} requests\n${API}${isManaged ? ' of a managed network' : ''} `)
+  const report = await fuzzApi({ requests, seed, isManaged })
   console.log(`${report.failures.length === 0 ? '✓' : '✗'} ${formatApiFuzzReport(report)}`)
   if (report.failures.length > 0) process.exitCode = 1
 }

@@ -77,8 +77,15 @@ const INVALID_VALUES: unknown[] = [
   ...[[[]], JSON.parse('{"__proto__": 1, "constructor": 2}'), 2 ** 53, '-9', 'NaN', '%00', '\r\nx: y', PROTOTYPE_KEY]
 ]
 
-/** @param folder the only directory that requests refer to. It contains a file `train.py`. */
-export function requestsFor({ paths, components }: Document, folder: string): fc.Arbitrary<FuzzRequest> {
+/**
+ * @param folder the only directory that requests refer to. It contains a file `train.py`.
+ * @param recoveryKey that of the node's network, if it is managed
+ */
+export function requestsFor(
+  { paths, components }: Document,
+  folder: string,
+  recoveryKey?: string
+): fc.Arbitrary<FuzzRequest> {
   const anyPath = fc.constantFrom(folder, `${folder}/train.py`, `${folder}/new`, `${folder}/missing/x`)
   const pathFor = (name: string): fc.Arbitrary<string> => {
     const validPath = FOLDER_FIELDS.test(name) ? folder : name === 'output' ? `${folder}/new` : `${folder}/train.py`
@@ -107,6 +114,7 @@ export function requestsFor({ paths, components }: Document, folder: string): fc
 
   const textOf = ({ pattern, minLength = 0 }: Schema, name: string): fc.Arbitrary<string> => {
     if (name === 'host') return fc.constant('127.0.0.1')
+    if (name === 'recoveryKey' && recoveryKey !== undefined) return fc.constant(recoveryKey)
     if (name === 'inputs') return fc.constantFrom('1..3', 'word', `${folder}/*.py`, `${folder}/missing`)
     if (PATH_FIELDS.test(name) && pattern === undefined) return pathFor(name)
     if (NAME_FIELDS.test(name)) return fc.constantFrom('a', PROTOTYPE_KEY)
