@@ -89,6 +89,13 @@ async function follow(page: string, options: PageOptions, reader: Reader, alike:
   await options.after?.(reader)
 }
 
+/** Points a terminal at a new data directory, because the other pages need the testnet's node as it is. */
+export async function useNewNode({ t, at }: Reader, machine: string): Promise<void> {
+  await at(machine).run(`unset SWARM_NETWORK SWARM_ALLOW SWARM_BOOTSTRAP
+    export SWARM_DATA_DIR=~/data SWARM_LISTEN=/ip4/0.0.0.0/tcp/4102 SWARM_MESH_PORTS=51900-51909`)
+  t.teardown(async () => void (await at(machine).type('swarm stop --force')))
+}
+
 async function befriend(stage: Stage, names: string[]): Promise<void> {
   for (const provider of stage.providers) {
     const invited = await stage.swarm(provider, 'invite', names[stage.requester.index] ?? '')

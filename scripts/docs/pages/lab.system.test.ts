@@ -1,11 +1,15 @@
 import { TIMEOUT_MS } from '../../../testnet/local/_running.ts'
 import { until } from '../../../testnet/local/process.ts'
 import { ROOT } from '../../root.ts'
-import { pagesOn } from '../_reader.ts'
+import { pagesOn, type Reader, useNewNode } from '../_reader.ts'
 
 /** A time zone in which it is noon now, so that Ben's workstation is outside its hours. */
 const offset = new Date().getUTCHours() - 12
 const NOON = `Etc/GMT${offset < 0 ? '' : '+'}${offset}`
+
+const LATEST_INVITATION = {
+  'swarm://member/lab#…': ({ printed }: Reader) => printed.match(/swarm:\/\/member\/\S+/g)?.at(-1) ?? ''
+}
 
 const page = pagesOn({
   providers: ['anna', 'ben'],
@@ -25,7 +29,7 @@ page('docs/start/share-a-lab.md', {
     }
     await at('laptop').run(`cp '${ROOT}/testnet/examples/train/train.py' .`)
   },
-  replace: { 'swarm://join/lab#…': ({ printed }) => /swarm:\/\/join\/\S+/.exec(printed)?.[0] ?? '' },
+  replace: LATEST_INVITATION,
   before: {
     'swarm providers': async ({ stage, at }) => {
       for (const node of stage.providers) await stage.event(node, ({ event }) => event === 'gpu:passed', 'a GPU test')
@@ -36,4 +40,16 @@ page('docs/start/share-a-lab.md', {
     'provider history': ({ stage, at, printed }) =>
       stage.waitForReceipts(at().node, /\bj-[0-9a-f]{16}/.exec(printed)?.[0] ?? '', 1)
   }
+})
+
+page('docs/providers/members.md', {
+  machine: 'anna',
+  namesProviders: true,
+  prepare: async (reader) => {
+    for (const name of ['anna', 'ben', 'laptop']) {
+      await useNewNode(reader, name)
+      await reader.at(name).run('export SWARM_OFFER=false')
+    }
+  },
+  replace: LATEST_INVITATION
 })

@@ -1,6 +1,6 @@
 import { TIMEOUT_MS } from '../../../testnet/local/_running.ts'
 import { until } from '../../../testnet/local/process.ts'
-import { pagesOn, type Reader } from '../_reader.ts'
+import { pagesOn, type Reader, useNewNode } from '../_reader.ts'
 
 const page = pagesOn({
   providers: ['anna', 'ben'],
@@ -13,13 +13,6 @@ const page = pagesOn({
     ...(name === 'ben' && { SWARM_MESH: 'streams' })
   })
 })
-
-/** Points a terminal at a new data directory, because the other pages need the testnet's node as it is. */
-async function useNewNode({ t, at }: Reader, machine: string): Promise<void> {
-  await at(machine).run(`unset SWARM_NETWORK SWARM_ALLOW SWARM_BOOTSTRAP
-    export SWARM_DATA_DIR=~/data SWARM_LISTEN=/ip4/0.0.0.0/tcp/4102 SWARM_MESH_PORTS=51900-51909`)
-  t.teardown(async () => void (await at(machine).type('swarm stop --force')))
-}
 
 const shows = ({ at }: Reader, command: string, pattern: RegExp): Promise<boolean> =>
   until(`${pattern} in ${command}`, async () => pattern.test(await at().run(command)), TIMEOUT_MS)
