@@ -62,6 +62,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'PATCH /v1/services/:service',
   'DELETE /v1/services/:service',
   'POST /v1/services/:service/chat',
+  'GET /v1/network/members',
   'GET /v1/privacy',
   'GET /v1/people',
   'POST /v1/people/invitations',
