@@ -137,7 +137,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     map watch, tune list, tune show, tune watch, tune schema, pipeline list, pipeline show, pipeline watch, status,
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
-    network members, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
+    network members, network audit, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
     attest identify, consent`
     .trim()
     .split(/,\s+/),

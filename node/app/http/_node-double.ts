@@ -268,6 +268,7 @@ export function createNodeDouble(): NodeDouble {
     },
     memberAdmin: {
       view: async () => ({ members: [], invitations: [], removed: [] }),
+      decisions: () => [],
       invite: () => 'swarm://member/lab#1',
       remove: async () => NO_MEMBERS_CHANGED,
       restore: async () => NO_MEMBERS_CHANGED,

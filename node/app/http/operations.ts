@@ -383,6 +383,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],
     'DELETE /v1/volumes/:name': ['Remove a volume from providers, and list what was removed', VolumesSchema],
     'GET /v1/audit/names': ['List the dataset names that the audit trail knows', AuditNamesSchema],
+    'GET /v1/audit/members': ['List who admitted and removed whom in a managed network', members.MemberDecisionsSchema],
     'GET /v1/audit/data/:name': [
       'List the providers that have had a dataset, with receipts and deletion statements',
       DatasetTrailSchema

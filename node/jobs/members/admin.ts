@@ -19,11 +19,12 @@ import { bootstrapAddresses } from '../../network/join-addresses.ts'
 import { idOfRecoveryKey, keyOfSeed } from '../../network/members/keys.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { confirmChange } from './confirmation.ts'
+import { memberDecisions } from './decisions.ts'
 import { MembersError } from './errors.ts'
 import type { ManagedNetwork } from './managed-network.ts'
 import { personOf } from './membership.ts'
 import { readRecoveryKey } from './recovery-key.ts'
-import type { AdminsChanged, MembersChanged, MembersView } from './schema.ts'
+import type { AdminsChanged, MemberDecision, MembersChanged, MembersView } from './schema.ts'
 import { membersView } from './view.ts'
 
 /** As many characters of a peer ID as tables show. */
@@ -58,6 +59,11 @@ export class MemberAdmin {
 
   async view(): Promise<MembersView> {
     return await membersView(this.#options.managed, this.#options.now())
+  }
+
+  /** The audit trail of the member list. @throws MembersError unless this node is a member */
+  decisions(): MemberDecision[] {
+    return memberDecisions(this.#options.managed.gateOfMember().list.roll)
   }
 
   /** Returns an invitation for one machine of this person. */

@@ -45,6 +45,15 @@ export const MembersChangedSchema = z.object({
 
 const DecisionSchema = z.object({ action: z.enum(['admitted', 'removed']), name: z.string(), at: Count })
 
+const MemberDecisionSchema = DecisionSchema.extend({
+  machines: z.array(z.string()).describe('peer IDs; empty for a removal that ended only invitations'),
+  ...SignerFields
+})
+
+export const MemberDecisionsSchema = z.object({
+  decisions: z.array(MemberDecisionSchema).describe("the oldest first, by the admins' clocks")
+})
+
 export const AdminsChangedSchema = MembersChangedSchema.extend({
   kept: z.array(DecisionSchema).describe('the decisions of a dropped admin that stay valid'),
   discarded: z.array(DecisionSchema)
@@ -74,6 +83,7 @@ export const UpgradePlanSchema = z.object({
 
 export type Membership = z.infer<typeof MembershipSchema>
 export type MembersView = z.infer<typeof MembersSchema>
+export type MemberDecision = z.infer<typeof MemberDecisionSchema>
 export type MembersChanged = z.infer<typeof MembersChangedSchema>
 export type AdminsChanged = z.infer<typeof AdminsChangedSchema>
 export type UpgradePlan = z.infer<typeof UpgradePlanSchema>

@@ -48,6 +48,7 @@ function addMemberCommands(network: Command): void {
     .argument('<who>', WHO)
     .option('--undo', 'admit the machines again that the latest removal ended')
     .option('-y, --yes', "do not ask, even if it is the network's last public node")
+  add('audit', 'show who admitted and removed whom, and when').runs(() => import('./audit.ts'), 'auditMembers')
 
   const loadAdmins = () => import('./admins.ts')
   const admin = subcommandAdder(add('admin', 'appoint or drop admins with the recovery key'))
