@@ -6,6 +6,8 @@ export interface Contacts {
   mine: readonly PeerId[]
   /** The name of the friend who owns each machine. */
   friends: Readonly<Record<PeerId, string>>
+  /** In a managed network, the person of each machine as rules name her: `member:NAME`. */
+  members?: Readonly<Record<PeerId, string>>
   /** Peers that get no jobs: those that are banned, and those whose join token was revoked. */
   banned: readonly PeerId[]
   /** Machines that have proved a listed image with a TPM quote, with the image's name. Default: none. */

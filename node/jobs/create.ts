@@ -112,6 +112,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const peopleStore = new People({
     file: join(base.config.dataDir, 'people.json'),
     now,
+    managed: base.managed,
     onChange: () => {
       onPeopleChange()
       tokens.promptAll()
@@ -302,6 +303,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   await p2p.start()
   await parts.maintainers.start()
   people.restoreAddresses()
+  people.bindSettings(config.allow)
   reach.start()
   interpreter.input({ type: 'restarted' })
   wallet.connect({

@@ -101,6 +101,7 @@ export const MachineSchema = ReportSchema.extend({
   warnings: z.array(z.string()).describe('such as `gpu-hot`, `disk-low` or `outdated`'),
   relation: z.enum(['self', 'mine', 'friend', 'member']),
   friend: z.string().optional().describe('the friend who owns it'),
+  member: z.string().optional().describe('in a managed network, its person as `member:NAME`'),
   attestedImage: z.string().optional().describe('the image that it has proved with a TPM quote'),
   isOnline: z.boolean().describe('if not, the other fields are those of the last contact'),
   lastContactAt: Count.optional().describe('absent if there was none')

@@ -78,13 +78,15 @@ export function withPoolProviders(
 }
 
 function peersOf(contacts: Contacts, { group, names, peers }: AudienceRule): Set<PeerId> {
-  const { mine, friends, attested = {} } = contacts
+  const { mine, friends, members = {}, attested = {} } = contacts
   // The name selects attested machines only if it is the rule's only entry. Otherwise this is a stored rule that names
   // a former friend.
   const hasSingleName = group === undefined && names.length === 1 && peers.length === 0
   if (hasSingleName && meansAttested(contacts, names[0] ?? '')) return new Set(Object.keys(attested))
   const selectedFriends = Object.entries(friends).filter(([, name]) => group === 'friends' || names.includes(name))
-  return new Set([...(group === undefined ? [] : mine), ...selectedFriends.map(([peer]) => peer), ...peers])
+  const selectedMembers = Object.entries(members).filter(([, name]) => names.includes(name))
+  const selected = [...selectedFriends, ...selectedMembers].map(([peer]) => peer)
+  return new Set([...(group === undefined ? [] : mine), ...selected, ...peers])
 }
 
 /** Describes a job's restrictions to the user: `--only friends and dataset patients (only mine)`. Empty if none. */

@@ -241,10 +241,14 @@ function addProviderCommands(program: Command): void {
     .optionsGroup('Access:')
     .option(
       '--allow <PEERS>',
-      'accept jobs from: me (nobody else), friends, everyone, or peer IDs, which are added to the current list',
+      'accept jobs from: me (nobody else), friends, everyone, or peer IDs and member:NAME, which are added to the current list',
       collectRepeated
     )
-    .option('--disallow <PEERS>', 'stop accepting jobs from: friends, everyone, or peer IDs', collectRepeated)
+    .option(
+      '--disallow <PEERS>',
+      'stop accepting jobs from: friends, everyone, peer IDs or member:NAME',
+      collectRepeated
+    )
     .option('--offer', 'offer this machine to the network')
     .option('--no-offer', 'stop offering this machine; running jobs continue')
     .option(
@@ -298,7 +302,7 @@ function addDataCommands(program: Command): void {
     .argument('<path>', 'file or directory')
     .option(
       '--only <who>',
-      "providers that may get it and results derived from it: mine, friends, friends' names, or attested",
+      "providers that may get it and results derived from it: mine, friends, friends' names, member:NAME, or attested",
       rejectRepeatedList('--only', only.isAsStrict)
     )
   add('list', 'list named datasets').runs(load, 'listData').alias('ls')

@@ -60,10 +60,10 @@ export function machineName({ name, peer }: Pick<MachineView, 'name' | 'peer'>):
   return peerText(name) || shortPeer(peer)
 }
 
-export function ownerText({ relation, friend, attestedImage }: MachineView): string {
+export function ownerText({ relation, friend, member, attestedImage }: MachineView): string {
   if (relation === 'self') return 'this machine'
   if (attestedImage !== undefined) return `attested with ${attestedImage}`
-  return relation === 'mine' ? 'you' : peerText(friend ?? 'member')
+  return relation === 'mine' ? 'you' : peerText(friend ?? member ?? 'member')
 }
 
 export function notOfferedText(code: string): string {

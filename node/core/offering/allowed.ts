@@ -1,7 +1,8 @@
 /**
  * The `allow` setting, which controls whose jobs may run on a machine: one keyword (`me`, `friends` or `*`), plus peer
- * IDs for individual nodes. The node's own jobs are always allowed.
+ * IDs for individual nodes and `member:NAME` for people. The node's own jobs are always allowed.
  */
+import { isMemberEntry, MEMBER_PREFIX, nameKey } from '../text/only.ts'
 import { PEER_ID } from '../text/peer-id.ts'
 import { pastedValue } from '../text/pasted.ts'
 
@@ -13,7 +14,7 @@ export const FRIENDS = 'friends'
 export const EVERYBODY = '*'
 
 /** Describes the accepted values in error messages. */
-export const ALLOWED = "me, friends, everyone or '*', or peer IDs like 12D3KooW…, separated by commas"
+export const ALLOWED = "me, friends, everyone or '*', member:NAME, or peer IDs like 12D3KooW…, separated by commas"
 
 /** The command to suggest to owners who currently allow only themselves. */
 export const LET_FRIENDS_IN = 'swarm provider set --allow friends'
@@ -21,6 +22,8 @@ export const LET_FRIENDS_IN = 'swarm provider set --allow friends'
 /** Normalizes an entry. Returns undefined if it is invalid. */
 export function allowedEntry(pasted: string): string | undefined {
   const input = pastedValue(pasted)
+  const key = nameKey(input)
+  if (isMemberEntry(key)) return key === MEMBER_PREFIX ? undefined : key
   const normalized = input === 'everyone' ? EVERYBODY : input
   return isKeyword(normalized) || PEER_ID.test(normalized) ? normalized : undefined
 }
@@ -37,7 +40,7 @@ export function servesFriends(allow: readonly string[]): boolean {
 
 /**
  * Adds and removes entries. A new keyword replaces the previous one. Adding `me` also removes all previously allowed
- * peer IDs.
+ * peer IDs and members.
  */
 export function changeAllowed(
   current: readonly string[],

@@ -7,13 +7,21 @@ import { PEER_ID } from './peer-id.ts'
 
 export const ANYONE = 'anyone'
 
+/** `member:NAME` names a member of a managed network, also in `--allow` and bans. A friend's name has no colon. */
+export const MEMBER_PREFIX = 'member:'
+
+/** @param entry normalized by `nameKey` */
+export function isMemberEntry(entry: string): boolean {
+  return entry.startsWith(MEMBER_PREFIX)
+}
+
 /** These keywords take precedence over a friend with the same name. */
 export const ONLY_KEYWORDS: readonly string[] = ['mine', 'friends', ANYONE]
 
 /** Describes the accepted values in error messages. */
-export const ONLY = "mine, friends, attested, anyone, or friends' names and peer IDs separated by commas"
+export const ONLY = "mine, friends, attested, anyone, or friends' names, member:NAME and peer IDs separated by commas"
 
-/** Comma-separated entries. The node checks that each one is a keyword, a friend or a peer ID. */
+/** Comma-separated entries. The node checks that each one is a keyword, a friend, a member or a peer ID. */
 export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/
 
 /**
@@ -22,7 +30,7 @@ export const ONLY_PATTERN = /^[^\s,]{1,128}( *, *[^\s,]{1,128}){0,999}$/
  */
 export function isWithin(rule: string, limit: string): boolean {
   const allowed = wordsOf(limit)
-  const isFriend = (word: string): boolean => word !== ANYONE && !PEER_ID.test(word)
+  const isFriend = (word: string): boolean => word !== ANYONE && !PEER_ID.test(word) && !isMemberEntry(word)
   if (allowed.join() === ANYONE) return true
   return wordsOf(rule).every((word) => allowed.includes(word) || (allowed.includes('friends') && isFriend(word)))
 }

@@ -4,6 +4,7 @@ import { type JobWithRules, type RuleContext, rulesOfJob } from './audience-rule
 
 const PEER = `12D3KooW${'x'.repeat(44)}`
 const contacts = { mine: ['me'], friends: { a: 'anna', b: 'ben' }, banned: [] }
+const inLab = { contacts: { ...contacts, members: { c1: 'member:carl', c2: 'member:carl', x: 'member:anna' } } }
 
 /** A pattern stands for a refusal. */
 const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp]> = [
@@ -31,13 +32,24 @@ const ROWS: Array<[JobWithRules, Partial<RuleContext>, audience: string | RegExp
   [{ only: 'attested,anna' }, {}, /attested cannot be combined/],
   [{ only: 'anyone,anna' }, {}, /anyone cannot be combined/],
   [{ only: 'ana' }, {}, /no friend named ana.*one of anna, ben/],
-  [{ only: 'ana' }, { contacts: { ...contacts, friends: {} } }, /swarm invite/]
+  [{ only: 'ana' }, { contacts: { ...contacts, friends: {} } }, /swarm invite/],
+  [{ only: 'Member:Carl,ben' }, inLab, 'b c1 c2'],
+  [{ only: 'anna' }, inLab, 'a'],
+  [{ only: 'member:anna' }, inLab, 'x'],
+  [{ only: 'friends' }, inLab, 'me a b'],
+  [{ only: 'member:carl,ben', withinSetting: true }, { ...inLab, setting: 'friends' }, 'b'],
+  [{ datasets: [{ name: 'scans', only: 'member:carl' }] }, inLab, 'c1 c2'],
+  [{}, { ...inLab, setting: 'carl,ben' }, 'b'],
+  [{}, { setting: 'member:anna,ben' }, 'b'],
+  [{ only: 'carl' }, inLab, /no friend named carl; .* use member:carl$/],
+  [{ only: 'member:ben' }, inLab, /no member is named ben; `swarm network members`/],
+  [{ only: 'member:anna' }, {}, /member:anna needs a managed network/]
 ]
 
 test('--only replaces the setting, datasets narrow both, and a job that nobody may run is refused', (t) => {
   for (const [job, context, expected] of ROWS) {
     const rules = () => rulesOfJob(job, { contacts, setting: '', self: 'me', isProvider: false, ...context })
     if (expected instanceof RegExp) t.throws(rules, { message: expected })
-    else t.is(audienceOf(contacts, rules())?.join(' ') ?? 'anyone', expected, JSON.stringify(job))
+    else t.is(audienceOf(context.contacts ?? contacts, rules())?.join(' ') ?? 'anyone', expected, JSON.stringify(job))
   }
 })

@@ -8,10 +8,11 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { audienceOf, describeAudience, needsAttested } from '../../../protocol/requester/audience.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { commaList } from '../../core/text/comma-list.ts'
-import { ANYONE, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { ANYONE, isMemberEntry, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { memberAdvice, memberProblem } from './signed-names.ts'
 
 /** Parses an `--only` value. Returns undefined for `anyone`, which is no restriction. */
 export function parseRule(text: string, label: string = `--only ${text}`): AudienceRule | undefined {
@@ -27,7 +28,7 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
 }
 
 /**
- * Checks that each entry of a rule is a known keyword, friend or peer ID.
+ * Checks that each entry of a rule is a known keyword, friend, member or peer ID.
  * @throws PeopleError with the code `badRule`
  */
 export function checkRule(text: string, contacts: Contacts, label: string = `--only ${text}`): void {
@@ -45,15 +46,17 @@ export function checkRule(text: string, contacts: Contacts, label: string = `--o
       `${label}: attested cannot be combined with others, because a comma means "or"; use attested alone`
     )
   }
+  for (const entry of rule.names.filter(isMemberEntry)) {
+    const problem = memberProblem(contacts.members, entry)
+    if (problem !== undefined) throw new PeopleError(PeopleErrorCode.badRule, `${label}: ${problem}`)
+  }
   const friendNames = [...new Set(Object.values(contacts.friends))]
-  const unknown = rule.names.find((name) => !friendNames.includes(name))
+  const unknown = rule.names.find((name) => !isMemberEntry(name) && !friendNames.includes(name))
   if (unknown === undefined) return
   const suggestion =
     friendNames.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${friendNames.join(', ')}`
-  throw new PeopleError(
-    PeopleErrorCode.badRule,
-    `${label}: you have no friend named ${unknown}; use mine, friends, anyone, a peer ID, or ${suggestion}`
-  )
+  const advice = memberAdvice(contacts.members, unknown) ?? `use mine, friends, anyone, a peer ID, or ${suggestion}`
+  throw new PeopleError(PeopleErrorCode.badRule, `${label}: you have no friend named ${unknown}; ${advice}`)
 }
 
 export interface JobWithRules {
@@ -81,8 +84,8 @@ export interface RuleContext {
 }
 
 /**
- * All rules of a job. In stored rules, a name that is no longer a friend matches nobody, and the other names still
- * apply.
+ * All rules of a job. In stored rules, a name that is no longer a friend or member matches nobody, and the other names
+ * still apply.
  * @throws PeopleError with the code `badRule` if no machine meets them all
  */
 export function rulesOfJob(

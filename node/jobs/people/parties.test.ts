@@ -23,6 +23,15 @@ test('two members with one name stay apart, and the name is refused with both ch
   t.throws(() => parties.find('anna'), { message: new RegExp(`ambiguous.*${A}, ${B}`) })
 })
 
+test("a signed name replaces a claimed one, and a friend's name wins", (t) => {
+  const known = { removed: [], signed: { [A]: 'member:anna', [B]: 'member:anna' }, claimed: new Map([[A, 'laptop']]) }
+  const parties = new Parties({ ...known, friends: {} })
+  for (const who of ['member:anna', 'Anna']) t.deepEqual(parties.find(who), { name: 'member:anna', peers: [A, B] })
+  const withFriend = new Parties({ ...known, friends: { [A]: 'anna' } })
+  t.deepEqual(withFriend.find('anna'), { name: 'anna', peers: [A] })
+  t.deepEqual(withFriend.of(B), { name: 'member:anna', peers: [B] })
+})
+
 test("nobody can claim a friend's name, or a removed friend's", (t) => {
   for (const known of [{ friends: { [A]: 'anna' } }, { removed: [{ name: 'Anna', peers: [A] }] }]) {
     const parties = partiesOf({ ...known, claims: { [A]: 'laptop', [B]: safeName('ＡＮ\u200dNA') } })

@@ -3,7 +3,7 @@
  * precedence.
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { nameKey } from '../../core/text/only.ts'
+import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 
@@ -18,6 +18,8 @@ export interface KnownNames {
   friends: Readonly<Record<PeerId, string>>
   /** Former friends. */
   removed: readonly Party[]
+  /** In a managed network, the `member:NAME` of each machine, which an admin signed. */
+  signed?: Readonly<Record<PeerId, string>> | undefined
   /** The self-reported names of a private network's members. */
   claimed: ReadonlyMap<PeerId, string>
 }
@@ -29,7 +31,7 @@ export class Parties {
   /** Keyed by the normalized name, without its `(removed, …)` or `(unverified, …)` suffix. */
   readonly #byName = new Map<string, Party[]>()
 
-  constructor({ friends, removed, claimed }: KnownNames) {
+  constructor({ friends, removed, signed = {}, claimed }: KnownNames) {
     for (const [name, peers] of Map.groupBy(Object.keys(friends), (peer) => friends[peer] ?? ''))
       this.#add(name, { name, peers })
     const friendNames = new Set(this.#byName.keys())
@@ -43,6 +45,14 @@ export class Parties {
         const party = { name: isUnique ? name : withSuffix(name, 'removed', peers[0] ?? ''), peers }
         this.#add(friendNames.has(name) ? party.name : name, party)
       }
+
+    const unnamed = Object.keys(signed).filter((peer) => !this.#byPeer.has(peer))
+    for (const [name, peers] of Map.groupBy(unnamed, (peer) => signed[peer] ?? '')) {
+      const bareName = name.slice(MEMBER_PREFIX.length)
+      const party = { name, peers }
+      this.#add(name, party)
+      if (!this.#byName.has(bareName)) this.#add(bareName, party)
+    }
     const assignedNames = new Set(this.#byName.keys())
 
     // An unverified name is quoted, so that it is recognizable even if a narrow column cuts off its suffix.

@@ -5,25 +5,27 @@
 import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contacts.ts'
+import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
 import { isSameNetwork } from '../../core/networks/networks.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
-import { nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
+import { isMemberEntry, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
-import { checkRule } from './audience-rules.ts'
+import { checkRule, parseRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
 import { encodeJsonLine, readOneLine } from './one-line.ts'
 import type { MemberNames } from './member-names.ts'
 import { Parties } from './parties.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
+import { machinesOfMember, type Managed } from './signed-names.ts'
 
 /** Each address makes the invitation longer. The best addresses come first. */
 const MAX_ADDRS = 2
@@ -37,7 +39,7 @@ export interface PeopleNodeOptions {
   isPrivate: boolean
   /** The private network's secret. */
   secret?: Uint8Array | undefined
-  tickets: Pick<Tickets, 'id' | 'isNonMember'>
+  tickets: Pick<Tickets, 'id' | 'isNonMember'> & Pick<Managed, 'accessOf'>
   /** This machine's public name. */
   name: () => string
   p2p: Pick<P2p, 'self' | 'addrs' | 'learn' | 'peers'>
@@ -212,11 +214,22 @@ export class PeopleNode {
     return this.#options.people.remove(name)
   }
 
-  /** Bans a user. The result also lists the nodes that use that user's project keys. */
+  /** Bans a user. The result also lists the nodes that use that user's project keys and tickets. */
   ban(who: string): Ban {
-    const { people, guests, p2p } = this.#options
+    const { people, p2p } = this.#options
     const ban = people.ban(who, p2p.self)
-    return { ...ban, peers: [...new Set([...ban.peers, ...guests.peersOf(ban.peers)])] }
+    return { ...ban, peers: [...new Set([...ban.peers, ...this.#dependentsOf(ban.peers)])] }
+  }
+
+  /** The nodes that use the project keys of these machines, or hold their tickets. */
+  #dependentsOf(issuers: readonly PeerId[]): PeerId[] {
+    const { guests, tickets, p2p } = this.#options
+    const hasTicket = (peer: PeerId): boolean => {
+      const access = tickets.accessOf(peer)
+      return access !== undefined && 'issuer' in access && issuers.includes(access.issuer)
+    }
+    const candidates = tickets.id === undefined || issuers.length === 0 ? [] : p2p.peers()
+    return [...guests.peersOf(issuers), ...candidates.map(({ peer }) => peer).filter(hasTicket)]
   }
 
   unban(who: string): Ban {
@@ -252,7 +265,8 @@ export class PeopleNode {
    * tokens count as friends.
    */
   get contacts(): Contacts {
-    const { p2p, hosts, config, ownTokens, isPrivate } = this.#options
+    const { people, p2p, hosts, config, ownTokens, isPrivate } = this.#options
+    const members = people.signedNames?.current
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
@@ -260,6 +274,7 @@ export class PeopleNode {
       friends: Object.fromEntries(
         [...hosts(), ...joined, ...this.#friendMachines()].map(({ peer, name }) => [peer, nameKey(name)])
       ),
+      ...(members && { members }),
       banned: [...this.banned, ...ownTokens.revoked],
       ...(attested.length > 0 && { attested: Object.fromEntries(attested.map(({ peer, image }) => [peer, image])) }),
       ...(isPrivate && { isPrivate: true }),
@@ -269,8 +284,20 @@ export class PeopleNode {
 
   /** The current names for receipts and bills. */
   get parties(): Parties {
-    const { people, members } = this.#options
-    return new Parties({ friends: this.contacts.friends, removed: people.removed, claimed: members.all })
+    const { people, members, p2p } = this.#options
+    const { [p2p.self]: _, ...signed } = people.signedNames?.all ?? {}
+    return new Parties({ friends: this.contacts.friends, removed: people.removed, signed, claimed: members.all })
+  }
+
+  /** The member whose share each requester uses. A project's runners use that of its owner. */
+  get memberShares(): Record<PeerId, string> {
+    const { people, guests } = this.#options
+    const members = people.signedNames?.current ?? {}
+    const runners = guests.peers.flatMap((peer) => {
+      const owner = members[guests.projectOf(peer)?.owner ?? '']
+      return owner === undefined ? [] : [[peer, owner]]
+    })
+    return { ...Object.fromEntries(runners), ...members }
   }
 
   relationOf(peer: PeerId): Relation {
@@ -280,6 +307,32 @@ export class PeopleNode {
   /** Validates an `--only` value. @throws PeopleError badRule */
   checkRule(text: string): void {
     checkRule(text, this.contacts)
+    this.#options.people.bindNames(parseRule(text)?.names ?? [])
+  }
+
+  /** Binds the members' names in a job's rules to this network, since it can be repeated in another. */
+  bindRules(rules: readonly AudienceRule[]): void {
+    this.#options.people.bindNames(rules.flatMap(({ names }) => names))
+  }
+
+  /** Validates new entries of the `allow` setting. @throws PeopleError unknown */
+  checkAllowed(entries: readonly string[]): void {
+    for (const entry of entries.filter(isMemberEntry)) this.#options.people.acceptMember(entry)
+  }
+
+  /** Replaces each `member:NAME` in the `allow` setting by that person's machines. */
+  expandAllowed(allow: readonly string[]): string[] {
+    const members = this.#options.people.signedNames?.current
+    return allow.flatMap((entry) => (isMemberEntry(entry) ? machinesOfMember(members, entry) : entry))
+  }
+
+  /** Binds the members' names in the settings to this network, since they may have been set while no node ran. */
+  bindSettings(allow: readonly string[]): void {
+    try {
+      this.#options.people.bindNames([...allow, ...(parseRule(this.only)?.names ?? [])])
+    } catch {
+      // A full disk must not stop the node. The next start tries again.
+    }
   }
 
   #friendMachines(): Array<{ peer: PeerId; name: string }> {
@@ -336,8 +389,8 @@ export class PeopleNode {
 
   /** Machines whose jobs may not run here. */
   get banned(): PeerId[] {
-    const { people, guests } = this.#options
-    return [...people.banned, ...guests.peersOf(people.banned), ...this.#options.ownerLink.roster.banned]
+    const { banned } = this.#options.people
+    return [...banned, ...this.#dependentsOf(banned), ...this.#options.ownerLink.roster.banned]
   }
 
   #greeting(): string {

@@ -7,11 +7,20 @@ import { hash, randomBytes } from 'node:crypto'
 import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
-import { nameKey } from '../../core/text/only.ts'
+import { isMemberEntry, nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { KEY_BYTES } from './friend-text.ts'
 import type { Party } from './parties.ts'
 import type { BanViewSchema, FriendSchema, MachineSchema, OpenInvitationSchema, PeopleSchema } from './schema.ts'
+import {
+  machinesOfMember,
+  type Managed,
+  memberAdvice,
+  memberProblem,
+  type NameBindings,
+  type SignedNames,
+  signedNamesOf
+} from './signed-names.ts'
 import { writeState, readState } from '../../core/state/state-files.ts'
 
 /** A machine of a friend. */
@@ -40,6 +49,8 @@ interface PeopleFile {
   own?: PeerId[]
   /** Removed friends, whose receipts keep their names. Absent in files of older versions. */
   removed?: Party[]
+  /** Absent until the owner has used a member's name. */
+  memberNetworks?: NameBindings
 }
 
 export type PeopleView = z.infer<typeof PeopleSchema>
@@ -57,6 +68,7 @@ export interface PeopleOptions {
   file: string
   /** Wall clock, ms. */
   now: () => number
+  managed?: Pick<Managed, 'id' | 'roll'>
   /** Called after each change. */
   onChange: () => void
 }
@@ -64,6 +76,8 @@ export interface PeopleOptions {
 export class People {
   readonly #options: PeopleOptions
   #stored: PeopleFile
+  /** Messages are checked against the bans, so the names are derived only once for each state of their sources. */
+  #signed: { roll: Managed['roll']; stored: PeopleFile; names: SignedNames } | undefined
 
   /** @throws PeopleError damaged */
   constructor(options: PeopleOptions) {
@@ -72,11 +86,40 @@ export class People {
   }
 
   get view(): PeopleView {
-    const { friends, bans } = this.#stored
+    const { friends } = this.#stored
     const invitations = this.#invitations()
       .filter(({ usedBy }) => usedBy === undefined)
       .map(({ name, createdAt, expiresAt }) => ({ name, createdAt, expiresAt }))
-    return { friends, bans, invitations }
+    return { friends, bans: this.#bans(), invitations }
+  }
+
+  /** Undefined unless the network is managed. */
+  get signedNames(): SignedNames | undefined {
+    const { id, roll } = this.#options.managed ?? {}
+    if (id === undefined || roll === undefined) return undefined
+    const stored = this.#stored
+    if (this.#signed?.roll !== roll || this.#signed.stored !== stored)
+      this.#signed = { roll, stored, names: signedNamesOf(id, roll, stored.memberNetworks ?? {}) }
+    return this.#signed.names
+  }
+
+  /** Binds each `member:NAME` among these entries to this network, unless it is bound. @throws PeopleError unsaved */
+  bindNames(entries: readonly string[]): void {
+    const { id } = this.#options.managed ?? {}
+    const { memberNetworks = {} } = this.#stored
+    const unbound = entries.filter((entry) => isMemberEntry(entry) && !Object.hasOwn(memberNetworks, entry))
+    if (id === undefined || unbound.length === 0) return
+    const added = Object.fromEntries(unbound.map((entry) => [entry, id]))
+    this.#save({ ...this.#stored, memberNetworks: { ...memberNetworks, ...added } })
+  }
+
+  /** Accepts a `member:NAME` from a command, and returns that person's machines. @throws PeopleError unknown */
+  acceptMember(entry: string): PeerId[] {
+    const members = this.signedNames?.current
+    const problem = memberProblem(members, entry)
+    if (problem !== undefined) throw new PeopleError(PeopleErrorCode.unknown, problem)
+    this.bindNames([entry])
+    return machinesOfMember(members, entry)
   }
 
   /** The owner's name for the friend who has this machine. */
@@ -91,7 +134,15 @@ export class People {
 
   /** Machines whose jobs may not run here, whatever else allows them. */
   get banned(): PeerId[] {
-    return [...new Set(this.#stored.bans.flatMap(({ peers }) => peers))]
+    return [...new Set(this.#bans().flatMap(({ peers }) => peers))]
+  }
+
+  /** A member's ban also has the machines that were admitted after it. */
+  #bans(): Ban[] {
+    return this.#stored.bans.map((ban) => {
+      if (!isMemberEntry(ban.name)) return ban
+      return { ...ban, peers: [...new Set([...ban.peers, ...machinesOfMember(this.signedNames?.current, ban.name)])] }
+    })
   }
 
   get removed(): Party[] {
@@ -249,19 +300,32 @@ export class People {
     return [...others, person].filter((each) => each.peers.length > 0).slice(-MAX_FRIENDS)
   }
 
-  /** Bans a friend with all their machines, or one machine by its peer ID. @throws PeopleError unknown, own */
+  /**
+   * Bans a friend or member with all their machines, or one machine by its peer ID.
+   * @throws PeopleError unknown, own
+   */
   ban(who: string, self: PeerId): Ban {
-    const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
-    if (friend === undefined && !PEER_ID.test(who)) throw this.#unknownFriendError(who)
-    if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
-    const name = friend?.name ?? who
-    const peers = friend?.machines.map(({ peer }) => peer) ?? [who]
+    const { name, peers } = this.#partyToBan(who, self)
     const existing = this.#stored.bans.find((each) => each.name === name)
     const ban = existing ?? { name, peers, sinceAt: this.#options.now() }
     const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
     const invitations = this.#stored.invitations.filter((each) => !isSameName(each.name, name))
     this.#save({ ...this.#stored, bans, invitations })
-    return ban
+    return this.#bans().find((each) => each.name === name) ?? ban
+  }
+
+  #partyToBan(who: string, self: PeerId): Party {
+    const entry = nameKey(who)
+    if (isMemberEntry(entry)) {
+      const peers = this.acceptMember(entry)
+      if (!peers.includes(self)) return { name: entry, peers }
+      throw new PeopleError(PeopleErrorCode.own, `you are ${entry}; to ban one of your machines, use its peer ID`)
+    }
+    const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
+    if (friend === undefined && !PEER_ID.test(who))
+      throw this.#unknownFriendError(who, memberAdvice(this.signedNames?.current, who))
+    if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
+    return { name: friend?.name ?? who, peers: friend?.machines.map(({ peer }) => peer) ?? [who] }
   }
 
   /** @throws PeopleError unknown */
@@ -271,7 +335,7 @@ export class People {
       const names = this.#stored.bans.map(({ name }) => name).join(', ')
       throw new PeopleError(PeopleErrorCode.unknown, `${who} is not banned${names === '' ? '' : `; banned: ${names}`}`)
     }
-    this.#save({ ...this.#stored, bans: this.#stored.bans.filter((each) => each !== ban) })
+    this.#save({ ...this.#stored, bans: this.#stored.bans.filter(({ name }) => name !== ban.name) })
     return ban
   }
 
@@ -286,7 +350,7 @@ export class People {
   }
 
   #banOf(who: string): Ban | undefined {
-    return this.#stored.bans.find(({ name, peers }) => isSameName(name, who) || peers.includes(who))
+    return this.#bans().find(({ name, peers }) => isSameName(name, who) || peers.includes(who))
   }
 
   /** An invited user who has not joined yet. */
@@ -308,10 +372,10 @@ export class People {
     return this.#stored.invitations.filter(({ expiresAt }) => expiresAt > now)
   }
 
-  #unknownFriendError(name: string): PeopleError {
+  #unknownFriendError(name: string, advice?: string): PeopleError {
     const names = this.#stored.friends.map((friend) => friend.name).join(', ')
     const hint = names === '' ? 'invite one with `swarm invite NAME`' : `your friends are ${names}`
-    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${hint}`)
+    return new PeopleError(PeopleErrorCode.unknown, `no friend named ${name}: ${advice ?? hint}`)
   }
 
   /** A change applies only once it is saved, because a ban must survive a restart. @throws PeopleError unsaved */

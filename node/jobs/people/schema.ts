@@ -10,7 +10,7 @@ export const MachineSchema = z.object({
 export const FriendSchema = z.object({ name: z.string(), machines: z.array(MachineSchema), sinceAt: Count })
 
 export const BanViewSchema = z.object({
-  name: z.string().describe("a friend's name, or else a peer ID"),
+  name: z.string().describe("a friend's name, member:NAME, or else a peer ID"),
   peers: z.array(z.string()).describe('all machines of that person, including those added later'),
   sinceAt: Count
 })
@@ -35,5 +35,5 @@ export const KnownAsSchema = z
   .string()
   .optional()
   .describe(
-    'the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims'
+    'the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims'
   )

@@ -130,9 +130,10 @@ export class ProviderSide implements Provider {
   /** Changes settings. Enabling offering probes the host again if it could not run jobs before. */
   async set(patch: ProviderPatch): Promise<ProviderView> {
     const { offering, hours, dataHosts: _, ...settings } = patch
-    const { stopping, config, self } = this.#parts
+    const { stopping, config, self, people } = this.#parts
     stopping.signal.throwIfAborted()
     checkChargeable(config, settings)
+    people.checkAllowed(settings.allow?.filter((entry) => !this.#settings.allow.includes(entry)) ?? [])
     if (offering !== undefined) this.#isOfferEnabled = offering
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that components that start later see the same values as after a restart.
@@ -268,6 +269,7 @@ export class ProviderSide implements Provider {
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
     const { contacts } = people
+    const names = { friendNames: contacts.friends, ...(contacts.members && { memberNames: people.memberShares }) }
     const sharesWithAnyone = config.sharedDirs === 'anyone'
     this.#appliedAt = this.#parts.clock.wallMs()
     const schedule = { windows: this.#times.windows(this.#appliedAt), ...(closed && { closedBy: closed.by }) }
@@ -275,7 +277,7 @@ export class ProviderSide implements Provider {
       type: 'command',
       command: {
         type: 'setProvider',
-        settings: { ...effectiveSettings, ...schedule, friendNames: contacts.friends, sharesWithAnyone }
+        settings: { ...effectiveSettings, ...schedule, ...names, sharesWithAnyone }
       }
     })
     interpreter.report({ type: 'contacts', contacts })
@@ -290,7 +292,8 @@ export class ProviderSide implements Provider {
   #audience(): Pick<ProviderSettings, 'allow' | 'friends' | 'owners'> {
     const { self, people } = this.#parts
     const owners = [self, ...people.owners, ...people.marked]
-    const { allow, friends } = narrowAudience(this.#settings, this.#isolation, { owners, friends: people.friendly })
+    const wanted = { ...this.#settings, allow: people.expandAllowed(this.#settings.allow) }
+    const { allow, friends } = narrowAudience(wanted, this.#isolation, { owners, friends: people.friendly })
     // A friend who is allowed only by peer id is still charged as a friend.
     const friendsAllowedById = people.friendly.filter((peer) => allow.includes(peer) && !friends.includes(peer))
     return { allow, friends: [...friends, ...friendsAllowedById], owners: [...owners, ...people.contacts.mine] }

@@ -12,6 +12,7 @@ import {
   parseVolumes,
   volumesProblem
 } from '../../lease/volumes/spec.ts'
+import { isMemberEntry } from '../../core/text/only.ts'
 import type { JobSubmission } from '../job.ts'
 import { parseRule } from '../people/audience-rules.ts'
 import { addsWorkers } from '../../../protocol/messages/roster.ts'
@@ -54,6 +55,7 @@ function hasOneOwner(only: string | undefined): boolean {
   if (rule === undefined || rule.peers.length > 0) return false
   const { group, names } = rule
   if (group !== undefined) return group === 'mine' && names.length === 0
+  if (names.some(isMemberEntry)) return false
   return new Set(names).size === 1 && !names.includes(ATTESTED) && !names.includes(ALWAYS_ATTESTED)
 }
 

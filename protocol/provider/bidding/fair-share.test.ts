@@ -37,6 +37,27 @@ test('members of a private network take turns, after the owner and friends', (t)
   t.deepEqual(order(bench), [alice, 'ben', 'm1', 'm2', 'm1', 'm2', 'm1'])
 })
 
+const MEMBERS = { a1: 'member:anna', a2: 'member:anna', a3: 'member:anna', b: 'member:ben' }
+
+function busyInLab(): Bench {
+  const bench = busy({ ...SETTINGS, memberNames: MEMBERS })
+  bench.report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true })
+  return bench
+}
+
+test('a member with three machines gets the share of a member with one', (t) => {
+  t.deepEqual(order(queue(busyInLab(), ['a1', 'a2', 'a3', 'b', 'b', 'b'])), ['a1', 'b', 'a2', 'b', 'a3', 'b'])
+})
+
+test("what a member's machines hold elsewhere counts together", (t) => {
+  const bench = busyInLab()
+  for (const [peer, inUse] of Object.entries({ a1: 2, a2: 2, b: 3 })) {
+    const turn = { queuedAt: bench.mono, sinceAt: bench.mono, inUse }
+    bench.hear(peer, { ...offerOf(peer, 0), turn }).wait(1)
+  }
+  t.deepEqual(order(bench), ['b', 'a1', 'a2'])
+})
+
 test('a friend learns her place, and a stranger only the length of the queue', (t) => {
   const bench = queue(busy(), ['anna', 'anna', 'anna'])
   t.deepEqual(bench.hear('eve', offerOf('eve', 0)).sent('refusal')[0]?.body.queue, { jobs: 4 })

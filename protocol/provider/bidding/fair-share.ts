@@ -35,8 +35,10 @@ export function isTrusted({ state, options }: QueueView, { requester }: Pick<Wai
   return trustTierOf(state.live, options.self, requester) !== undefined
 }
 
-/** The user that a requester belongs to. All machines of a friend have one share. */
+/** The user that a requester belongs to. All machines of a member or a friend have one share. */
 export function userOf({ settings }: ProviderLive, requester: PeerId): string {
+  const member = ownValue(settings?.memberNames, requester)
+  if (member !== undefined) return member
   const name = ownValue(settings?.friendNames, requester)
   return name === undefined ? requester : `friend ${name}`
 }
@@ -132,7 +134,17 @@ export function heldBy(view: QueueView, entry: Waiting, offers = latestOffers(vi
     .reduce((sum, { needs }) => sum + sizeOf(needs, 1), 0)
   const latest = offers.get(entry.requester)
   if (latest === undefined) return here
-  return here + ((latest.askedMono > entry.askedMono ? latest : entry).heldElsewhere ?? 0)
+  const elsewhere = (latest.askedMono > entry.askedMono ? latest : entry).heldElsewhere ?? 0
+  return here + elsewhere + heldByOtherMachines(live, entry.requester, offers)
+}
+
+/** What a member's other machines hold at other providers. Each machine states only its own leases. */
+function heldByOtherMachines(live: ProviderLive, requester: PeerId, offers: ReadonlyMap<PeerId, Waiting>): number {
+  const member = ownValue(live.settings?.memberNames, requester)
+  if (member === undefined) return 0
+  return [...offers.values()]
+    .filter((offer) => offer.requester !== requester && userOf(live, offer.requester) === member)
+    .reduce((sum, { heldElsewhere = 0 }) => sum + heldElsewhere, 0)
 }
 
 /** Restarts the age of a user's queued jobs when her lease ends. Her next offers could be a minute away. */

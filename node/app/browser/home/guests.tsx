@@ -1,5 +1,6 @@
 /** The jobs running or queued on this machine, and their requesters. */
 import type { JSX } from 'preact'
+import { isMemberEntry } from '../../../core/text/only.ts'
 import { units } from '../../format/gpus.ts'
 import { LEASE_PHASES, requesterName, requestedResourcesText } from '../../format/hosted.ts'
 import { count, duration, shortPeer } from '../../format/units.ts'
@@ -88,7 +89,8 @@ function utilizationText({ usage = [] }: LeaseView): string {
 }
 
 function BanButton({ lease: { requester, friend, knownAs, name } }: { lease: LeaseView }): JSX.Element {
-  const request = ['POST', 'people/bans', { who: friend ?? requester, endJobs: true }] as const
+  const member = knownAs !== undefined && isMemberEntry(knownAs) ? knownAs : undefined
+  const request = ['POST', 'people/bans', { who: friend ?? member ?? requester, endJobs: true }] as const
   return (
     <ConfirmButton button="Ban" of={`the owner of ${name}`} title="Ban this user?" request={request}>
       <UntrustedText>{friend ?? knownAs ?? shortPeer(requester)}</UntrustedText> can no longer run jobs here. Their

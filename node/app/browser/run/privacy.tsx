@@ -43,7 +43,7 @@ export function PrivacyFields(): JSX.Element {
           ))}
         </datalist>
         <span class="muted" id={`${id}-hint`}>
-          mine, friends, attested, anyone, friends' names, or a machine from the suggestions.{' '}
+          mine, friends, attested, anyone, friends' names, member:NAME, or a machine from the suggestions.{' '}
           {defaultText !== undefined && `Default: ${defaultText}.`}
         </span>
       </p>

@@ -27,7 +27,9 @@ function machine(t: ExecutionContext, name: string) {
 }
 
 test.serial('a lab invites and removes, and a join that fails changes nothing', async (t) => {
-  const [anna, ben, eve] = [machine(t, 'anna'), machine(t, 'ben'), machine(t, 'eve')]
+  const anna = machine(t, 'anna')
+  const ben = machine(t, 'ben')
+  const eve = machine(t, 'eve')
   const { stderr: made } = await anna.run('network', 'new', 'lab', '--managed')
   const keyFile = join(anna.dir, 'swarm-lab-recovery.key')
   t.true(made.includes(`the recovery key is in ${keyFile}`), made)
@@ -71,8 +73,25 @@ test.serial('a lab invites and removes, and a join that fails changes nothing', 
     t.false(readFileSync(join(ben.dataDir, file), 'utf8').includes(secret), file)
 })
 
+test.serial('commands take and show the names of members', async (t) => {
+  const anna = machine(t, 'anna')
+  const ben = machine(t, 'ben')
+  t.regex((await anna.run('provider', 'set', '--allow', 'member:ben')).stderr, /only a running node/)
+  await anna.json('network', 'new', 'lab', '--managed')
+  await ben.json('join', (await anna.json('network', 'invite', 'ben')).invitation)
+  t.regex((await anna.run('machines')).stdout, /member:ben/)
+  t.regex((await ben.run('network', 'audit')).stdout, /anna +admitted +anna .*\n.*anna +admitted +ben /)
+  t.regex((await anna.run('provider', 'set', '--allow', 'member:bne')).stderr, /no member is named bne/)
+  t.regex((await anna.run('provider', 'set', '--allow', 'member:Ben')).stderr, /\nmember:ben\n/)
+  t.regex((await anna.run('provider', 'set', '--disallow', 'member:bne')).stderr, /is not in the list/)
+  t.regex((await anna.run('ban', 'member:ben')).stderr, /^member:ben can no longer run jobs here/)
+  t.like(await anna.json('unban', 'member:ben'), { name: 'member:ben' })
+})
+
 test.serial('an upgrade needs a yes from its admin, and its ID on the other machines', async (t) => {
-  const [anna, ben, eve] = [machine(t, 'anna'), machine(t, 'ben'), machine(t, 'eve')]
+  const anna = machine(t, 'anna')
+  const ben = machine(t, 'ben')
+  const eve = machine(t, 'eve')
   const { invitation } = await anna.json('network', 'new', 'lab')
   for (const each of [ben, eve]) await each.json('join', invitation)
   const keyFile = join(anna.dir, 'lab.key')

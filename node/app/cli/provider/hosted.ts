@@ -1,5 +1,6 @@
 /** `swarm provider history`: lists the jobs that ran on this machine in a month, with totals per requester. */
 import { csvLine } from '../../../core/text/csv.ts'
+import { isMemberEntry } from '../../../core/text/only.ts'
 import type { ContactedView, HostedView } from '../../../jobs/node.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -114,10 +115,11 @@ function leaseKeyOf({ job, attempt, requester }: HostedView | ContactedView): st
 }
 
 /**
- * A friend's name, or else the peer ID. Scripts group by this value, so it is never a name that the requester can
- * change.
+ * A friend's or member's name, or else the peer ID. Scripts group by this value, so it is never a name that the
+ * requester can change.
  */
-function requesterLabel({ friend, requester }: HostedView | ContactedView, self: string): string {
+function requesterLabel({ friend, knownAs = '', requester }: HostedView | ContactedView, self: string): string {
+  if (friend === undefined && isMemberEntry(knownAs)) return knownAs
   return friend ?? (requester === self ? 'this node' : requester)
 }
 

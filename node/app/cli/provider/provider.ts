@@ -1,6 +1,7 @@
 /** `swarm provider` and `swarm provider set`: show and change what this machine offers, to whom, and at which price. */
 import type { InferRequestType } from 'hono/client'
 import { commaList } from '../../../core/text/comma-list.ts'
+import { isMemberEntry } from '../../../core/text/only.ts'
 import { ALLOWED, allowedEntry, changeAllowed, EVERYBODY, FRIENDS, ME } from '../../../core/offering/allowed.ts'
 import { checkChargeable } from '../../../jobs/hosted/charging.ts'
 import { savedOffer } from '../../../jobs/saved-offer.ts'
@@ -65,6 +66,7 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
     previousStatus === undefined
       ? savedPatch
       : await readPatch(flags, previousStatus.provider.settings.allow, previousStatus.peer)
+  checkMembers(flags, saved.allow, previousStatus?.provider.settings.allow)
   const file = configFileOf(node.dataDir)
   // The sandbox, the running node and the config file are changed in sequence, so validate the later steps first.
   checkConfigPatch(file, savedOffer(savedPatch))
@@ -176,6 +178,27 @@ function changeAllow(allow: readonly string[], flags: ProviderFlags): string[] {
         : `to block only these: swarm ban ${toRemove[0] ?? 'PEER'}`
     )
   return allowed
+}
+
+/**
+ * Refuses a `member:NAME` that would silently have no effect. The node checks the added ones against its member list.
+ * @param running the allowlist of the running node, if there is one
+ */
+function checkMembers(flags: ProviderFlags, saved: readonly string[], running: readonly string[] | undefined): void {
+  const added = readAllowed('--allow', flags.allow ?? []).find(isMemberEntry)
+  if (added !== undefined && running === undefined)
+    throw new UsageError(
+      `--allow: only a running node can look up ${added}`,
+      'run `swarm start`, then repeat the command'
+    )
+  const unlisted = readAllowed('--disallow', flags.disallow ?? []).find(
+    (entry) => isMemberEntry(entry) && !saved.includes(entry) && running?.includes(entry) !== true
+  )
+  if (unlisted !== undefined)
+    throw new UsageError(
+      `--disallow: ${unlisted} is not in the list of --allow`,
+      `\`swarm provider\` shows the list; to refuse a member in any case: swarm ban ${unlisted}`
+    )
 }
 
 function readAllowed(flag: string, input: readonly string[]): string[] {

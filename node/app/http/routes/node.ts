@@ -7,6 +7,7 @@ import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { webStream } from '../../../core/web-stream.ts'
 import type { ApiContext } from '../context.ts'
+import { omitUndefined } from '../../../core/given.ts'
 import { ApiError } from '../../schema/errors.ts'
 import { EventsQuery } from '../../schema/jobs.ts'
 import { DrainSchema, PackedFileSchema, DashboardListenSchema, ShutdownSchema } from '../../schema/status.ts'
@@ -37,7 +38,13 @@ export function nodeRoutes(context: ApiContext) {
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))
     .get('/queue', async (c) => c.json(await node.machines.queue()))
-    .get('/machines', async (c) => c.json({ machines: await node.machines.list() }))
+    .get('/machines', async (c) => {
+      const machines = await node.machines.list()
+      const { members = {} } = node.people.contacts
+      return c.json({
+        machines: machines.map((each) => ({ ...each, ...omitUndefined({ member: members[each.peer] }) }))
+      })
+    })
     .delete('/machines/:peer', async (c) => {
       await node.machines.forget(c.req.param('peer'))
       return c.json({ forgotten: true })

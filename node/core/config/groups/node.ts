@@ -59,7 +59,7 @@ export const node = {
     default: '',
     defaultText: 'anyone',
     description:
-      "Providers that may see this node's jobs, unless a job has its own --only: mine, friends, friends' names, attested, or anyone"
+      "Providers that may see this node's jobs, unless a job has its own --only: mine, friends, friends' names, member:NAME, attested, or anyone"
   }),
   webOrigins: setting<string[]>({
     kind: kinds.webOrigins,

@@ -23,7 +23,7 @@ export const provider = {
     defaultText: 'friends',
     topic: 'common',
     description:
-      "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer IDs, which can be combined with me or friends"
+      "Who may run jobs here, besides this node: me (nobody else), friends, everyone ('*'), or peer IDs and member:NAME, which can be combined with me or friends"
   }),
   sandbox: setting<SandboxSetting>({
     kind: kinds.oneOf(SANDBOX_SETTINGS),

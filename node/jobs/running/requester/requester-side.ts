@@ -137,7 +137,9 @@ export class RequesterSide {
     const { people, self, config } = this.parts
     const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
     this.parts.ownerLink.checkMaySubmit()
-    return rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
+    const rules = rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
+    people.bindRules(rules)
+    return rules
   }
 
   async forecast(intended: Job.IntendedRun): Promise<Job.Forecast> {
