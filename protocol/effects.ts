@@ -120,8 +120,8 @@ export type Effect =
       pack: boolean
       graceMs?: number
       /**
-       * For a paid lease: one deadline for the snapshot and the grace period after it. Repeating the effect moves the
-       * deadline.
+       * For a paid lease, and after a removal from the network: one deadline for the snapshot and the grace period
+       * after it. Repeating the effect moves the deadline.
        */
       withinMs?: number
       afterLead?: boolean

@@ -86,6 +86,11 @@ export type Report =
   | { type: 'peerSlow'; peer: PeerId }
   /** There is evidence that the peer's node has died. An outage of its link is none. */
   | { type: 'peerGone'; peer: PeerId }
+  /**
+   * Peers that a managed network has removed. With `isSelfRemoved` it has removed this node, and `peers` are the others.
+   * Repeating the report changes nothing.
+   */
+  | { type: 'peersRemoved'; peers: readonly PeerId[]; isSelfRemoved: boolean }
   /** The owner's machines, friends and bans. Reported right after `restarted`, and when they change. */
   | { type: 'contacts'; contacts: Contacts }
   /**

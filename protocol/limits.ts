@@ -154,6 +154,8 @@ export const ORPHAN_CHECK_MS = 30_000
 export const GRACE_MS = 30_000
 /** Caps a job's grace period, so that a job cannot make the lead wait for its members forever. */
 export const MAX_GRACE_MS = 1_200_000
+/** The longest grace period of a lease whose requester or provider was removed from the network. */
+export const REMOVED_GRACE_MS = 30_000
 /** The lead is declared lost if the job has not ended this long after a stop or after the end of its term. */
 export const STOP_MS = 60_000
 /** If stopping a lease's work is not confirmed within this time, it is requested again. */

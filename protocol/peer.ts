@@ -101,6 +101,7 @@ const SHARED_REPORTS: ReadonlySet<Report['type']> = new Set([
   'unreachable',
   'peerSlow',
   'peerGone',
+  'peersRemoved',
   'paymentPolicy',
   'wallet',
   'channelRead',

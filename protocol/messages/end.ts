@@ -50,6 +50,8 @@ export const ReasonCode = {
   idle: 'idle',
   reclaimed: 'reclaimed',
   paused: 'paused',
+  providerRemoved: 'provider-removed',
+  requesterRemoved: 'requester-removed',
   advanceUsedUp: 'advance-used-up',
   maxCost: 'max-cost',
   monthlyLimit: 'monthly-limit',
@@ -61,7 +63,11 @@ export const ReasonCode = {
 export type ReasonCode = (typeof ReasonCode)[keyof typeof ReasonCode]
 
 /** The requester declared the lead lost, as opposed to the lead reporting its own end. */
-export const LEAD_GIVEN_UP: readonly unknown[] = [ReasonCode.leadSilent, ReasonCode.leadLost]
+export const LEAD_GIVEN_UP: readonly unknown[] = [
+  ReasonCode.leadSilent,
+  ReasonCode.leadLost,
+  ReasonCode.providerRemoved
+]
 
 export interface Reason {
   /** Only for display. */

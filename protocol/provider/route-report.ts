@@ -24,12 +24,14 @@ import { noteChainAccess, onChannelRead } from './lease/deposit.ts'
 import { onGraceOver } from './lease/paid-grace.ts'
 import { rows } from './units.ts'
 import { noteGone } from './gang/outage.ts'
+import { onPeersRemoved } from './removal/removal.ts'
 import { onMemberDrained } from './gang/losses.ts'
 
 /** Handles a report and returns the lease that it is about. Reports for the requester are ignored. */
 export function onReport(transition: Transition, report: Report): LeaseKey[] {
   if (report.type === 'kept') return onKeptReport(transition, report)
   if (report.type === 'advertSeen') return onAdvertSeen(transition, report)
+  if (report.type === 'peersRemoved') return onPeersRemoved(transition, report)
   if (report.type === 'heldArchives') {
     transition.updateLive({ archives: report.archives })
     return []

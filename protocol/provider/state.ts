@@ -262,6 +262,8 @@ export interface MemberState extends InitialMember {
   isChainUnreadable?: boolean
   /** When the paid grace period ended, or its deadline if it is still running. */
   graceEndMono?: number
+  /** After a removal from the network: when the program is killed, whatever grace period it asked for. */
+  killMono?: number
 }
 
 /** The volatile part of the state, which is empty after a restart. */
@@ -320,7 +322,7 @@ const NEW_MEMBER = {
   lastLines: {} as Record<PeerId, string[]>,
   /** At the last heartbeat all other members were silent, and there were at least two of them. */
   cutOff: false,
-  /** The members that are lost according to the latest list from the lead. */
+  /** The members that are lost according to the latest list from the lead, or that the network has removed. */
   lost: [] as PeerId[],
   /** At the lead: the latest member list version that each peer has acknowledged. */
   listed: {} as Record<PeerId, number>,

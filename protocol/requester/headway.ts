@@ -1,5 +1,5 @@
 /** Tracks a job's progress across attempts, and stops restarting a job that makes none (README, section 9.1). */
-import { EndCause, type Outcome } from '../messages/messages.ts'
+import { EndCause, type Outcome, ReasonCode } from '../messages/messages.ts'
 import { gangOf, type Headway, type Job } from './job.ts'
 import { restartsOf } from './losses.ts'
 import { elapsedMs } from './phases.ts'
@@ -55,7 +55,8 @@ export function noteCheckpoint(transition: Transition, { job, attempt }: Job, ch
  */
 export function judgeLoss(transition: Transition, job: Job, outcome: Outcome): { again: boolean; judged: Judged } {
   const isRestartable = gangOf(job)?.startedAt !== undefined && job.spec.needs.minNodes >= 1 && !job.stopAsked
-  if (!LOSS_CAUSES.has(outcome.cause)) return { again: false, judged: {} }
+  if (!LOSS_CAUSES.has(outcome.cause) || outcome.reasonCode === ReasonCode.requesterRemoved)
+    return { again: false, judged: {} }
   if (job.again === true) return { again: true, judged: {} }
   if (!isRestartable) return { again: false, judged: {} }
   const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)

@@ -35,6 +35,7 @@ import { parseTimerKey, type TimerName } from './phases.ts'
 import { onConfirm, onPlanStale } from './placing/plan.ts'
 import { onProgress } from './running/progress.ts'
 import type { RequesterRecord } from './records.ts'
+import { onPeersRemoved } from './removal/removal.ts'
 import { restartJobs } from './restart.ts'
 import { onHeartbeat, onRenewAsk, onStarted, renewLeases, renewOverdue } from './running/running.ts'
 import { awaitStart, noteAbsence, noteSlowLead, onHeard, onLeadOverdue, watchMembers } from './running/silence.ts'
@@ -215,6 +216,7 @@ function routeReport(transition: Transition, report: Report): void {
     return renewOverdue(transition)
   }
   if (report.type === 'channelRead' || report.type === 'channelFailed') return onChannel(transition, report)
+  if (report.type === 'peersRemoved') return onPeersRemoved(transition, report)
   if (report.type === 'woke') noteAbsence(transition)
   onReport(transition, report)
 }

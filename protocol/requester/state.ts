@@ -90,6 +90,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   isRefresh?: true
   /** The attempt whose lead no longer exists, according to its pool. */
   leadGoneAttempt?: number
+  /** The holders of the result that the network has removed. */
+  removedHolders?: readonly PeerId[]
   /** The pools' responses to the offer. */
   pools?: Readonly<Record<PeerId, PoolStatus>>
   /** The pools that were last asked to start providers, and when the job first and last asked any. Kept until an Award. */

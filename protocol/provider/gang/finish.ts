@@ -147,13 +147,18 @@ export function settleFinish(transition: Transition, lease: string): void {
 }
 
 /**
- * Whether this member's LeaseEnd may still arrive. A member that was declared lost for missing heartbeats is not waited
- * for.
+ * Whether this member's LeaseEnd may still arrive. A member that was declared lost for missing heartbeats, or removed
+ * from the network, is not waited for.
  */
 function isAwaited(transition: Transition, gang: Gang, peer: PeerId): boolean {
   const lost = gang.outcome?.cause === EndCause.providerLost && gang.outcome.peer === peer
   const isUnresponsive = lost && transition.member(gang.lease).stopping !== peer
-  return gang.ends[peer] === undefined && !isUnresponsive && !isLost(gang, peer)
+  return gang.ends[peer] === undefined && !isUnresponsive && !hasLeft(transition, gang, peer)
+}
+
+/** A member that the network removes after the outcome is no loss of the gang, and only this member knows of it. */
+function hasLeft(transition: Transition, gang: Gang, peer: PeerId): boolean {
+  return isLost(gang, peer) || transition.member(gang.lease).lost.includes(peer)
 }
 
 /** Downloads the outputs and the log, and retries until a `kept` report arrives. Idempotent. */
@@ -238,7 +243,7 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
  */
 function copyHolder(transition: Transition, gang: Gang): PeerId | undefined {
   const { self } = transition.options
-  const hasSurvived = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !isLost(gang, peer)
+  const hasSurvived = (peer: PeerId): boolean => gang.ends[peer] !== undefined && !hasLeft(transition, gang, peer)
   return gang.commit.delegates.find((peer) => peer !== self && peer !== gang.requester && hasSurvived(peer))
 }
 

@@ -97,7 +97,9 @@ export function endUnpaid(transition: Transition, row: LeaseRow, why: string | R
  * @param pack whether to pack the job's output
  */
 export function stopWork(transition: Transition, row: LeaseRow, pack: boolean, afterLead = false): void {
-  const withinMs = pack ? unpaidLeftMs(transition, row) : Infinity
+  const { killMono = Infinity } = transition.member(row.lease)
+  const untilKillMs = Math.max(0, Math.floor(killMono - transition.at.monoMs))
+  const withinMs = pack ? Math.min(unpaidLeftMs(transition, row), untilKillMs) : Infinity
   const graceLimitMs = isInPaidGrace(transition, row) ? Infinity : withinMs
   const stopGraceMs = pack ? Math.min(graceMs(row.commit, row.ending?.cause), graceLimitMs) : 0
   const goesOn = mayResume(row.commit, row.ending?.cause)

@@ -3,7 +3,7 @@
  * requester does so with an amendment: a new revision of the Commit, the message that lists an attempt's members.
  */
 import { HEARD_MS, MAX_LOSS_CHARS } from '../../limits.ts'
-import { type Commit, EndCause, type Loss, type Member, type PeerId, ReasonCode } from '../../messages/messages.ts'
+import { type Commit, EndCause, type Loss, type Member, type PeerId, type Reason } from '../../messages/messages.ts'
 import { canSpare, isOriginal, revisionOf, withMembers } from '../../messages/roster.ts'
 import { nameOf, release } from '../attempt.ts'
 import { endKey, type Gang, type GangMember, gangOf, type Job, hasJoined } from '../job.ts'
@@ -48,18 +48,17 @@ export function canReplaceInPlace(job: Job, peer: PeerId): boolean {
 }
 
 /**
- * Appoints a new lead if the current one resigned or is silent, and enough members are reachable. Returns whether it
- * did.
+ * Appoints a new lead if the current one resigned or is lost for the reason `why`, and enough members are reachable.
+ * Returns whether it did.
  */
-export function failOver(transition: Transition, job: Job, silenceDetail: string | undefined): boolean {
+export function failOver(transition: Transition, job: Job, why: Reason | undefined): boolean {
   const gang = amendable(transition, job)
   // A Ray cluster does not outlive its head.
   if (gang === undefined || gang.commit.maxNodes !== undefined) return false
   const { driver: peer } = gang
   const { end } = job.ends[endKey(gang.attempt, peer)] ?? {}
   // A LeaseEnd without output means resignation: a lead that decided the outcome would have packed its output.
-  const { detail, reasonCode } =
-    end !== undefined && end.output === undefined ? end : { detail: silenceDetail, reasonCode: ReasonCode.silent }
+  const { detail, reasonCode } = (end !== undefined && end.output === undefined ? end : why) ?? {}
   if (detail === undefined || !canSpare(recentlyHeardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
     return false
   amend(transition, job, gang, {

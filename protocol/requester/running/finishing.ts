@@ -9,6 +9,7 @@ import {
   type Outcome,
   type Output,
   type PeerId,
+  type Reason,
   type Refusal,
   type Result,
   type Signed,
@@ -128,7 +129,8 @@ function isLateResult(job: Job, gang: Gang, { from, body }: Signed<Result>): boo
 export function onResultFetched(transition: Transition, report: Extract<Report, { type: 'resultFetched' }>): void {
   const job = transition.state.jobs[report.job]
   if (job?.attempt !== report.attempt) return
-  const shouldRetry = report.missing.length > 0 && report.isFinal !== true
+  const { removedHolders = [] } = transition.live(job.job)
+  const shouldRetry = hasSource(job, report.missing, removedHolders) && report.isFinal !== true
   if (job.awaitsFiles === true && !shouldRetry) {
     transition.record({ type: 'requester/filesCame', job: job.job, attempt: job.attempt, missing: report.missing })
     return acknowledgeResult(transition, transition.job(job.job))
@@ -146,6 +148,11 @@ export function onResultFetched(transition: Transition, report: Extract<Report, 
     return transition.updateLive(job.job, { fetches: fetches + 1 })
   }
   acceptResult(transition, job, report.missing, shouldRetry)
+}
+
+/** Whether a provider that is still in the network may have any of these outputs. */
+export function hasSource({ result }: Job, outputs: readonly Output[], removed: readonly PeerId[]): boolean {
+  return outputs.some(({ peer }) => [peer, ...(result?.holders ?? [])].some((source) => !removed.includes(source)))
 }
 
 /**
@@ -185,15 +192,20 @@ export function onFetchTimeout(transition: Transition, job: Job): void {
 
 /** The lead is lost. The other members stop; then their outputs are collected, or another attempt follows. */
 export function loseLead(transition: Transition, id: JobId, cause: EndCause, detail: string, isSilent = false): void {
+  const reasonCode = isSilent ? ReasonCode.leadSilent : ReasonCode.leadLost
+  giveUpLead(transition, id, cause, { detail: `the lead: ${detail}`, reasonCode })
+}
+
+/** Like `loseLead`, with the outcome's whole reason. */
+export function giveUpLead(transition: Transition, id: JobId, cause: EndCause, why: Reason): void {
   const job = transition.job(id)
   const gang = gangOf(job)
   if (gang === undefined || nextJobState(job.state, 'lose') === undefined) return
   const endCause = job.stopAsked ? EndCause.stopped : cause
   const knownOutcome =
     job.finish?.cause === EndCause.succeeded ? undefined : (job.finish ?? transition.live(id).inspection?.outcome)
-  const reasonCode = isSilent ? ReasonCode.leadSilent : ReasonCode.leadLost
   const outcome = knownOutcome ?? {
-    ...outcomeOf(endCause, { detail: `the lead: ${detail}`, reasonCode }, gang.driver),
+    ...outcomeOf(endCause, why, gang.driver),
     exitCode: job.finish?.exitCode ?? 0
   }
   // A program that succeeded is not run again, even if its outputs are lost.
@@ -336,7 +348,9 @@ function trustsCopy(transition: Transition, job: Job, gang: Gang, { cause }: Out
 
 /** Whether all other members ended because the lead was lost. In that case none of them has received a Finish. */
 function allEndedForLeadLoss(job: Job, gang: Gang): boolean {
-  const others = gang.members.filter(({ peer }) => peer !== gang.driver && !isReturned(gang.lost?.[peer]))
+  const isGone = (peer: PeerId): boolean =>
+    isReturned(gang.lost?.[peer]) || gang.lost?.[peer]?.reasonCode === ReasonCode.providerRemoved
+  const others = gang.members.filter(({ peer }) => peer !== gang.driver && !isGone(peer))
   return others.every(({ peer }) => job.ends[endKey(gang.attempt, peer)]?.end.cause === EndCause.driverLost)
 }
 

@@ -3,7 +3,7 @@
  * connection.
  */
 import { CUT_OFF_MS, HEARD_MS, LOST_ALL_MS, LOST_MS, STALLED_MS, STOP_MS, WATCH_EVERY_MS } from '../../limits.ts'
-import { EndCause, type PeerId } from '../../messages/messages.ts'
+import { EndCause, type PeerId, ReasonCode } from '../../messages/messages.ts'
 import { askStatus, loseLead } from './finishing.ts'
 import { type Gang, gangOf, type Job, memberOf } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -55,7 +55,8 @@ export function watchMembers(transition: Transition, job: Job): void {
     isMissed: hearsOtherPeers && !isLeadSeen
   })
   const silence = isLost ? `silent for ${Math.round(silentMs / 1000)} s` : undefined
-  if (!failOver(transition, job, silence) && silence !== undefined)
+  const why = silence === undefined ? undefined : { detail: silence, reasonCode: ReasonCode.silent }
+  if (!failOver(transition, job, why) && silence !== undefined)
     return loseLead(transition, job.job, EndCause.driverLost, silence, true)
   // Poll the lead: if it has come back online without the job, it sends nothing unless it is asked.
   const isPollDue = silentMs > LOST_MS && silentMs % LOST_MS < WATCH_EVERY_MS
