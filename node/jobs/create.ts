@@ -64,6 +64,7 @@ import type { PoolRole } from './running/pool-role.ts'
 import { refundHandlerFor, askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
 import { MemberAdmin } from './members/admin.ts'
+import { followRemovals } from './members/removal.ts'
 import { isBystander, mayReceive, onlyWithAccess } from './members/roles.ts'
 import { Upgrade } from './members/upgrade.ts'
 import { openMonthlyLimit } from './limit/monthly-limit.ts'
@@ -315,6 +316,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   cleanup.adopt(new Deleter(parts), async (component) => await component.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)
+  cleanup.defer(followRemovals({ ...parts, stateOf, report }))
   promises.reportOffenders()
   trust.refresh()
   p2p.onEnvelope((bytes, from, via) => interpreter.receive(bytes, from, via))

@@ -266,7 +266,7 @@ export interface SwarmNode {
   /** The policy for how much each provider may be paid. */
   readonly trust: TrustNode
   /** Who is in the network, if it is managed. */
-  readonly managed: Pick<ManagedNetwork, 'id' | 'roll' | 'accessOf' | 'isRemoved' | 'onChange'>
+  readonly managed: Pick<ManagedNetwork, 'id' | 'roll' | 'accessOf' | 'isRemoved' | 'isSelfRemoved' | 'onChange'>
   readonly memberAdmin: Pick<MemberAdmin, keyof MemberAdmin>
   readonly upgrade: Pick<Upgrade, 'plan' | 'found' | 'follow'>
   readonly volumes: VolumesNode

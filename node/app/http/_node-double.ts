@@ -264,6 +264,7 @@ export function createNodeDouble(): NodeDouble {
       roll: undefined,
       accessOf: () => undefined,
       isRemoved: () => false,
+      isSelfRemoved: false,
       onChange: () => () => {}
     },
     memberAdmin: {

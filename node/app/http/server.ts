@@ -10,6 +10,7 @@ import type { ConfigRow } from '../../core/config/options.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { Maps } from '../../workloads/maps/maps.ts'
 import { Steps } from '../../workloads/pipelines/steps.ts'
+import { revokeRemovedKeys } from '../../workloads/serving/removed-keys.ts'
 import { Services } from '../../workloads/serving/services.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
 import { NodeDashboard } from '../dashboard/dashboard.ts'
@@ -112,6 +113,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
       .then(async () => await openAi.open())
       .catch(onFault)
   })
+  const stopRevoking = revokeRemovedKeys(node, services.sharing, onFault)
   let closing: Promise<void> | undefined
   return {
     socket,
@@ -119,6 +121,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
       (closing ??= close(server, socket, async () => {
         closeAttachments()
         hold.close()
+        stopRevoking()
         const closable = [page, uploads, studies, maps, steps, openAi, services]
         await Promise.all([...closable.map((part) => part.close()), dashboards.closeAll(), notebooks.closeAll()])
       }))

@@ -95,6 +95,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   const detailSuffix = detail === '' ? '' : `: ${plain(detail)}`
   if (view.refusal !== undefined) return plain(view.refusal.message)
   if (isOwnerStop(outcome)) return `the job was preempted${onProvider}${detailSuffix}`
+  if (code === ReasonCode.requesterRemoved) return `the job cannot go on${detailSuffix}`
   // The detail names both providers.
   if (isConnectivityFailure(outcome))
     return `two providers could not connect to each other${withProviderName(detailSuffix, providerName)}`

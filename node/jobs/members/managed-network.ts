@@ -124,6 +124,11 @@ export class ManagedNetwork {
     return peer !== self && [peer, self].some((each) => this.#gate?.isRemoved(each) === true)
   }
 
+  /** Whether this node has lost its access. */
+  get isSelfRemoved(): boolean {
+    return this.#gate?.isRemoved(this.#options.identity.peer) === true
+  }
+
   /** The listener is called after each change of the list, and after an upgrade. Returns a function that removes it. */
   onChange(listener: (added: readonly SignedRecord[]) => void): () => void {
     this.#listeners.add(listener)

@@ -231,3 +231,13 @@ test.serial('a relay serves a job during the grace period after its term, and no
   t.notThrows(() => afterTerm(terms.graceMs))
   t.throws(() => afterTerm(2 * terms.graceMs), { message: /job is over/ })
 })
+
+test.serial('a pair ends at once when one of its sides is excluded', async (t) => {
+  const { relays, a, b, requester, join } = await relayed(t)
+  const [atA, atB] = await Promise.all([openSocket(t), openSocket(t)])
+  await Promise.all([join(a, b, atA.port), join(b, a, atB.port)])
+  relays.closePairsWith((peer) => peer === requester.p2p.self)
+  t.is(relays.count, 1)
+  relays.closePairsWith((peer) => peer === b.p2p.self)
+  t.is(relays.count, 0)
+})

@@ -68,6 +68,7 @@ interface Pair {
   id: string
   /** The job's members, from its verified Commit. */
   gang: Gang
+  peers: readonly [PeerId, PeerId]
   mayPass: (bytes: number) => boolean
   ends: Map<PeerId, MemberEnd>
 }
@@ -125,6 +126,11 @@ export class TunnelRelays {
     leave?.()
   }
 
+  /** Ends the pairs with such a peer on either side at once, without a grace period. */
+  closePairsWith(isExcluded: (peer: PeerId) => boolean): void {
+    for (const pair of this.#pairs.values()) if (pair.peers.some(isExcluded)) void this.#closePair(pair)
+  }
+
   /** Ends all pairs. Takes three seconds at most. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error('this node is stopping'))
@@ -171,7 +177,13 @@ export class TunnelRelays {
     if (existingPair === undefined) this.#checkCapacity(gang, from)
     const port = this.#freePort(gang, from) ?? (await this.#openPort())
     // The pair may have ended while the port was opened.
-    const pair = this.#pairs.get(id) ?? { id, gang, mayPass: this.#createPairLimiter(), ends: new Map() }
+    const pair: Pair = this.#pairs.get(id) ?? {
+      id,
+      gang,
+      peers: [from, peer],
+      mayPass: this.#createPairLimiter(),
+      ends: new Map()
+    }
     const other = pair.ends.get(peer)
     const end: MemberEnd = {
       cookie: randomBytes(COOKIE_BYTES),

@@ -1,0 +1,46 @@
+/** Revokes the service keys and invitations of people whom a managed network has removed. */
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { Roll } from '../../../protocol/network/members/roll.ts'
+import { Queue } from '../../core/queues.ts'
+import { nameKey } from '../../core/text/only.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import type { KeyView } from './keys.ts'
+import type { Sharing } from './sharing.ts'
+
+type KeysNode = Pick<SwarmNode, 'managed' | 'people'>
+
+/** Checks the keys now, and after each change of the member list. Returns a function that stops it. */
+export function revokeRemovedKeys(
+  node: KeysNode,
+  sharing: Pick<Sharing, 'keys' | 'removeKey'>,
+  onFault: (error: unknown) => void
+): () => void {
+  const queue = new Queue()
+  const revoke = async (): Promise<void> => {
+    // A removed node deletes nothing, since the removal can be undone.
+    if (node.managed.id === undefined || node.managed.isSelfRemoved) return
+    for (const key of await sharing.keys()) if (isOwnerRemoved(node, key)) await sharing.removeKey(key.name)
+  }
+  const check = (): void => void queue.run(revoke).catch(onFault)
+  check()
+  return node.managed.onChange(check)
+}
+
+/** A key that was created after the removal is for somebody else of that name, or is its owner's decision. */
+function isOwnerRemoved({ managed, people }: KeysNode, { name, node, createdAt }: KeyView): boolean {
+  const { roll } = managed
+  if (node !== undefined) return managed.isRemoved(node)
+  if (roll === undefined) return false
+  const machines = machinesNamed(nameKey(name), people.contacts.friends, roll)
+  const removals = machines.flatMap((peer) => roll.removalsAgainst(peer))
+  return machines.every((peer) => managed.isRemoved(peer)) && removals.some(({ body }) => body.madeAt >= createdAt)
+}
+
+/**
+ * A name means the friend who has it, as everywhere. Without one it means the member: a key's name grants nothing, and
+ * cannot be written as `member:NAME`.
+ */
+function machinesNamed(name: string, friends: Readonly<Record<PeerId, string>>, { admits }: Roll): PeerId[] {
+  const ofFriend = Object.keys(friends).filter((peer) => friends[peer] === name)
+  return ofFriend.length > 0 ? ofFriend : [...admits.keys()].filter((peer) => admits.get(peer)?.[0]?.body.name === name)
+}
