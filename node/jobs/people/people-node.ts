@@ -138,7 +138,7 @@ export class PeopleNode {
 
   /** After an upgrade, the nodes of older releases still invite with the secret. @throws InvitationError */
   #checkNetwork(invitation: FriendInvitation): void {
-    const { network, secret, isPrivate, tickets, p2p } = this.#options
+    const { network, secret, tickets, p2p } = this.#options
     if (invitation.network !== network)
       throw new InvitationError(
         `your friend's node is in the network ${invitation.network}, and this one in ${network}: switch this node to that network with \`swarm join --yes INVITATION\``
@@ -146,7 +146,7 @@ export class PeopleNode {
     const theirs = { secret: invitation.secret, id: invitation.managed?.id }
     if (theirs.id !== undefined && (theirs.id !== tickets.id || tickets.isNonMember(p2p.self)))
       throw membersOnly(network)
-    const isEitherPrivate = isPrivate || theirs.secret !== undefined
+    const isEitherPrivate = (secret ?? tickets.id ?? theirs.secret) !== undefined
     if (isEitherPrivate && !isSameNetwork(theirs, { secret, id: tickets.id }))
       throw new InvitationError(
         `your friend's node and this one are in two networks that are both called ${network}: switch this node to your friend's network with \`swarm join --yes INVITATION\``

@@ -82,6 +82,23 @@ test('a friend’s invitation leads into her closed network', async (t) => {
   t.regex((await anna.run('token', 'revoke', String(id))).stderr, /swarm only friends\n.*swarm network renew/)
 })
 
+test('a friend’s invitation that fails leaves the node in its network, without the secret', async (t) => {
+  const anna = setUp(t)
+  const ben = setUp(t)
+  await anna.json('network', 'new', 'lab')
+  const { stdout, stderr } = await anna.run('invite', 'ben')
+  t.regex(stderr, /private network, lab; that part never expires/)
+  await anna.json('friend', 'remove', 'ben')
+  t.regex((await ben.run('join', stdout.trim())).stderr, /no longer valid/)
+  t.like(await ben.json('network'), { network: 'swarm', running: false })
+  t.deepEqual((await ben.json('network'))['others'], [])
+
+  await anna.json('network', 'new', 'club', '--managed', '--name', 'anna', '--key', join(anna.workDir, 'club.key'))
+  const { invitation } = await anna.json('invite', 'ben')
+  t.regex((await ben.run('join', '--yes', String(invitation))).stderr, /ask an admin to run `swarm network invite/)
+  t.like(await ben.json('network'), { network: 'swarm', running: false })
+})
+
 test('only a yes in a terminal shows a name in the queue, and it can be withdrawn', async (t) => {
   const { json, runWithin } = setUp(t)
   const agreeing = inTerminal([['in the queue? [y/N]', 'y\r']])
