@@ -117,7 +117,7 @@ test('an invitation makes friends of two machines, and of no third', async (t) =
     [BEN, {}, /no longer valid/],
     [ANNA, {}, /created by this node/],
     [ME, { network: 'other' }, /and this one in other/],
-    [ME, { secret: new Uint8Array(32) }, /both called lab/],
+    [ME, { isPrivate: true, secret: new Uint8Array(32) }, /both called lab/],
     [ME, { ownerLink: { checkMayInvite } }, /joined with a token/]
   ] as const)
     await t.throwsAsync((await open(t, self, anna.node, changes)).node.join(invitation), { message })
