@@ -1,7 +1,15 @@
 /**
  * Tracks lost members and attempts, and which peers may hold the run's storage, where the program saves checkpoints.
  */
-import { type Loss, type Outcome, type PeerId, ReasonCode, type Reason, type Output } from '../messages/messages.ts'
+import {
+  EndCause,
+  type Loss,
+  type Outcome,
+  type PeerId,
+  ReasonCode,
+  type Reason,
+  type Output
+} from '../messages/messages.ts'
 import { type Gang, type Job, memberOf, endKey, formerEndKey, type GangMember } from './job.ts'
 import { reasonFrom } from '../messages/make.ts'
 import { reasonCodeOf } from '../older-texts.ts'
@@ -54,6 +62,11 @@ export function lastFailure({ loss, gangs }: Pick<Job, 'loss' | 'gangs'>): Outco
   const wasReplaced = ({ peer, detail }: Outcome): boolean =>
     Object.values(gangs).some((gang) => isReplaced(gang, peer) && gang.lost?.[peer]?.detail === detail)
   return loss === undefined || wasReplaced(loss) ? undefined : loss
+}
+
+/** Whether the job ended because the network removed its lead, so that no late Result will come. */
+export function isLeadRemoved({ outcome }: Job): boolean {
+  return outcome?.cause === EndCause.driverLost && outcome.reasonCode === ReasonCode.providerRemoved
 }
 
 /** Marks these members as lost. */

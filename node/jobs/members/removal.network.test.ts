@@ -10,8 +10,7 @@ async function setUp(t: ExecutionContext) {
   const network = await TestNetwork.create(t, { program: async () => await new Promise(() => {}) })
   const run = async (node: SwarmNode, more: Partial<Requirements> = {}): Promise<string> => {
     const { job } = await node.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1, ...more } }))
-    const { state, outcome, funnel } = await node.wait(job, { until: 'running', signal: AbortSignal.timeout(20000) }).catch(()=>node.job(job))
-    t.is(state, 'running', JSON.stringify({ outcome, funnel }))
+    t.is((await node.wait(job, { until: 'running' })).outcome, undefined)
     return job
   }
   const stop = async (name: string): Promise<void> => {
@@ -42,9 +41,10 @@ test.serial('a job on a removed provider restarts elsewhere, or ends with the re
   const ben = await invite('ben', 'provider')
 
   await admin.memberAdmin.remove('mallory')
-  t.like((await admin.wait(plain)).outcome, { peer: mallory.peer, reasonCode: 'provider-removed' })
+  const ended = await admin.wait(plain)
+  t.like(ended, { outcome: { peer: mallory.peer, reasonCode: 'provider-removed' }, mayGetFiles: undefined })
   await admin.memberAdmin.remove('eve')
-  await until(() => admin.job(restartable).state === 'running' && !isIdle(ben)(), 'the job runs on ben')
+  await until(() => admin.job(restartable).members[0]?.peer === ben.peer, 'the job has moved to ben')
   await until(() => isIdle(eve)() && isIdle(mallory)(), 'the removed machines are free')
 })
 

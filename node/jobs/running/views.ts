@@ -15,7 +15,7 @@ import { funnelOf, type JobLive, type JobProgress, liveOf, rulesOf } from '../..
 import { endKey, gangOf, type Job } from '../../../protocol/requester/job.ts'
 import { isDeferred } from '../../../protocol/requester/placing/deferred.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
-import { lastStarted } from '../../../protocol/requester/losses.ts'
+import { isLeadRemoved, lastStarted } from '../../../protocol/requester/losses.ts'
 import { type Funnel, refusalExample } from '../../../protocol/market/funnel.ts'
 import { isRunning, LeasePhase, takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import { type JobId, RefusalCode, type UnitId } from '../../../protocol/messages/messages.ts'
@@ -133,6 +133,7 @@ function lossView(job: Job): Pick<JobView, 'lastRanOn' | 'mayGetFiles'> {
       lastRanOn: gang.members.filter((member) => owesOutput(gang, member)).map(({ peer, name }) => ({ peer, name }))
     }
   if (job.result?.holders.includes(gang.driver) === true) return job.awaitsFiles === true ? { mayGetFiles: true } : {}
+  if (isLeadRemoved(job)) return {}
   // A lead that was only disconnected packs its files. One that crashed ends its lease without them.
   return leadEnd === undefined || leadEnd.output !== undefined ? { mayGetFiles: true } : {}
 }
