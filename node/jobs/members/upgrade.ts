@@ -15,7 +15,7 @@ import { NETWORK_ID } from '../../core/state/secrets-file.ts'
 import { nameKey } from '../../core/text/only.ts'
 import { idOfRecoveryKey, networkKeysOf } from '../../network/members/keys.ts'
 import { askNetworkId, MEMBERS_PROTOCOL, reconcile } from '../../network/members/sync.ts'
-import type { Machines } from '../machines/machines.ts'
+import type { MachineView } from '../machine-schema.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
@@ -33,7 +33,7 @@ export interface UpgradeOptions {
   identity: Signer
   verify: Verify
   now: () => number
-  machines: Pick<Machines, 'list'>
+  machines: { list: () => Promise<MachineView[]> }
   people: Pick<PeopleNode, 'view' | 'marked' | 'friendWith'>
   tokens: Pick<TokenNode, 'view' | 'revoke'>
   projects: Pick<ProjectNode, 'view' | 'remove'>
