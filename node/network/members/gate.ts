@@ -1,4 +1,5 @@
 /** Admits to a libp2p node only the peers that a managed network's member list allows, and disconnects those it drops. */
+import type { Connection } from '@libp2p/interface'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import {
   type Access,
@@ -70,6 +71,8 @@ export class MemberGate implements Judge {
   }
 
   async start(): Promise<void> {
+    // A removal can arrive between a handshake and the opening of its connection.
+    this.#options.node.addEventListener('connection:open', ({ detail }) => this.#closeUnlessAllowed(detail))
     this.#noteShutOut([])
     await this.#exchange.start()
     void this.#passOnAndDisconnect([])
@@ -165,11 +168,12 @@ export class MemberGate implements Judge {
   }
 
   async #passOnAndDisconnect(added: readonly SignedRecord[]): Promise<void> {
-    const { node, self } = this.#options
     await settleWithin(PASS_ON_MS, this.#exchange.syncAll(added))
-    const isSelfRemoved = this.isRemoved(self.peer)
-    for (const connection of node.getConnections())
-      if (isSelfRemoved || typeof this.accessOf(connection.remotePeer.toString()) === 'string')
-        connection.abort(new Error('it is no longer in the network'))
+    for (const connection of this.#options.node.getConnections()) this.#closeUnlessAllowed(connection)
+  }
+
+  #closeUnlessAllowed(connection: Connection): void {
+    if (this.isRemoved(this.#options.self.peer) || typeof this.accessOf(connection.remotePeer.toString()) === 'string')
+      connection.abort(new Error('it is no longer in the network'))
   }
 }

@@ -7,7 +7,7 @@ import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connect } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
-import { count, dateTime } from '../../format/units.ts'
+import { dateTime, shortPeer } from '../../format/units.ts'
 import { responseJson } from '../../http/client.ts'
 import { time } from '../../submit/job/values.ts'
 import { printJson } from '../../terminal/output.ts'
@@ -25,10 +25,8 @@ export async function addAdmin(invocation: Invocation<AdminFlags>): Promise<void
   const result = await changeAdmins(invocation, true)
   if (output.json) return printJson(output, result)
   const who = plain(args[0] ?? '')
-  const { length } = result.machines
-  output.err.line(
-    length === 0 ? `${who} is an admin already` : `${who} is now an admin, on ${count(length, 'machine')}`
-  )
+  const peers = result.machines.map(({ peer }) => shortPeer(peer)).join(', ')
+  output.err.line(peers === '' ? `${who} is an admin already` : `${who} is now an admin, on ${peers}`)
   printConfirmations(output.err, result)
 }
 
