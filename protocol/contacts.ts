@@ -14,7 +14,7 @@ export interface Contacts {
   attested?: Readonly<Record<PeerId, string>>
   /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
   confinedTo?: PeerId
-  /** Set in a private network, where every other peer is a member. */
+  /** Set in a private network, where every other peer is a member unless `members` lacks it. */
   isPrivate?: true
 }
 

@@ -28,6 +28,11 @@ export function lacksAttestation(contacts: Contacts, rules: readonly AudienceRul
   return rules.some((rule) => needsAttested(contacts, [rule]) && !peersOf(contacts, rule).has(peer))
 }
 
+/** Every peer of a private network is a member, except that a managed one also has the holders of tickets. */
+export function isNetworkMember({ isPrivate, members }: Contacts, peer: PeerId): boolean {
+  return isPrivate === true && (members === undefined || Object.hasOwn(members, peer))
+}
+
 /** The facts that a plan records about a provider: its relation to this node, and its attested image. */
 export function classify(
   contacts: Contacts,
@@ -36,7 +41,7 @@ export function classify(
   const attestedImage = ownValue(contacts.attested ?? {}, peer)
   return {
     relation: relationOf(contacts, peer),
-    ...(contacts.isPrivate && { isNetworkMember: true }),
+    ...(isNetworkMember(contacts, peer) && { isNetworkMember: true }),
     ...(attestedImage !== undefined && { attestedImage })
   }
 }

@@ -14,6 +14,9 @@ test('the members of a job learn the path only if none of them is a stranger', (
   t.true(mayLearnLocalPath(CONTACTS, ['own', 'ben']))
   t.false(mayLearnLocalPath(CONTACTS, ['ben', 'eve']))
   t.true(mayLearnLocalPath({ ...CONTACTS, isPrivate: true }, ['eve']))
+  const managed = { ...CONTACTS, isPrivate: true, members: { eve: 'member:eve' } } as const
+  t.true(mayLearnLocalPath(managed, ['eve', 'own']))
+  t.false(mayLearnLocalPath(managed, ['eve', "a machine with ben's token"]))
 })
 
 test('without --in-place, no provider gets the home directory, and a stranger gets nothing', (t) => {

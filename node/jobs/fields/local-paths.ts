@@ -2,7 +2,7 @@
 import type { Contacts } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
-import { audienceOf, relationOf } from '../../../protocol/requester/audience.ts'
+import { audienceOf, isNetworkMember, relationOf } from '../../../protocol/requester/audience.ts'
 import { parseVolumes } from '../../lease/volumes/spec.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { type LocalMounts, localMountsProblem } from '../../machine/privileged/mounts/local-paths.ts'
@@ -23,7 +23,7 @@ export function localMountsOf({ inPlace, localPaths }: Job): LocalMounts | undef
 
 /** Members can run code in each other's sandboxes, so one stranger among them could learn what any of them knows. */
 export function mayLearnLocalPath(contacts: Contacts, members: readonly PeerId[]): boolean {
-  return contacts.isPrivate === true || members.every((peer) => relationOf(contacts, peer) !== 'stranger')
+  return members.every((peer) => isNetworkMember(contacts, peer) || relationOf(contacts, peer) !== 'stranger')
 }
 
 /** Whether the job gets the path from each provider that these rules allow, unless its Swarm or its sandbox cannot. */
