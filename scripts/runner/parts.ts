@@ -87,6 +87,7 @@ export const PARTS = {
       'payment',
       'phone-call',
       'proxy',
+      'removal',
       'shared',
       'streams'
     ),
