@@ -8,6 +8,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { isSettled, settledAt } from '../../../protocol/requester/forget.ts'
 import { gangOf, type Job, memberOf } from '../../../protocol/requester/job.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
+import { isLeadRemoved } from '../../../protocol/requester/losses.ts'
 import type { Clock } from '../../core/clock.ts'
 import { shuffled } from '../../core/shuffled.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
@@ -198,5 +199,5 @@ export class DeletionRequests {
 function mayStillGetFiles(job: Job, nowAt: number): boolean {
   if (job.awaitsFiles === true) return true
   const isLeadLost = job.outcome?.cause === EndCause.driverLost && job.result === undefined
-  return isLeadLost && (!isSettled(job) || nowAt < settledAt(job) + LATE_RESULT_MS)
+  return isLeadLost && !isLeadRemoved(job) && (!isSettled(job) || nowAt < settledAt(job) + LATE_RESULT_MS)
 }
