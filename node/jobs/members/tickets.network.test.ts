@@ -109,6 +109,20 @@ test.serial('a machine outlasts the expiry of its token and a restart, but not a
   t.regex(await refusalOf(machine('pod')), /the join token was revoked/, 'even while its owner is offline')
 })
 
+test.serial('a machine with a new identity key asks for its token, and joins with it again', async (t) => {
+  const { network, dir, machine, stop } = await setUp(t)
+  const { token } = createToken((await foundLab(network)).admin)
+  await hasJoined(await machine('pod', token))
+  await stop('pod')
+  mkdirSync(dir('clone'), { mode: 0o700 })
+  saveMembership(dir('clone'), readMembership(dir('pod')) as Membership)
+  const refused = machine('clone').then(async (node) => await node.ownerLink.refused)
+  t.regex((await refused.catch((error: Error) => error)).message, /another identity key; start it with the join token/)
+  await stop('clone')
+  t.is(readMembership(dir('clone'))?.roster, undefined, 'so that the next start takes the token')
+  await hasJoined(await machine('clone', token))
+})
+
 test.serial('machines wait while their issuer is removed, who can still revoke a token', async (t) => {
   const { network, dir, machine, run } = await setUp(t)
   const lab = await foundLab(network)

@@ -28,7 +28,7 @@ import {
   CHECK_IN_PROMPT_KEY,
   rosterDigest
 } from './check-in.ts'
-import { JoinTokenError, NEW_TOKEN_HINT } from './token.ts'
+import { JoinTokenError, NEW_TOKEN_HINT, OTHER_IDENTITY_REFUSAL } from './token.ts'
 import type { OwnerSchema } from './schema.ts'
 
 /** How long shutdown waits for the owner to acknowledge that this machine is leaving. */
@@ -222,16 +222,20 @@ export class OwnerLink {
         await sendLineRequest(client, { peer: owner, key: CHECK_IN_KEY, body }, signal)
       )
     } catch {
-      return this.#endOfTicket() ?? UNREACHABLE
+      return this.#endOfTicket(membership) ?? UNREACHABLE
     }
   }
 
   /**
-   * In a managed network, a token that has ended no longer even connects to its owner. The owner's removal is not
-   * final, because it can be undone.
+   * In a managed network, a machine whose ticket has ended, or names its former identity key, no longer even connects
+   * to its owner. The owner's removal is not final, because it can be undone.
    */
-  #endOfTicket(): CheckInResponse | undefined {
-    const { refusal } = this.#options.managed
+  #endOfTicket({ owner, token, secret, pass }: Membership): CheckInResponse | undefined {
+    const { managed, p2p, verify } = this.#options
+    const hasOwnTicket = typeof secret === 'object' && pass !== undefined
+    if (hasOwnTicket && !verify(owner, passBytes(token, p2p.self), Buffer.from(pass, 'base64url')))
+      return { refusal: OTHER_IDENTITY_REFUSAL, isFinal: true }
+    const { refusal } = managed
     if (refusal !== 'revoked' && refusal !== 'expired') return undefined
     const what = refusal === 'revoked' ? 'was revoked' : 'has expired'
     return { refusal: `the join token ${what}; ${NEW_TOKEN_HINT}`, isFinal: true }

@@ -38,7 +38,7 @@ import {
 } from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
-import { idOf, JoinTokenError, NEW_TOKEN_HINT, newTokenKey, writeToken } from './token.ts'
+import { idOf, JoinTokenError, NEW_TOKEN_HINT, newTokenKey, OTHER_IDENTITY_REFUSAL, writeToken } from './token.ts'
 
 /**
  * The number of missed check-ins after which a machine counts as gone. Check-ins are counted rather than timed, so that
@@ -252,8 +252,7 @@ export class TokenNode {
     const token = own.find(id)
     if (token === undefined) return finalRefusal(`the join token was revoked; ${NEW_TOKEN_HINT}`)
     const hasPass = pass !== '' && verify(p2p.self, passBytes(id, peer), Buffer.from(pass, 'base64url'))
-    if (!hasPass && hash('sha256', key) !== token.digest)
-      return finalRefusal('this node joined with another identity key; start it with the join token again')
+    if (!hasPass && hash('sha256', key) !== token.digest) return finalRefusal(OTHER_IDENTITY_REFUSAL)
     if (people.banned.includes(peer)) {
       own.drop([peer])
       return finalRefusal("the join token's owner has banned this machine")

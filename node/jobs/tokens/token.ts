@@ -15,6 +15,7 @@ import {
 
 export const JOIN_TOKEN_PREFIX = 'swarm-token-'
 export const NEW_TOKEN_HINT = 'its owner can create a new one with `swarm token create`'
+export const OTHER_IDENTITY_REFUSAL = 'this node joined with another identity key; start it with the join token again'
 
 /** A token that cannot be created or used. The message says what to do next. */
 export class JoinTokenError extends SwarmError {
