@@ -88,6 +88,15 @@ test.serial('commands take and show the names of members', async (t) => {
   t.like(await anna.json('unban', 'member:ben'), { name: 'member:ben' })
 })
 
+test.serial('a new identity key says that it is no member, and that the old one still is', async (t) => {
+  const anna = machine(t, 'anna')
+  await anna.json('network', 'new', 'lab', '--managed')
+  const { peer } = await anna.json('status')
+  await anna.run('stop')
+  const { stderr } = await anna.run('key', 'new')
+  t.regex(stderr, new RegExp(`only the old key is a member of lab.*swarm network remove ${peer}`))
+})
+
 test.serial('an upgrade needs a yes from its admin, and its ID on the other machines', async (t) => {
   const anna = machine(t, 'anna')
   const ben = machine(t, 'ben')

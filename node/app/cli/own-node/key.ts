@@ -7,8 +7,9 @@ import { sweepHost } from '../../../jobs/running/host/sweep.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode, nodeSelectionFlags } from '../../connection/connect.ts'
 import { internalError } from '../../command/errors.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { damageOf, updateLastGoodCopy, recoverAll } from '../../../core/state/last-good.ts'
+import { knownNetwork } from '../../../core/networks/networks.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { forgetOwnerName, excludeConfinedNode } from '../../setup/confinement.ts'
 
@@ -30,7 +31,7 @@ export async function showKey({ flags, env, output }: Invocation<unknown>): Prom
  * others.
  */
 export async function newKey({ flags, env, output }: Invocation<unknown>): Promise<void> {
-  const { dataDir, socket } = await findNode(flags, env)
+  const { dataDir, socket, config } = await findNode(flags, env)
   await excludeConfinedNode(dataDir)
   if (await isAlive(socket))
     throw internalError(
@@ -41,6 +42,7 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   const file = join(dataDir, KEY_FILE)
   checkOwnership(dataDir)
   recoverAll(dataDir)
+  const isManaged = knownNetwork(dataDir, config.network)?.id !== undefined
   const oldPeer = existsSync(file) ? loadOrCreateIdentity(file).peer : undefined
   // Clean up first: the host resources that jobs left behind are named after the old key.
   if (oldPeer !== undefined && process.platform === 'linux')
@@ -52,6 +54,11 @@ export async function newKey({ flags, env, output }: Invocation<unknown>): Promi
   const { peer } = loadOrCreateIdentity(file)
   updateLastGoodCopy(file)
   forgetOwnerName(dataDir)
+  if (isManaged && oldPeer !== undefined)
+    warn(
+      output.err,
+      `only the old key is a member of ${config.network}. Ask an admin for a new invitation and, unless another machine keeps that key, to run: swarm network remove ${oldPeer}`
+    )
   if (output.json) return printJson(output, { peer, before: oldPeer, kept: oldKeyFile })
   output.out.line(`this node is now ${peer}`)
   if (oldKeyFile === undefined) return
