@@ -44,7 +44,9 @@ export function encodeNetworkInvitation({ name, addresses, ...network }: Network
     return `${prefix}${name}#${toString(body, 'base58btc')}`
   }
   const tcp = addresses.filter((address) => !usesWebSocket(address)).slice(0, MAX_ADDRESSES)
-  while (tcp.length > 0 && textWith(tcp).length > MAX_INVITATION_CHARS) tcp.pop()
+  // After an upgrade, members announce the ID only from their next start.
+  const minAddresses = network.secret === undefined ? 1 : 0
+  while (tcp.length > minAddresses && textWith(tcp).length > MAX_INVITATION_CHARS) tcp.pop()
   return textWith([...tcp, ...addresses.filter(usesWebSocket).slice(0, 1)])
 }
 

@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/network/members/records.ts'
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import { encodeNetworkInvitation, INVITATION_SEED_BYTES } from '../../core/networks/invitation.ts'
+import { CONFIRM_COMMAND } from '../../core/state/recoveries.ts'
 import { nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import { bootstrapAddresses } from '../../network/join-addresses.ts'
@@ -70,6 +71,8 @@ export class MemberAdmin {
   invite(name: string, expiresAt: number): string {
     const { network, managed, p2p, now } = this.#options
     const list = this.#listOfAdmin()
+    if (!managed.mayAdmit)
+      throw new MembersError(`this node admits nobody until you have confirmed its restored state: ${CONFIRM_COMMAND}`)
     if (expiresAt <= now()) throw new MembersError('expiresAt: use a time in the future, in ms since 1970')
     const seed = randomBytes(INVITATION_SEED_BYTES)
     const invite = { key: keyOfSeed(seed).peer, name: nameKey(name), endsAt: expiresAt, madeAt: now() }
@@ -185,7 +188,10 @@ export class MemberAdmin {
   async #report(peers: readonly PeerId[], invitations: number): Promise<MembersChanged> {
     const { managed, p2p } = this.#options
     const gate = managed.gateWithCharter()
-    const machines = peers.map((peer) => ({ peer, name: personOf(gate.list.roll, peer) }))
+    const machines = peers.map((peer) => ({
+      peer,
+      name: gate.list.roll.admits.has(peer) ? personOf(gate.list.roll, peer) : ''
+    }))
     return { machines, invitations, ...(await confirmChange(gate, p2p)) }
   }
 }

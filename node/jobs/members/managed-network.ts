@@ -21,7 +21,7 @@ import { type ClosedNetwork, saveAsMember } from '../../core/networks/networks.t
 import { isOwnerOnly, noteRecovery } from '../../core/state/recoveries.ts'
 import { MemberGate } from '../../network/members/gate.ts'
 import { networkKeysOf } from '../../network/members/keys.ts'
-import { loadMemberList, memberListsFile, saveMemberList } from '../../network/members/store.ts'
+import { loadMemberList, memberListsFile, saveMemberList, storedNetworkIds } from '../../network/members/store.ts'
 import type { SwarmLibp2p } from '../../network/p2p/swarm-libp2p.ts'
 import { MembersError } from './errors.ts'
 import { membershipOf, refusalOf } from './membership.ts'
@@ -102,6 +102,11 @@ export class ManagedNetwork {
     return this.#gate && refusalOf(this.#gate, this.#options.identity.peer)
   }
 
+  /** False until the owner confirms a restored list, which may not know that an invitation is used. */
+  get mayAdmit(): boolean {
+    return !isOwnerOnly(this.#options.config.dataDir)
+  }
+
   get warnings(): string[] {
     const problem = this.membership?.problem
     return problem === undefined ? [] : [problem]
@@ -171,12 +176,20 @@ export class ManagedNetwork {
   }
 
   /**
-   * Ends all of this node's tickets with this label, if the network is managed. A removed node keeps the record, and
-   * passes it on if its removal is undone.
+   * Ends all of this node's tickets with this label. They may be those of a network that it has left, or that has
+   * removed it. It then keeps the record, and passes it on when it returns.
    * @throws MembersError
    */
   revokeTickets(label: string): void {
-    if (this.#gate !== undefined) this.#publishOn(this.#gate, [{ kind: 'revoke', madeAt: this.#options.now(), label }])
+    const { config, identity, verify, now } = this.#options
+    const draft = { kind: 'revoke', madeAt: now(), label } as const
+    if (this.#gate !== undefined) this.#publishOn(this.#gate, [draft])
+    for (const id of storedNetworkIds(config.dataDir).filter((each) => each !== this.id)) {
+      const list = loadMemberList(config.dataDir, networkKeysOf(id, verify))
+      if (!list.roll.admits.has(identity.peer)) continue
+      list.merge([signRecord(draft, identity, list.keys)])
+      saveMemberList(config.dataDir, list)
+    }
   }
 
   /** Shows a ticket for this node's own peer ID in later handshakes, in place of its token's. */
@@ -197,14 +210,14 @@ export class ManagedNetwork {
   }
 
   #openGate(list: MemberList): MemberGate {
-    const { config, closedNetwork, identity, now } = this.#options
+    const { closedNetwork, identity, now } = this.#options
     return new MemberGate({
       node: this.node,
       list,
       self: identity,
       credential: closedNetwork?.credential,
       hasSecret: closedNetwork?.secret !== undefined,
-      mayAdmit: () => !isOwnerOnly(config.dataDir),
+      mayAdmit: () => this.mayAdmit,
       now,
       onChange: (added) => {
         this.#save(list)

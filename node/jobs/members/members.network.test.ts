@@ -151,6 +151,18 @@ test.serial('the recovery key replaces a stolen admin, even on a machine that th
   })
 })
 
+test.serial('a token that is revoked while its owner is in another network ends when she returns', async (t) => {
+  const { network, join: invite, admin, stop } = await setUp(t)
+  const ben = await invite('ben')
+  const { id } = ben.tokens.create({ mine: false, expiresAt: Date.now() + DAY_MS })
+  await stop('ben')
+  await (await network.start('ben', 'requester', {}, { network: 'elsewhere' })).tokens.revoke(id)
+  await stop('ben')
+  await network.start('ben', 'requester')
+  const isRevoked = (): boolean => admin.managed.roll?.isRevoked({ by: ben.peer, label: id }) === true
+  await t.notThrowsAsync(until(isRevoked, 'the admin knows of it'))
+})
+
 const DAMAGES: Record<string, (file: string, copy: string) => void> = {
   'a deleted file': (file) => rmSync(file),
   'a lost record': (file) => writeFileSync(file, readFileSync(file, 'utf8').replace(/,\n +"[\w-]+"\n/, '\n')),

@@ -24,7 +24,9 @@ export function proposeMembers(known: readonly MachineView[], people: KnownPeopl
     hasToken === true ||
     people.tokenMachines.includes(peer) ||
     (relation !== 'member' && !verified.has(peer))
-  const machines = known.filter((machine) => machine.relation !== 'self' && !isByToken(machine))
+  // A friend that this node has never met here may be in another network.
+  const met = known.filter(({ relation, lastContactAt }) => relation !== 'self' && lastContactAt !== undefined)
+  const machines = met.filter((machine) => !isByToken(machine))
   const claimOf = ({ name }: MachineView): string => nameKey(safeName(name.slice(0, MAX_CLAIM_CHARS)))
   const names = [...verified.values(), ...machines.filter(({ peer }) => !verified.has(peer)).map(claimOf)]
   return machines.map((machine) => {

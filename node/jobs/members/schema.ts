@@ -35,7 +35,9 @@ export const MembersSchema = z.object({
 const NamedMachineSchema = z.object({ peer: z.string(), name: z.string() })
 
 export const MembersChangedSchema = z.object({
-  machines: z.array(NamedMachineSchema).describe('the machines that it changed'),
+  machines: z
+    .array(NamedMachineSchema)
+    .describe('the machines that it changed; `name` is empty for one that was never a member'),
   invitations: Count.describe('how many open invitations ended'),
   confirmed: Count.describe('how many other machines have the change'),
   unconfirmed: z

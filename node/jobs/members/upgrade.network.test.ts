@@ -4,6 +4,7 @@ import { saveMembership } from '../../core/config/membership.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { decodeNetworkInvitation } from '../../core/networks/invitation.ts'
 import { newSecret, saveNetworkSecret } from '../../core/networks/networks.ts'
+import { createIdentity } from '../../network/p2p/identity.ts'
 import { until } from '../../network/p2p/_net.ts'
 import type { SwarmNode } from '../node.ts'
 import { needs, TestNetwork } from '../running/_network.ts'
@@ -42,6 +43,7 @@ test.serial('an upgrade keeps a running job, and the old secret then admits only
   const eve = await start('eve')
   const { job } = await anna.submit(await network.submission(undefined, { needs: { ...needs, nodes: 1 } }))
   await started.promise
+  anna.people.setOwn(createIdentity().peer, true)
   const { machines } = await anna.upgrade.plan()
   t.deepEqual(machines.map(({ name, isVerified }) => [name, isVerified]).sort(), [
     ['eve', false],

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { MemberList } from '../../../protocol/network/members/list.ts'
-import type { NetworkKeys } from '../../../protocol/network/members/records.ts'
+import type { NetworkId, NetworkKeys } from '../../../protocol/network/members/records.ts'
 import { damageOf, saveState } from '../../core/state/last-good.ts'
 import { formatMemberLists, type MemberLists, parseMemberLists } from '../../core/state/member-lists.ts'
 
@@ -13,6 +13,10 @@ export function memberListsFile(dataDir: string): string {
 function readLists(file: string): MemberLists {
   const bytes = damageOf(file)?.copy ?? (existsSync(file) ? readFileSync(file) : undefined)
   return (bytes && parseMemberLists(bytes)) ?? {}
+}
+
+export function storedNetworkIds(dataDir: string): NetworkId[] {
+  return Object.keys(readLists(memberListsFile(dataDir)))
 }
 
 /** The list is empty if none is stored. */

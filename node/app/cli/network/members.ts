@@ -106,7 +106,7 @@ export async function removeMember(invocation: Invocation<{ undo?: true; yes?: t
   if (flags.undo === true) output.err.line(`${plain(who)} is a member again, with ${count(machines.length, 'machine')}`)
   else if (machines.length + invitations === 0) output.err.line(`${plain(who)} is removed already`)
   else {
-    const undo = machines.length === 0 ? '' : `; to undo: swarm network remove ${plain(who)} --undo`
+    const undo = machines.every(({ name }) => name === '') ? '' : `; to undo: swarm network remove ${plain(who)} --undo`
     output.err.line(`removed ${plain(who)}, with ${ended.join(' and ')}${undo}`)
   }
   printConfirmations(output.err, result)
