@@ -36,7 +36,7 @@ export interface JobFields {
   minCompute?: string | number | boolean | undefined
   /** also accept fake GPUs that providers advertise for testing */
   acceptClaimed?: boolean | undefined
-  /** providers that may see the job: mine, friends, friends' names like anna,ben, attested, or anyone (default: the only setting, or else anyone) */
+  /** providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone (default: the only setting, or else anyone) */
   only?: string | undefined
   /** have providers delete the data, image, results, command and log after the job, and sign that they did */
   forget?: boolean | undefined
@@ -1029,7 +1029,7 @@ export interface Receipt {
   /** the signed bytes in base64, from which all other fields are read */
   envelope: string
   role: 'requester' | 'provider' | 'both'
-  /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+  /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
   knownAs?: string | undefined
   attempt: number
   epoch: number
@@ -1293,7 +1293,7 @@ export interface DatasetTrail {
     | undefined
   holders: Array<
     DataHolder & {
-      /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+      /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
       knownAs?: string | undefined
       receipts: Array<Receipt>
     }
@@ -1760,7 +1760,7 @@ export interface ProviderState {
       | undefined
     /** the requester's name, if a friend */
     friend?: string | undefined
-    /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+    /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
     knownAs?: string | undefined
     /** the requester is this node */
     isOwn?: true | undefined
@@ -1778,7 +1778,7 @@ export interface ProviderState {
         requester: string
         /** the requester's name, if a friend */
         friend?: string | undefined
-        /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+        /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
         knownAs?: string | undefined
         /** the requester is this node */
         isOwn?: true | undefined
@@ -2193,6 +2193,8 @@ export interface Operations {
         relation: 'self' | 'mine' | 'friend' | 'member'
         /** the friend who owns it */
         friend?: string | undefined
+        /** in a managed network, its person as `member:NAME` */
+        member?: string | undefined
         /** the image that it has proved with a TPM quote */
         attestedImage?: string | undefined
         /** if not, the other fields are those of the last contact */
@@ -2356,7 +2358,7 @@ export interface Operations {
         sentBytes?: number | undefined
         /** the requester's name, if a friend */
         friend?: string | undefined
-        /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+        /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
         knownAs?: string | undefined
       }>
       hosts?:
@@ -2369,7 +2371,7 @@ export interface Operations {
             receivedBytes: number
             sentBytes: number
             friend?: string | undefined
-            /** the other side in bills: a friend, a removed friend, or the marked name that a member of a private network claims */
+            /** the other side in bills: a friend, a removed friend, member:NAME in a managed network, or the marked name that a member of a private network claims */
             knownAs?: string | undefined
           }>
         | undefined
@@ -2559,7 +2561,7 @@ export interface Operations {
     answer: {
       friends: Array<Friend>
       bans: Array<{
-        /** a friend's name, or else a peer ID */
+        /** a friend's name, member:NAME, or else a peer ID */
         name: string
         /** all machines of that person, including those added later */
         peers: Array<string>
@@ -2600,7 +2602,7 @@ export interface Operations {
     }
     answer: {
       ban: {
-        /** a friend's name, or else a peer ID */
+        /** a friend's name, member:NAME, or else a peer ID */
         name: string
         /** all machines of that person, including those added later */
         peers: Array<string>
@@ -2616,7 +2618,7 @@ export interface Operations {
   'DELETE /v1/people/bans/:who': {
     params: { who: string }
     answer: {
-      /** a friend's name, or else a peer ID */
+      /** a friend's name, member:NAME, or else a peer ID */
       name: string
       /** all machines of that person, including those added later */
       peers: Array<string>
@@ -4095,7 +4097,7 @@ export interface Operations {
   'DELETE /v1/network/members/:who': {
     params: { who: string }
     answer: {
-      /** the machines that it changed */
+      /** the machines that it changed; `name` is empty for one that was never a member */
       machines: Array<{
         peer: string
         name: string
@@ -4116,7 +4118,7 @@ export interface Operations {
   'PUT /v1/network/members/:who': {
     params: { who: string }
     answer: {
-      /** the machines that it changed */
+      /** the machines that it changed; `name` is empty for one that was never a member */
       machines: Array<{
         peer: string
         name: string
@@ -4144,7 +4146,7 @@ export interface Operations {
       discardSince?: number | undefined
     }
     answer: {
-      /** the machines that it changed */
+      /** the machines that it changed; `name` is empty for one that was never a member */
       machines: Array<{
         peer: string
         name: string
@@ -5091,6 +5093,22 @@ export interface Operations {
     answer: {
       datasets: Array<{
         name: string
+      }>
+    }
+  }
+  /** List who admitted and removed whom in a managed network */
+  'GET /v1/audit/members': {
+    answer: {
+      /** the oldest first, by the admins' clocks */
+      decisions: Array<{
+        action: 'admitted' | 'removed'
+        name: string
+        at: number
+        /** peer IDs; empty for a removal that ended only invitations */
+        machines: Array<string>
+        /** the admin's peer ID */
+        by: string
+        byName: string
       }>
     }
   }
