@@ -36,8 +36,12 @@ const isOffered = async (node: SwarmNode): Promise<boolean> =>
   (await node.status()).warnings.some((warning) => warning.includes('swarm network upgrade'))
 
 test.serial('an upgrade keeps a running job, and the old secret then admits only listed machines', async (t) => {
-  const [started, released] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()]
-  const { network, secret, start } = await setUp(t, async () => (started.resolve(), await released.promise))
+  const started = Promise.withResolvers<void>()
+  const released = Promise.withResolvers<number>()
+  const { network, secret, start } = await setUp(t, async () => {
+    started.resolve()
+    return await released.promise
+  })
   const anna = await start('anna')
   const tower = await start('tower', 'provider')
   const eve = await start('eve')

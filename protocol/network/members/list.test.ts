@@ -148,9 +148,9 @@ test('any order of delivery gives the members of the model, and replay changes n
       const merged = new MemberList(KEYS)
       const lists = order.map((admin) => history.nodes[admin].list)
       for (const list of lists) merged.merge(list.share(true).records)
-      if (membersOf(merged).join() !== expected) throw new Error(`other members in the order ${order}`)
+      if (membersOf(merged).join() !== expected) throw new Error(`other members in the order ${order.join()}`)
       const replayed = [...lists, outdated].flatMap((list) => merged.merge(list.share(true).records))
-      if (replayed.length > 0) throw new Error(`a replay added records in the order ${order}`)
+      if (replayed.length > 0) throw new Error(`a replay added records in the order ${order.join()}`)
       return merged.share(true).digest
     })
     return new Set(digests).size === 1

@@ -23,8 +23,8 @@ export const MEMBER_NAME: RegExp = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}._-]{0,31}$/u
 const TICKET_LABEL = /^[\w-]{1,64}$/
 const MAX_RECORD_BYTES = 32 * 1024
 const MAX_CHARTER_BYTES = MAX_RECORD_BYTES + MAX_KEPT_RECORDS * (ID_BYTES + 2)
-/** Later times cannot be shown as dates. */
-export const END_OF_TIME: number = Date.UTC(9999, 0)
+/** The start of the year 9999. Later times cannot be shown as dates. */
+export const END_OF_TIME = 253_370_764_800_000
 
 interface Common {
   /** The signer. */
