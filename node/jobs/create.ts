@@ -294,7 +294,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   await startUpkeep(parts, cleanup)
 
   const { managed } = parts
-  const memberAdmin = new MemberAdmin({ network, managed, p2p, now })
+  const memberAdmin = new MemberAdmin({ network, managed, p2p, machines, now })
   const upgrade = cleanup.adopt(new Upgrade({ ...parts, machines, people, tokens, projects, now }), (each) =>
     each.stop()
   )

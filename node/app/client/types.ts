@@ -4101,6 +4101,8 @@ export interface Operations {
       machines: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
       }>
       /** how many open invitations ended */
       invitations: number
@@ -4110,6 +4112,8 @@ export interface Operations {
       unconfirmed: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
         reason: 'unreachable' | 'outdated'
       }>
     }
@@ -4122,6 +4126,8 @@ export interface Operations {
       machines: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
       }>
       /** how many open invitations ended */
       invitations: number
@@ -4131,6 +4137,8 @@ export interface Operations {
       unconfirmed: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
         reason: 'unreachable' | 'outdated'
       }>
     }
@@ -4144,12 +4152,16 @@ export interface Operations {
       recoveryKey: string
       /** discards what a dropped admin signed after this time */
       discardSince?: number | undefined
+      /** only reports what would change */
+      dryRun?: boolean | undefined
     }
     answer: {
       /** the machines that it changed; `name` is empty for one that was never a member */
       machines: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
       }>
       /** how many open invitations ended */
       invitations: number
@@ -4159,6 +4171,8 @@ export interface Operations {
       unconfirmed: Array<{
         peer: string
         name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
         reason: 'unreachable' | 'outdated'
       }>
       /** the decisions of a dropped admin that stay valid */
@@ -4171,6 +4185,20 @@ export interface Operations {
         action: 'admitted' | 'removed'
         name: string
         at: number
+      }>
+      /** removed machines that become members again */
+      returning: Array<{
+        peer: string
+        name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
+      }>
+      /** members whose admission is discarded */
+      leaving: Array<{
+        peer: string
+        name: string
+        /** what it calls itself; empty if unknown */
+        machine: string
       }>
     }
   }

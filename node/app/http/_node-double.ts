@@ -273,7 +273,7 @@ export function createNodeDouble(): NodeDouble {
       invite: () => 'swarm://member/lab#1',
       remove: async () => NO_MEMBERS_CHANGED,
       restore: async () => NO_MEMBERS_CHANGED,
-      changeAdmins: async () => ({ ...NO_MEMBERS_CHANGED, kept: [], discarded: [] })
+      changeAdmins: async () => ({ ...NO_MEMBERS_CHANGED, kept: [], discarded: [], returning: [], leaving: [] })
     },
     upgrade: {
       plan: async () => ({ machines: [], tokens: [], projects: [], offers: [] }),

@@ -19,7 +19,8 @@ export const AdminChangeSchema = z.object({
   who: z.string().min(1).max(128),
   isAdmin: z.boolean(),
   recoveryKey: RecoveryKey,
-  discardSince: Count.optional().describe('discards what a dropped admin signed after this time')
+  discardSince: Count.optional().describe('discards what a dropped admin signed after this time'),
+  dryRun: z.boolean().optional().describe('only reports what would change')
 })
 
 export const FoundingSchema = z.object({

@@ -62,6 +62,11 @@ export function networkFingerprintOf({ secret, id = '' }: NetworkIdentity): stri
     .slice(0, 6)
 }
 
+/** Whether this node began to found a managed network, and has not signed its charter yet. */
+export function isUnfounded({ credential }: Pick<ClosedNetwork, 'credential'> = {}): boolean {
+  return credential !== undefined && (credential.seed ?? credential.ticket) === undefined
+}
+
 export function isSameNetwork(one: NetworkIdentity, other: NetworkIdentity): boolean {
   if (one.id !== undefined && other.id !== undefined) return one.id === other.id
   return one.secret !== undefined && other.secret !== undefined && Buffer.from(one.secret).equals(other.secret)

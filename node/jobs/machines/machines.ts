@@ -110,6 +110,12 @@ export class Machines {
     ]
   }
 
+  /** What a machine called itself at the last contact. Empty if unknown. */
+  nameOf(peer: PeerId): string {
+    const { known, members } = this.#options
+    return known.all.get(peer)?.report?.name || (members.all.get(peer) ?? '')
+  }
+
   /** The running and waiting jobs of the listed machines. */
   async queue(): Promise<NetworkQueue> {
     const machines = await this.list()

@@ -44,7 +44,13 @@ function bensNode(list: MemberList, others: MemberList): MemberAdmin {
     publish: (...drafts: Array<Draft<RecordBody>>) => drafts.map((draft) => publish(list, ben, draft))
   }
   const p2p = { self: ben.peer, connect: async () => {} }
-  return new MemberAdmin({ network: 'lab', managed, p2p, now: () => NOW } as unknown as MemberAdminOptions)
+  return new MemberAdmin({
+    network: 'lab',
+    managed,
+    p2p,
+    machines: { nameOf: () => '' },
+    now: () => NOW
+  } as unknown as MemberAdminOptions)
 }
 
 test('dropping an admin keeps the admissions and removals that this node had missed', async (t) => {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { draftAdmit, draftCharter, draftInvite, draftRemove } from '../../../protocol/network/members/drafts.ts'
-import type { MemberList } from '../../../protocol/network/members/list.ts'
+import { MemberList } from '../../../protocol/network/members/list.ts'
 import {
   type Admit,
   MAX_ADMINS,
@@ -25,7 +25,7 @@ import { MembersError } from './errors.ts'
 import type { ManagedNetwork } from './managed-network.ts'
 import { personOf } from './membership.ts'
 import { readRecoveryKey } from './recovery-key.ts'
-import type { AdminsChanged, MemberDecision, MembersChanged, MembersView } from './schema.ts'
+import type { AdminsChanged, ChangedMachine, MemberDecision, MembersChanged, MembersView } from './schema.ts'
 import { membersView } from './view.ts'
 
 /** As many characters of a peer ID as tables show. */
@@ -35,6 +35,7 @@ export interface MemberAdminOptions {
   network: string
   managed: ManagedNetwork
   p2p: Pick<P2p, 'self' | 'addrs' | 'joinAddresses' | 'connect'>
+  machines: { nameOf: (peer: PeerId) => string }
   now: () => number
 }
 
@@ -45,6 +46,8 @@ export interface AdminChange {
   recoveryKey: string
   /** Discards what a dropped admin signed after this time, as a thief may have. */
   discardSince?: number | undefined
+  /** Only reports what would change. */
+  dryRun?: boolean | undefined
 }
 
 /** A person or one machine, as a command names them. */
@@ -130,7 +133,8 @@ export class MemberAdmin {
   }
 
   /** Works on any node that has been a member, since a stolen admin may have removed all others. */
-  async changeAdmins({ who, isAdmin, recoveryKey, discardSince = Infinity }: AdminChange): Promise<AdminsChanged> {
+  async changeAdmins(change: AdminChange): Promise<AdminsChanged> {
+    const { who, isAdmin, recoveryKey, discardSince = Infinity, dryRun = false } = change
     const { network, managed, p2p, now } = this.#options
     const gate = managed.gateWithCharter()
     const { list } = gate
@@ -162,16 +166,28 @@ export class MemberAdmin {
       name: body.name || (body.kind === 'remove' ? body.keys.map((peer) => personOf(roll, peer)).join(', ') : ''),
       at: body.madeAt
     })
-    if (changed.length > 0)
-      gate.add([signRecord(draftCharter(list, { admins, madeAt: now() }, isDiscarded), key, list.keys)])
+    const charter = signRecord(draftCharter(list, { admins, madeAt: now() }, isDiscarded), key, list.keys)
+    const { members: next } = new MemberList(
+      list.keys,
+      [charter, ...list.share(true).records].map(({ bytes }) => bytes)
+    ).roll
+    const missingIn = (others: Roll['members'], all: Roll['members']): ChangedMachine[] =>
+      [...all.keys()].filter((peer) => !others.has(peer)).map((peer) => this.#describe(peer))
+    const consequences = {
+      kept: decisions.filter((record) => !isDiscarded(record)).map(describe),
+      discarded: decisions.filter(isDiscarded).map(describe),
+      returning: missingIn(roll.members, next),
+      leaving: missingIn(next, roll.members)
+    }
+    if (dryRun) {
+      const machines = changed.map((peer) => this.#describe(peer))
+      return { machines, invitations: 0, confirmed: 0, unconfirmed: [], ...consequences }
+    }
+    if (changed.length > 0) gate.add([charter])
     const report = await this.#report(changed, 0)
     if (named.some((peer) => (list.roll.members.get(peer)?.isAdmin === true) !== isAdmin))
       throw overtakenError('the admins are not as you asked')
-    return {
-      ...report,
-      kept: decisions.filter((record) => !isDiscarded(record)).map(describe),
-      discarded: decisions.filter(isDiscarded).map(describe)
-    }
+    return { ...report, ...consequences }
   }
 
   #listOfAdmin(): MemberList {
@@ -187,12 +203,16 @@ export class MemberAdmin {
 
   async #report(peers: readonly PeerId[], invitations: number): Promise<MembersChanged> {
     const { managed, p2p } = this.#options
-    const gate = managed.gateWithCharter()
-    const machines = peers.map((peer) => ({
-      peer,
-      name: gate.list.roll.admits.has(peer) ? personOf(gate.list.roll, peer) : ''
-    }))
-    return { machines, invitations, ...(await confirmChange(gate, p2p)) }
+    const machines = peers.map((peer) => this.#describe(peer))
+    const { confirmed, unconfirmed } = await confirmChange(managed.gateWithCharter(), p2p)
+    const named = unconfirmed.map(({ peer, reason }) => ({ ...this.#describe(peer), reason }))
+    return { machines, invitations, confirmed, unconfirmed: named }
+  }
+
+  #describe(peer: PeerId): ChangedMachine {
+    const { managed, machines } = this.#options
+    const { roll } = managed.gateWithCharter().list
+    return { peer, name: roll.admits.has(peer) ? personOf(roll, peer) : '', machine: machines.nameOf(peer) }
   }
 }
 

@@ -13,7 +13,7 @@ const MAX_DIALS = 64
 export async function confirmChange(
   gate: MemberGate,
   p2p: Pick<P2p, 'self' | 'connect'>
-): Promise<Pick<MembersChanged, 'confirmed' | 'unconfirmed'>> {
+): Promise<{ confirmed: number; unconfirmed: Array<Pick<MembersChanged['unconfirmed'][number], 'peer' | 'reason'>> }> {
   const others = [...gate.list.roll.members.values()].filter(({ peer }) => peer !== p2p.self)
   const results = new Map<PeerId, SyncResult>()
   const signal = AbortSignal.timeout(CONFIRM_WITHIN_MS)
@@ -30,9 +30,6 @@ export async function confirmChange(
   await settleWithin(CONFIRM_WITHIN_MS, Promise.all([...connected, ...Array.from({ length: MAX_DIALS }, dialInTurn)]))
   const unconfirmed = others
     .filter(({ peer }) => results.get(peer) !== 'confirmed')
-    .map(
-      ({ peer, name }) =>
-        ({ peer, name, reason: results.get(peer) === 'outdated' ? 'outdated' : 'unreachable' }) as const
-    )
+    .map(({ peer }) => ({ peer, reason: results.get(peer) === 'outdated' ? 'outdated' : 'unreachable' }) as const)
   return { confirmed: others.length - unconfirmed.length, unconfirmed }
 }

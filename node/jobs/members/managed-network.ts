@@ -17,7 +17,7 @@ import {
 } from '../../../protocol/network/members/records.ts'
 import type { Roll } from '../../../protocol/network/members/roll.ts'
 import type { Config } from '../../core/config/index.ts'
-import { type ClosedNetwork, saveAsMember } from '../../core/networks/networks.ts'
+import { type ClosedNetwork, isUnfounded, saveAsMember } from '../../core/networks/networks.ts'
 import { isOwnerOnly, noteRecovery } from '../../core/state/recoveries.ts'
 import { MemberGate } from '../../network/members/gate.ts'
 import { networkKeysOf } from '../../network/members/keys.ts'
@@ -93,8 +93,11 @@ export class ManagedNetwork {
   }
 
   get membership(): Membership | undefined {
-    const { config, identity } = this.#options
-    return this.#gate && membershipOf(this.#gate, identity.peer, config.network, this.#isJoining)
+    const { config, closedNetwork, identity } = this.#options
+    const membership = this.#gate && membershipOf(this.#gate, identity.peer, config.network, this.#isJoining)
+    if (membership === undefined || !this.#isJoining || !isUnfounded(closedNetwork)) return membership
+    const problem = `${config.network} has no admin yet; to finish creating it: swarm network new ${config.network} --managed`
+    return { ...membership, problem, isRefused: true }
   }
 
   /** The reason behind `membership.problem`, if this node was refused. */

@@ -101,6 +101,7 @@ test.serial(
       t.regex(await problemOf(node), /^anna removed this machine from .* Nothing here was deleted/)
       await until(async () => (await node.status()).connectedPeers === 0, 'it is disconnected')
     }
+    await t.throwsAsync(laptop.submit(await network.submission()), { message: /anna removed this machine/ })
 
     await stop('anna')
     const carl = await network.start('carl', 'requester')
@@ -119,7 +120,10 @@ test.serial('undoing the removal of a person leaves out a machine that was remov
   await Promise.all([stop('stolen'), stop('desk')])
   await admin.memberAdmin.remove(stolen.peer.slice(-8))
   await admin.memberAdmin.remove('ben')
-  t.deepEqual((await admin.memberAdmin.restore('ben')).machines, [{ peer: desk.peer, name: 'ben' }])
+  t.deepEqual(
+    (await admin.memberAdmin.restore('ben')).machines.map(({ peer }) => peer),
+    [desk.peer]
+  )
   t.true(admin.managed.isRemoved(stolen.peer))
   await t.throwsAsync(admin.memberAdmin.remove('benn'), { message: /no member is named benn/ })
 })
@@ -140,7 +144,10 @@ test.serial('the recovery key replaces a stolen admin, even on a machine that th
   await ben.memberAdmin.changeAdmins({ who: 'ben', isAdmin: true, recoveryKey })
   await until(() => ben.managed.roll?.members.size === 4, 'ben is back, and knows the thief')
   await t.throwsAsync(ben.memberAdmin.remove('anna'), { message: /only the recovery key can drop/ })
-  const { discarded } = await ben.memberAdmin.changeAdmins({ who: 'anna', isAdmin: false, recoveryKey, discardSince })
+  const drop = { who: 'anna', isAdmin: false, recoveryKey, discardSince }
+  t.like(await ben.memberAdmin.changeAdmins({ ...drop, dryRun: true }), { leaving: [{ peer: thief.peer }] })
+  t.false(ben.managed.isRemoved(thief.peer))
+  const { discarded } = await ben.memberAdmin.changeAdmins(drop)
   t.deepEqual(discarded.map(({ action, name }) => `${action} ${name}`).sort(), ['admitted thief', 'removed ben'])
   await ben.memberAdmin.remove('anna')
   t.deepEqual(await namesOn(carl), ['ben', 'carl'])

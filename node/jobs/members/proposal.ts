@@ -25,7 +25,7 @@ export function proposeMembers(known: readonly MachineView[], people: KnownPeopl
     people.tokenMachines.includes(peer) ||
     (relation !== 'member' && !verified.has(peer))
   // A friend that this node has never met here may be in another network.
-  const met = known.filter(({ relation, lastContactAt }) => relation !== 'self' && lastContactAt !== undefined)
+  const met = known.filter((each) => each.relation !== 'self' && (each.isOnline || each.lastContactAt !== undefined))
   const machines = met.filter((machine) => !isByToken(machine))
   const claimOf = ({ name }: MachineView): string => nameKey(safeName(name.slice(0, MAX_CLAIM_CHARS)))
   const names = [...verified.values(), ...machines.filter(({ peer }) => !verified.has(peer)).map(claimOf)]

@@ -42,8 +42,9 @@ function asksForMoney(body: Message): boolean {
   return (body.type === 'bid' || body.type === 'leaseGrant') && body.payment !== undefined
 }
 
-/** Whether a peer is connected to this node without being a member, or a provider that may get this node's jobs. */
+/** Whether a peer is known to be neither a member nor a provider that may get this node's jobs. */
 export function isBystander({ managed, isOwnOrFriend }: RoleContext, peer: PeerId): boolean {
+  if (managed.isRemoved(peer)) return true
   const access = managed.accessOf(peer)
   if (access === undefined || access.role === 'member') return false
   return access.role !== 'provider' || !isOwnOrFriend(access.issuer)

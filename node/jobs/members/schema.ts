@@ -34,14 +34,18 @@ export const MembersSchema = z.object({
 
 const NamedMachineSchema = z.object({ peer: z.string(), name: z.string() })
 
+const ChangedMachineSchema = NamedMachineSchema.extend({
+  machine: z.string().describe('what it calls itself; empty if unknown')
+})
+
 export const MembersChangedSchema = z.object({
   machines: z
-    .array(NamedMachineSchema)
+    .array(ChangedMachineSchema)
     .describe('the machines that it changed; `name` is empty for one that was never a member'),
   invitations: Count.describe('how many open invitations ended'),
   confirmed: Count.describe('how many other machines have the change'),
   unconfirmed: z
-    .array(NamedMachineSchema.extend({ reason: z.enum(['unreachable', 'outdated']) }))
+    .array(ChangedMachineSchema.extend({ reason: z.enum(['unreachable', 'outdated']) }))
     .describe('an unreachable machine learns it from any informed member; an outdated one enforces nothing')
 })
 
@@ -58,7 +62,9 @@ export const MemberDecisionsSchema = z.object({
 
 export const AdminsChangedSchema = MembersChangedSchema.extend({
   kept: z.array(DecisionSchema).describe('the decisions of a dropped admin that stay valid'),
-  discarded: z.array(DecisionSchema)
+  discarded: z.array(DecisionSchema),
+  returning: z.array(ChangedMachineSchema).describe('removed machines that become members again'),
+  leaving: z.array(ChangedMachineSchema).describe('members whose admission is discarded')
 })
 
 const UpgradeOfferSchema = z.object({
@@ -86,6 +92,7 @@ export const UpgradePlanSchema = z.object({
 export type Membership = z.infer<typeof MembershipSchema>
 export type MembersView = z.infer<typeof MembersSchema>
 export type MemberDecision = z.infer<typeof MemberDecisionSchema>
+export type ChangedMachine = z.infer<typeof ChangedMachineSchema>
 export type MembersChanged = z.infer<typeof MembersChangedSchema>
 export type AdminsChanged = z.infer<typeof AdminsChangedSchema>
 export type UpgradePlan = z.infer<typeof UpgradePlanSchema>

@@ -7,15 +7,17 @@ import type { Invocation } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { connect } from '../../connection/connect.ts'
 import { plain } from '../../format/text.ts'
-import { dateTime, shortPeer } from '../../format/units.ts'
+import { dateTime } from '../../format/units.ts'
 import { responseJson } from '../../http/client.ts'
 import { time } from '../../submit/job/values.ts'
 import { printJson } from '../../terminal/output.ts'
-import { printConfirmations } from './members.ts'
+import { confirmOrThrow } from './confirm.ts'
+import { machineText, printConfirmations } from './members.ts'
 
 interface AdminFlags {
   key: string
   discard?: string
+  yes?: true
 }
 
 const MAX_SHOWN_DECISIONS = 10
@@ -25,7 +27,7 @@ export async function addAdmin(invocation: Invocation<AdminFlags>): Promise<void
   const result = await changeAdmins(invocation, true)
   if (output.json) return printJson(output, result)
   const who = plain(args[0] ?? '')
-  const peers = result.machines.map(({ peer }) => shortPeer(peer)).join(', ')
+  const peers = result.machines.map(machineText).join(', ')
   output.err.line(peers === '' ? `${who} is an admin already` : `${who} is now an admin, on ${peers}`)
   printConfirmations(output.err, result)
 }
@@ -37,13 +39,14 @@ export async function removeAdmin(invocation: Invocation<AdminFlags>): Promise<v
   const who = plain(args[0] ?? '')
   const { err } = output
   if (result.machines.length === 0) return err.line(`${who} is no admin`)
-  err.line(`${who} is no admin any more, but still a member; to remove: swarm network remove ${who}`)
+  err.line(`${who} is no admin any more, but still a member; to remove a lost machine: swarm network remove PEER`)
+  for (const machine of result.machines) err.line(`  ${machineText(machine)}`)
   const printDecisions = (heading: string, decisions: AdminsChanged['kept']): void => {
     if (decisions.length === 0) return
     err.line(heading)
     for (const { action, name, at } of decisions.toSorted((a, b) => b.at - a.at).slice(0, MAX_SHOWN_DECISIONS))
       err.line(`  ${dateTime(at)}  ${action} ${name}`)
-    if (decisions.length > MAX_SHOWN_DECISIONS) err.line(`  and ${decisions.length - MAX_SHOWN_DECISIONS} earlier ones`)
+    if (decisions.length > MAX_SHOWN_DECISIONS) err.line(`  and ${decisions.length - MAX_SHOWN_DECISIONS} more`)
   }
   printDecisions('discarded:', result.discarded)
   printDecisions(
@@ -59,9 +62,16 @@ async function changeAdmins(invocation: Invocation<AdminFlags>, isAdmin: boolean
   const discard =
     flags.discard === undefined ? {} : { discardSince: Date.now() - time('--discard', flags.discard, ['1s', '3650d']) }
   const client = await connect(invocation)
-  return await responseJson(
-    client.network.admins.$post({ json: { who: args[0] ?? '', isAdmin, recoveryKey, ...discard } })
-  )
+  const json = { who: args[0] ?? '', isAdmin, recoveryKey, ...discard }
+  if (flags.discard !== undefined) {
+    const { returning, leaving } = await responseJson(client.network.admins.$post({ json: { ...json, dryRun: true } }))
+    const consequences = [
+      ...returning.map((machine) => `${machineText(machine)} was removed, and becomes a member again`),
+      ...leaving.map((machine) => `${machineText(machine)} is no member any more, and needs a new invitation`)
+    ]
+    if (consequences.length > 0) await confirmOrThrow(invocation, consequences, 'Discard these decisions?')
+  }
+  return await responseJson(client.network.admins.$post({ json }))
 }
 
 /** Checks the key here, so that a wrong file's content goes nowhere. */

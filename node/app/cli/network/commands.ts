@@ -61,6 +61,7 @@ function addMemberCommands(network: Command): void {
     .argument('<who>', WHO)
     .requiredOption(KEY_FLAG, 'the recovery key')
     .option('--discard <TIME>', 'after a theft: undo its admissions and removals of the last TIME, such as 3d')
+    .option('-y, --yes', 'with --discard: do not ask before the members change')
 
   const collect = (value: string, previous: string[] = []): string[] => [...previous, value]
   add('upgrade', "make this private network a managed one, or follow another node's upgrade")

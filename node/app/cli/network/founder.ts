@@ -1,5 +1,5 @@
 /** What the founder of a managed network needs: her name as a member, and a file for the recovery key. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { MEMBER_NAME } from '../../../../protocol/network/members/records.ts'
 import { expandPath } from '../../../core/config/paths.ts'
 import { nameKey } from '../../../core/text/only.ts'
@@ -38,8 +38,17 @@ export function founderName({ name }: FounderFlags, env: NodeJS.ProcessEnv): str
 }
 
 /** The default is in the home, because a job would upload a file in the working directory. @throws UsageError */
-export function writeRecoveryKey(network: string, { key }: FounderFlags, env: NodeJS.ProcessEnv): RecoveryKeyFile {
+export function writeRecoveryKey(
+  network: string,
+  { key }: FounderFlags,
+  env: NodeJS.ProcessEnv,
+  reusableId?: string
+): RecoveryKeyFile {
   const file = expandPath(key ?? `~/swarm-${network}-recovery.key`, env)
+  const remove = (): void => rmSync(file, { force: true })
+  const existing = reusableId !== undefined && existsSync(file) ? readFileSync(file, 'utf8') : undefined
+  if (existing !== undefined && idOfRecoveryKey(readRecoveryKey(existing)) === reusableId)
+    return { file, recoveryKey: existing, id: reusableId, remove }
   const recoveryKey = newRecoveryKey()
   const id = idOfRecoveryKey(readRecoveryKey(recoveryKey))
   const text = `The recovery key of the Swarm network ${network}. Whoever has it can appoint admins.\n${recoveryKey}\n`
@@ -54,7 +63,7 @@ export function writeRecoveryKey(network: string, { key }: FounderFlags, env: No
       'choose another file with --key FILE'
     )
   }
-  return { file, recoveryKey, id, remove: () => rmSync(file, { force: true }) }
+  return { file, recoveryKey, id, remove }
 }
 
 export function recoveryKeyNote({ file }: RecoveryKeyFile): string {

@@ -2,8 +2,10 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
+import { saveNetworkSecret } from '../../../core/networks/networks.ts'
 import { until } from '../../../network/p2p/_net.ts'
 import { makePlace, swarm } from '../_harness.ts'
+import { writeRecoveryKey } from './founder.ts'
 
 function machine(t: ExecutionContext, name: string) {
   const place = makePlace(t)
@@ -120,4 +122,13 @@ test.serial('an upgrade needs a yes from its admin, and its ID on the other mach
   t.like(await ben.json('network', 'upgrade', id, '--yes'), { id, name: 'ben' })
   await until(async () => (await eve.json('status')).connectedPeers === 0, 'eve is disconnected')
   t.like(await ben.json('join', invitation), { kind: 'managed' }, 'the old invitation does not undo it')
+})
+
+test.serial('a founding that was interrupted can be repeated', async (t) => {
+  const anna = machine(t, 'anna')
+  const { id } = writeRecoveryKey('lab', {}, anna.env)
+  saveNetworkSecret(anna.dataDir, 'lab', { id, credential: {}, addresses: [] })
+  t.regex((await anna.run('join', 'lab')).stderr, /to finish creating it: swarm network new lab --managed/)
+  t.like(await anna.json('network', 'new', 'lab', '--managed'), { id, name: 'anna' })
+  t.like(await anna.json('network'), { others: [], membership: { isAdmin: true } })
 })

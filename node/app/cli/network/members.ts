@@ -1,5 +1,5 @@
 /** `swarm network invite`, `members` and `remove`. */
-import type { MembersChanged, MembersView } from '../../../jobs/members/schema.ts'
+import type { ChangedMachine, MembersChanged, MembersView } from '../../../jobs/members/schema.ts'
 import { nameKey } from '../../../core/text/only.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
@@ -75,10 +75,10 @@ export async function listMembers(invocation: Invocation<{ all?: true }>): Promi
     { head: 'BY', leaveOut: 1 }
   ]
   output.out.line(table(output.out, columns, rows))
-  if (view.members.some(({ enforces }) => !enforces))
-    output.err.line(
-      'a machine that enforces nothing still serves removed members; on it, run: swarm update && swarm network upgrade'
-    )
+  if (view.members.every(({ enforces }) => enforces)) return
+  const { membership } = await responseJson(client.status.$get())
+  output.err.line('a machine that enforces nothing still serves removed members; update it, and run there:')
+  output.err.line(`  swarm network upgrade ${membership?.id}`)
 }
 
 function stateOf({ isAdmin, enforces }: MembersView['members'][number]): string {
@@ -109,7 +109,13 @@ export async function removeMember(invocation: Invocation<{ undo?: true; yes?: t
     const undo = machines.every(({ name }) => name === '') ? '' : `; to undo: swarm network remove ${plain(who)} --undo`
     output.err.line(`removed ${plain(who)}, with ${ended.join(' and ')}${undo}`)
   }
+  for (const machine of machines) output.err.line(`  ${machineText(machine)}`)
   printConfirmations(output.err, result)
+}
+
+/** Such as `anna's tower (…VEeWJnVQ)`. */
+export function machineText({ name, machine, peer }: ChangedMachine): string {
+  return `${name === '' ? '' : `${name}'s `}${plain(machine) || 'machine'} (${shortPeer(peer)})`
 }
 
 /** Members behind NAT reach each other only through a public node. */
@@ -132,11 +138,11 @@ export function printConfirmations(err: Sink, { confirmed, unconfirmed }: Member
   if (confirmed + unconfirmed.length === 0) return
   err.line(`${confirmed} of ${count(confirmed + unconfirmed.length, 'other machine')} confirmed`)
   const outcomes = {
-    unreachable: 'not reached; it learns of this from the first informed member that it meets',
+    unreachable: 'not reached; it acts as before until it meets an informed member',
     outdated: 'has not upgraded, so it enforces nothing'
   }
-  for (const { name, peer, reason } of unconfirmed.slice(0, MAX_NAMED_UNCONFIRMED))
-    err.line(`  ${name} (${shortPeer(peer)}): ${outcomes[reason]}`)
+  for (const machine of unconfirmed.slice(0, MAX_NAMED_UNCONFIRMED))
+    err.line(`  ${machineText(machine)}: ${outcomes[machine.reason]}`)
   if (unconfirmed.length > MAX_NAMED_UNCONFIRMED)
     err.line(`  and ${unconfirmed.length - MAX_NAMED_UNCONFIRMED} more; repeat the command with --json for all`)
 }

@@ -2,11 +2,13 @@
 import {
   checkPrivateNetworkName,
   chooseNetwork,
+  isUnfounded,
   knownNetwork,
   knownNetworks,
   newSecret,
   shownNameIn
 } from '../../../core/networks/networks.ts'
+import { EVERYBODY, LET_FRIENDS_IN } from '../../../core/offering/allowed.ts'
 import { membershipIn } from '../../../core/config/membership.ts'
 import type { Membership } from '../../../jobs/members/schema.ts'
 import { OPEN_NETWORK, DEFAULT_NETWORK } from '../../../../protocol/network/names.ts'
@@ -18,7 +20,7 @@ import { apiClient } from '../../http/client.ts'
 import { UsageError } from '../../command/errors.ts'
 import { printFields } from '../../format/table.ts'
 import { count } from '../../format/units.ts'
-import { printJson } from '../../terminal/output.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { enterNetwork, isInNetwork, tryNetwork } from './enter.ts'
 import type { FounderFlags } from './founder.ts'
 import { printInvitation } from '../../terminal/print-invitation.ts'
@@ -98,7 +100,9 @@ export async function newNetwork(invocation: Invocation<FounderFlags & { managed
   const [name = ''] = args
   checkPrivateNetworkName(name)
   const { dataDir } = await findNode(flags, env)
-  if (knownNetwork(dataDir, name) !== undefined)
+  const known = knownNetwork(dataDir, name)
+  if (flags.managed === true && isUnfounded(known)) return await newManagedNetwork(invocation, name, known?.id)
+  if (known !== undefined)
     throw new UsageError(
       `this node already knows a private network named ${name}`,
       `join it with \`swarm join ${name}\`, give it a new secret with \`swarm network renew\`, or choose another name`
@@ -112,11 +116,16 @@ export async function newNetwork(invocation: Invocation<FounderFlags & { managed
   ])
 }
 
-async function newManagedNetwork(invocation: Invocation<FounderFlags>, network: string): Promise<void> {
+/** @param interruptedId the ID of an earlier attempt, whose recovery key is used if its file is still there */
+async function newManagedNetwork(
+  invocation: Invocation<FounderFlags>,
+  network: string,
+  interruptedId?: string
+): Promise<void> {
   const { flags, env, output } = invocation
   const { founderName, recoveryKeyNote, writeRecoveryKey } = await import('./founder.ts')
   const name = founderName(flags, env)
-  const keyFile = writeRecoveryKey(network, flags, env)
+  const keyFile = writeRecoveryKey(network, flags, env, interruptedId)
   const { id, recoveryKey } = keyFile
   const target = { name: network, closed: { id, credential: {}, addresses: [] } }
   const status = await tryNetwork(invocation, target, async (client) => {
@@ -187,6 +196,11 @@ export async function leaveNetwork(invocation: Invocation<object>): Promise<void
   output.err.line(
     `this node has left ${left} and is back in the default network${isKnown ? `; to return: swarm join ${left}` : ''}`
   )
+  if (config.offer && config.allow.includes(EVERYBODY))
+    warn(
+      output.err,
+      `this machine accepts jobs from everyone, which now means anyone who knows its address; to stop that: ${LET_FRIENDS_IN}`
+    )
 }
 
 export function networkKindOf(network: string, isPrivate: boolean, managedId?: string): NetworkKind {

@@ -131,7 +131,9 @@ async function found({ invocation, client, network, plan }: UpgradeContext): Pro
   if (output.json) return printJson(output, { network, id, name, members, ended, keyFile: keyFile.file })
   err.line(`${network} is now a managed network with ${count(members.length + 1, 'machine')}`)
   err.line(recoveryKeyNote(keyFile))
-  if (members.length > 0) output.out.line(`on each other machine, run: swarm network upgrade ${id}`)
+  if (members.length === 0) return
+  err.line('on each other machine, run:')
+  output.out.line(`swarm network upgrade ${id}`)
 }
 
 function noteOn({ isVerified, isOutdated }: Pick<Machine, 'isVerified' | 'isOutdated'>): string {

@@ -91,7 +91,7 @@ function joinedThroughText({ joining: { through } = {} }: NodeStatus): string {
 function noPeersText(status: NodeStatus): string {
   const { joining = {}, network } = status
   const { forMs = 0, unanswered = 0 } = joining.alone ?? {}
-  if (forMs < NO_PEERS_GRACE_MS) return ''
+  if (forMs < NO_PEERS_GRACE_MS || status.membership?.isRefused === true) return ''
   if (unanswered === 0)
     return `for ${duration(forMs)}: no known peers in the network ${plain(network)} yet\nto join others: ${noPeersHint(status)}`
   return [

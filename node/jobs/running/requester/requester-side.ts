@@ -15,6 +15,7 @@ import * as Job from '../../job.ts'
 import type { ProviderQueryResult, MapSource } from '../../node.ts'
 import { packageChanges } from '../../package-changes.ts'
 import { rulesOfJob } from '../../people/audience-rules.ts'
+import { MembersError } from '../../members/errors.ts'
 import { listJobs } from '../../history/pages.ts'
 import { PastRuns } from '../../history/past-runs.ts'
 import { forecastOf } from './forecast.ts'
@@ -137,6 +138,9 @@ export class RequesterSide {
     const { people, self, config } = this.parts
     const isProvider = config.offer && this.#state.provider.live.settings?.runtimeMissing === ''
     this.parts.ownerLink.checkMaySubmit()
+    // A workload waits instead, since a removal can be undone.
+    const { isSelfRemoved, membership } = this.parts.managed
+    if (isSelfRemoved && !isProvider && job.origin === undefined) throw new MembersError(membership?.problem ?? '')
     const rules = rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
     people.bindRules(rules)
     return rules
