@@ -47,6 +47,12 @@ export class TestMachine {
     return this
   }
 
+  /** Makes this machine the admin of a managed network, with the name of the one that its running node is in. */
+  async manageNetwork(): Promise<void> {
+    const { network } = await this.json<{ network: string }>('status')
+    await this.ok('network', 'new', network, '--managed')
+  }
+
   /** Lets the other machine run jobs on this one. Both nodes must be running. */
   async invite(friend: TestMachine): Promise<void> {
     const text = await this.ok('invite', friend.place.name)

@@ -22,8 +22,14 @@ export class Release {
   }
 
   /** Installs a release, and resolves once the laptop lists its GPUs among the providers. */
-  static async install(cluster: Kubernetes, name: string, values: object = {}): Promise<Release> {
+  static async install(
+    cluster: Kubernetes,
+    name: string,
+    values: object = {},
+    { isManaged = false } = {}
+  ): Promise<Release> {
     const laptop = await (await cluster.laptop(`${name}-owner`)).start()
+    if (isManaged) await laptop.manageNetwork()
     const { token } = await laptop.json<{ token: string }>('token', 'create', '--mine')
     const release = new Release(cluster, name, laptop, token)
     await release.upgrade(values)

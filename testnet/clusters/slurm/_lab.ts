@@ -30,8 +30,9 @@ export async function labOf(t: ExecutionContext) {
 }
 
 /** @param env for both users */
-export async function labIn(cluster: SlurmCluster, env: Variables = {}) {
+export async function labIn(cluster: SlurmCluster, env: Variables = {}, { isManaged = false } = {}) {
   const laptop = await (await cluster.laptop(env)).start('--no-offer')
+  if (isManaged) await laptop.manageNetwork()
   const token = (await laptop.ok('token', 'create', '--mine')).trim()
   const student = await cluster.student({
     ...env,
