@@ -50,6 +50,8 @@ export class TestMachine {
   /** Makes this machine the admin of a managed network, with the name of the one that its running node is in. */
   async manageNetwork(): Promise<void> {
     const { network } = await this.json<{ network: string }>('status')
+    // The node cannot restart itself, since the machine does not see the clone.
+    await this.ok('stop')
     await this.ok('network', 'new', network, '--managed')
   }
 

@@ -60,7 +60,7 @@ test.serial('a lab invites and removes, and a join that fails changes nothing', 
   t.regex((await ben.run('network', 'remove', 'anna')).stderr, /no admin of lab; ask anna/)
 
   t.regex((await anna.run('network', 'remove', 'ben')).stderr, /^removed ben, with 1 machine; to undo: /)
-  await until(async () => /anna removed this machine from lab/.test((await ben.run('status')).stdout), 'ben says so')
+  await until(async () => /anna removed this machine from lab/.test((await ben.run('status')).stderr), 'ben says so')
   t.regex((await anna.run('network', 'members', '--all')).stdout, /\nben +removed /)
   t.like(await anna.json('network', 'remove', 'ben', '--undo'), { machines: [{ name: 'ben' }] })
   await until(async () => (await ben.json('status')).membership.role === 'member', 'ben is back', 60_000)
