@@ -26,7 +26,12 @@ const ENGINE_TESTS = [
   ...['serving', 'serving-chat', 'serving-export'].map((name) => `testnet/tuning/${name}.system.test.ts`)
 ]
 const CONFINED_TESTS = [...local('confined', 'confined-offer'), ...cli('grant/grant', 'start/confined')]
-const MANAGED_NETWORK_TESTS = [...cli('network/managed'), ...local('removal'), 'scripts/docs/pages/lab.system.test.ts']
+const MANAGED_NETWORK_TESTS = [
+  ...cli('network/managed'),
+  ...local('removal'),
+  'testnet/guarantees/removal.system.test.ts',
+  'scripts/docs/pages/lab.system.test.ts'
+]
 const MANUAL_TESTS = 'scripts/docs'
 const GUARANTEE_TESTS = 'testnet/guarantees'
 const INTEROP_TEST = 'testnet/examples/py-libp2p'

@@ -10,9 +10,11 @@ import { hostLayer, miniImage } from '../../node/files/images/_mini-image.ts'
 import { savedImages } from '../../node/files/images/file/_saved.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 import { downloadWheels } from '../../node/lease/environment/_downloads.ts'
+import type { LogLine } from '../../protocol/checker/checker.ts'
 import { buildEnvironment } from '../examples/runner/environment.ts'
 import { Running } from '../local/_running.ts'
 import { makeIndex, type Package } from '../local/_wheels.ts'
+import { eventLines } from '../local/history.ts'
 import { output, run, type Variables } from '../rootless/command.ts'
 import { copyEnvironments } from '../rootless/home.ts'
 import type { TestMachine } from '../rootless/machine.ts'
@@ -48,7 +50,13 @@ export class Network {
   readonly #site = new Site()
   readonly #image = join(this.#site.shared, 'image.tar')
   readonly #machines = new Map<string, TestMachine>()
+  readonly #isManaged: boolean
   #hub: Running | undefined
+
+  /** In a managed network, the requester is the admin, and each provider is a member of its own name. */
+  constructor({ isManaged = false } = {}) {
+    this.#isManaged = isManaged
+  }
 
   /**
    * Starts only what these rows need.
@@ -69,6 +77,7 @@ export class Network {
     const env = { SWARM_MODEL_HUB: `http://127.0.0.1:${hubPort}`, SWARM_PACKAGE_INDEXES: ',' }
     const requester = await site.root('requester', { env: { ...env, SWARM_OFFER: 'false' } })
     this.#machines.set('requester', await requester.start())
+    if (this.#isManaged) await requester.manageNetwork()
     const common = { ...env, ...(packages && (await this.#makeIndex(packages))) }
     await Promise.all([...new Set(rows.flatMap(providersOf))].map((name) => this.#addProvider(name, common)))
   }
@@ -92,7 +101,10 @@ export class Network {
     }
     const env = { ...common, ...own, ...paths }
     const provider = isRoot ? await site.root(name, { env }) : await site.user(name, { env, isBare: true })
-    this.#machines.set(name, await provider.start())
+    this.#machines.set(name, provider)
+    // Joining starts the node.
+    if (this.#isManaged) await provider.ok('join', (await this.requester.ok('network', 'invite', name)).trim())
+    else await provider.start()
     await provider.invite(this.requester)
   }
 
@@ -122,6 +134,11 @@ export class Network {
 
   client(machine: TestMachine = this.requester): ApiClient {
     return apiClient(socketPath(join(machine.place.home, DATA_DIR)))
+  }
+
+  /** The lines of a node's event log. */
+  events(machine: TestMachine): LogLine[] {
+    return eventLines(join(machine.place.home, DATA_DIR))
   }
 
   /** Applies to the jobs that the providers of these rows take from now on. */

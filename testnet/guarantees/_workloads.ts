@@ -5,6 +5,8 @@ export interface Work {
   subdir?: string
   /** One argument. Fine-tuning runs its own program instead. */
   command: string
+  /** The inputs of a map. Default: one. */
+  pieces?: string[] | undefined
   /** As in a job file. */
   fields: Record<string, string | number | true>
 }
@@ -53,7 +55,8 @@ const TABLE = {
   map: {
     directory: 'maps',
     start(work) {
-      if (!('maxTime' in work.fields)) return { args: ['map', ...flagsOf(work), 'piece', '--', work.command] }
+      const { pieces = ['piece'] } = work
+      if (!('maxTime' in work.fields)) return { args: ['map', ...flagsOf(work), ...pieces, '--', work.command] }
       // `swarm map` has no --max-time, but the map of a pipeline has the field.
       const [name, step = ''] = work.name.split(/-(.*)/)
       return { args: ['run', FILE], file: { name, steps: { [step]: { map: 'piece', ...jobOf(work) } } } }
