@@ -132,3 +132,22 @@ test.serial('a founding that was interrupted can be repeated', async (t) => {
   t.like(await anna.json('network', 'new', 'lab', '--managed'), { id, name: 'anna' })
   t.like(await anna.json('network'), { others: [], membership: { isAdmin: true } })
 })
+
+test.serial('--discard says who returns, and changes nothing without a yes', async (t) => {
+  const anna = machine(t, 'anna')
+  const ben = machine(t, 'ben')
+  const { keyFile } = await anna.json('network', 'new', 'lab', '--managed')
+  await ben.json('join', (await anna.json('network', 'invite', 'ben')).invitation)
+  await ben.json('network', 'admin', 'add', 'ben', '--key', keyFile)
+  const eve = machine(t, 'eve')
+  await eve.json('join', (await ben.json('network', 'invite', 'eve')).invitation)
+  await anna.json('network', 'remove', 'eve')
+
+  const drop = ['network', 'admin', 'remove', 'anna', '--key', keyFile, '--discard', '1h']
+  t.regex(
+    (await ben.run(...drop)).stderr,
+    /^eve's .* was removed, and becomes a member again\n.*needs your confirmation/
+  )
+  t.like(await anna.json('status'), { membership: { isAdmin: true } })
+  t.like(await ben.json(...drop, '--yes'), { returning: [{ name: 'eve' }], leaving: [] })
+})
