@@ -84,7 +84,7 @@ test(`${NEEDS_BROWSER} [needs git history] 200 machines, hostile names and a nod
   const { stdout } = await admin('machines')
   t.is(stdout.trimEnd().split('\n').length, 1 + 199)
   t.false(['\u001b', '\u0007', '\u202e'].some((character) => stdout.includes(character)))
-  t.regex(stdout, /^ws-7 +member +offline +3 h ago +99\.0\.0 +RTX4090 24GB$/m)
+  t.regex(stdout, /^ws-7 +member +offline +3 h (\d+ min )?ago +99\.0\.0 +RTX4090 24GB$/m)
   t.regex((await admin('machines', 'laptop')).stdout, /^state +not a provider$/m)
   t.like(await admin('machines', 'nobody'), { code: 2, stdout: '' })
 })

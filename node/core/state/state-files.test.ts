@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { generateKeyPair, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import test from 'ava'
 import { recoverAll } from './last-good.ts'
+import { formatMemberLists } from './member-lists.ts'
 import { STATE } from './node-files.ts'
 import { confirmRecoveries, isOwnerOnly, recoveryWarnings } from './recoveries.ts'
 import { damagedFiles, readState, resetDamagedFiles } from './state-files.ts'
@@ -15,6 +16,7 @@ const KEY = Buffer.from(privateKeyToProtobuf(await generateKeyPair('Ed25519')))
 const SAMPLES: Record<string, object> = {
   'config.json': { allow: 'friends' },
   'networks.json': { lab: { secret: 'a'.repeat(43), addresses: [] } },
+  'members.json': JSON.parse(formatMemberLists({ id: ['record'] })),
   'people.json': { friends: [{ name: 'anna', machines }], bans: [{ name: 'x', peers: ['x'] }], invitations: [] },
   'tokens.json': { tokens: [{ id: 'i', mine: false, digest: 'd', expiresAt: 1, machines }] },
   'guests.json': { projects: [{ ...project, owner: 'o', isWithdrawn: true, usedMs: 0, peers: {} }] },
