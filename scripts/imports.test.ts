@@ -21,7 +21,7 @@ const edges = [...repository].flatMap(([file, source]) =>
 )
 
 test('no layer of the node imports a later one, except in tests', (t) => {
-  const layers = ['machine', 'core', 'network', 'files', 'lease', 'jobs', 'workloads', 'app']
+  const layers = ['machine', 'core', 'network', 'files', 'lease', 'jobs', 'workloads', 'deputies', 'app']
   const layerOf = (path: string): number => layers.findIndex((layer) => path.startsWith(`node/${layer}/`))
   const inLayers = edges.filter(({ file }) => layerOf(file) >= 0 && !isTestFile(file))
   t.is(new Set(inLayers.map(({ file }) => layerOf(file))).size, layers.length, 'every layer exists')

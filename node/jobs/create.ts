@@ -24,6 +24,7 @@ import { progressIn } from '../files/data/progress.ts'
 import { Alerts } from './alerts/watch.ts'
 import { ServiceInvitations } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
+import { PeerServices } from './peer-services.ts'
 import { People } from './people/people.ts'
 import { shownNameIn } from '../core/networks/networks.ts'
 import { MemberNames, unrestrictedJobs } from './people/member-names.ts'
@@ -265,6 +266,16 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now
   })
+  const peerServices = new PeerServices(client)
+  let deputyKey: string | undefined
+  const mandates = {
+    issue: () => ({
+      key: (deputyKey ??= projects.add({ name: `deputy-${now() % 1e6}`, unitMs: 1e12, endsAt: now() + 1e9 }))
+    }),
+    revoke: async () => {},
+    onChange: () => () => {},
+    adopt: async () => {}
+  }
   // Handles streams from other nodes. For a `service` request, each component's `admit` is tried in turn until one
   // accepts the key. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
@@ -278,6 +289,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       admitNeededCheck(parts, key, from) ??
       refundHandlerFor(parts, key, from) ??
       projects.admit(key, from) ??
+      peerServices.admit(key, from) ??
       (parts.managed.isNonMember(from) && !isOwnOrFriend(from) ? undefined : members.admit(key)) ??
       reporter.admit(key, from) ??
       people.admit(key, from) ??
@@ -359,6 +371,8 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     invited,
     people,
     projects,
+    mandates,
+    peerServices,
     promises,
     proofs,
     measured,

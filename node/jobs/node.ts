@@ -26,6 +26,8 @@ import type { ServiceInvitations } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
 import type { OwnerLink } from './tokens/owner-link.ts'
 import type { TokenNode } from './tokens/token-node.ts'
+import type { PeerServices } from './peer-services.ts'
+import type { Mandates } from './projects/mandate.ts'
 import type { ProjectNode } from './projects/project-node.ts'
 import type {
   Attachment,
@@ -305,6 +307,9 @@ export interface SwarmNode {
   >
   /** Project keys, with which ephemeral nodes such as CI runners use friends' machines. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
+  /** The key and the contacts with which a deputy works for its user. */
+  readonly mandates: Mandates
+  readonly peerServices: Pick<PeerServices, 'open' | 'serve'>
   /** Join tokens, with which new machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   /** The images and machines that `--only attested` accepts. */

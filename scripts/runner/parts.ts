@@ -64,6 +64,7 @@ export const PARTS = {
     'node/jobs',
     'node/python',
     'node/workloads',
+    'node/deputies',
     'scripts/docs',
     'testnet/cli',
     'testnet/experiment',

@@ -23,6 +23,7 @@ import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, rejectRepeatedList, collectRepeated } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
 import { withShortHelp } from './short-help.ts'
+import { addDeputyCommands } from './deputy/commands.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -132,6 +133,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
     .runs(() => import('./own-node/drain.ts'), 'drainNode')
     .option(...DEADLINE_OPTION)
   await addServiceCommands(program, argv)
+  addDeputyCommands(program)
   addSlurmCommands(program)
   add('limit', 'show or set how much money your jobs may spend in a month')
     .runs(() => import('./own-node/limit.ts'), 'monthlyLimit')

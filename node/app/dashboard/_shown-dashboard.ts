@@ -166,6 +166,7 @@ export async function showPage(
     notebooks: absent,
     explain: absent,
     uploads: absent,
+    deputy: { view: async () => undefined } as unknown as ApiContext['deputy'],
     maps: { damage, list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
     steps: { damage } as unknown as ApiContext['steps'],
     settings: [],

@@ -331,6 +331,8 @@ export function createNodeDouble(): NodeDouble {
       revoke: async (id) => ({ token: { id, mine: false, createdAt: 1, expiresAt: 2, machines: [] }, untold: [] })
     },
     ownerLink: { refused: new Promise(() => {}), view: undefined, whyNoAdmission: undefined },
+    mandates: { issue: () => ({ key: '' }), revoke: async () => {}, onChange: () => () => {}, adopt: async () => {} },
+    peerServices: { open: async () => await Promise.reject(new Error('no peers')), serve: () => () => {} },
     projects: {
       view: [],
       add: () => 'swarm-project-e30',

@@ -14,6 +14,7 @@ import { trustRoutes } from './routes/trust.ts'
 import { auditRoutes } from './routes/audit.ts'
 import { billRoutes, MAX_STATEMENT_BYTES } from './routes/bills.ts'
 import { dataRoutes } from './routes/data.ts'
+import { deputyRoutes } from './routes/deputy.ts'
 import { jobFileRoutes } from './routes/job-files.ts'
 import { jobRoutes } from './routes/jobs.ts'
 import { modelRoutes } from './routes/models.ts'
@@ -62,6 +63,7 @@ export function createApi(context: ApiContext, version: string) {
     .route('/v1', providerRoutes(context))
     .route('/v1/people', peopleRoutes(context))
     .route('/v1/network', memberRoutes(context))
+    .route('/v1/deputy', deputyRoutes(context))
     .route('/v1/attestation', attestationRoutes(context))
     .route('/v1/privacy', privacyRoutes(context))
     .route('/v1/limit', limitRoutes(context))

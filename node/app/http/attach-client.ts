@@ -20,8 +20,12 @@ export async function attach(
   job: string,
   query: { program: 'shell' | 'ssh'; rank?: string }
 ): Promise<Attached> {
+  return await upgrade(socketPath, `/v1/jobs/${job}/attach?${new URLSearchParams(query).toString()}`)
+}
+
+/** @throws NodeAnswerError if the node refuses; NodeUnreachableError if no node is running */
+export async function upgrade(socketPath: string, path: string): Promise<Attached> {
   const { promise, resolve, reject } = Promise.withResolvers<Attached>()
-  const path = `/v1/jobs/${job}/attach?${new URLSearchParams(query).toString()}`
   const headers = { connection: 'Upgrade', upgrade: ATTACH_PROTOCOL, ...tokenHeaders(socketPath) }
   const upgradeRequest = request({ socketPath, path, headers, agent: false })
   upgradeRequest.on('error', (cause) => reject(nodeUnreachableError(socketPath, cause)))

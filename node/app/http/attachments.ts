@@ -1,4 +1,4 @@
-/** Attaches the CLI to running jobs. An HTTP request on the node's socket is upgraded to a raw byte stream. */
+/** Attaches the CLI to running jobs, and to the deputy. An HTTP request on the node's socket is upgraded to a raw byte stream. */
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { withSingleSlashes } from '../../core/text/single-slashes.ts'
@@ -6,7 +6,7 @@ import { join } from '../../files/transfer/bridge.ts'
 import type { Guard } from './api-token.ts'
 import type { ApiContext } from './context.ts'
 import { ApiError, describeError } from '../schema/errors.ts'
-import { ATTACH_PROTOCOL, PROVIDER_HEADER } from '../schema/attach.ts'
+import { ATTACH_PROTOCOL, DEPUTY_SESSION_PATH, PROVIDER_HEADER } from '../schema/attach.ts'
 import { check } from './validate.ts'
 
 const ATTACH_PATH = /^\/v1\/jobs\/([^/]+)\/attach$/
@@ -21,7 +21,7 @@ export function isAttachRequest({ headers }: IncomingMessage): boolean {
  */
 export function serveAttachments(
   server: Server,
-  { node, onFault }: Pick<ApiContext, 'node' | 'onFault'>,
+  { node, deputy, onFault }: Pick<ApiContext, 'node' | 'deputy' | 'onFault'>,
   guard?: Guard
 ): () => void {
   const openSockets = new Set<Duplex>()
@@ -30,6 +30,7 @@ export function serveAttachments(
     const refusal = guard?.(request)
     if (refusal !== undefined) throw refusal
     const { pathname, searchParams } = new URL(`http://localhost${request.url ?? '/'}`)
+    if (pathname === DEPUTY_SESSION_PATH) return await switchProtocols(socket, await deputy.openSession(), '')
     const [, id] = ATTACH_PATH.exec(withSingleSlashes(pathname)) ?? []
     if (id === undefined)
       throw new ApiError(404, 'ERR_NO_ROUTE', `no such operation: ${request.method} ${pathname}`, 'see /openapi.json')
@@ -43,11 +44,7 @@ export function serveAttachments(
     const { job } = check(JobParam, { job: id })
     const query = check(AttachQuery, Object.fromEntries(searchParams))
     const { connection, provider } = await node.attach(job, { ...query, signal: disconnected.signal })
-    socket.write(
-      `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${ATTACH_PROTOCOL}\r\n${PROVIDER_HEADER}: ${encodeURIComponent(provider)}\r\n\r\n`
-    )
-    // After the upgrade, errors must not be sent as HTTP responses: the CLI would treat them as program output.
-    await join(socket, connection).catch(() => socket.destroy())
+    await switchProtocols(socket, connection, provider)
   }
 
   server.on('upgrade', (request, socket, head) => {
@@ -66,4 +63,13 @@ export function serveAttachments(
   return () => {
     for (const socket of openSockets) socket.destroy()
   }
+}
+
+async function switchProtocols(socket: Duplex, connection: Duplex, provider: string): Promise<void> {
+  if (socket.destroyed) return void connection.destroy()
+  socket.write(
+    `HTTP/1.1 101 Switching Protocols\r\nconnection: Upgrade\r\nupgrade: ${ATTACH_PROTOCOL}\r\n${PROVIDER_HEADER}: ${encodeURIComponent(provider)}\r\n\r\n`
+  )
+  // After the upgrade, errors must not be sent as HTTP responses: the CLI would treat them as program output.
+  await join(socket, connection).catch(() => socket.destroy())
 }

@@ -1,4 +1,5 @@
 /** The parts of the node that the routes use. */
+import type { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import type { Maps } from '../../workloads/maps/maps.ts'
@@ -34,6 +35,8 @@ export interface ApiContext {
   steps: Pick<Steps, 'needsResult' | 'begin' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing' | 'damage'>
+  /** This user's deputy on another machine. */
+  deputy: Pick<OwnDeputy, 'view' | 'offers' | 'use' | 'remove' | 'openSession'>
   /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
   /** Starts a graceful shutdown or restart of the node. Resolves once it has begun. */

@@ -50,6 +50,7 @@ import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.t
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
+import * as deputy from '../../deputies/own/schema.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -323,6 +324,15 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'GET /v1/network/upgrade': ['Show what an upgrade to a managed network would change', members.UpgradePlanSchema],
     'POST /v1/network/charter': ['Make this network a managed one, as its admin', z.object({ id: z.string() }), 201],
     'POST /v1/network/upgrade': ["Follow another node's upgrade", z.object({ id: z.string() })]
+  },
+  Deputy: {
+    'GET /v1/deputy': ["Get this user's deputy, and its last report", deputy.OwnDeputySchema],
+    'PUT /v1/deputy': ["Choose a host, whose owner can then read the user's detached work", deputy.OwnDeputySchema],
+    'DELETE /v1/deputy': [
+      "Revoke the deputy's key, and delete it with its work and results",
+      deputy.DeputyRemovedSchema
+    ],
+    'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema]
   },
   Wallet: {
     'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],

@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { GIVEN_COPY } from '../../core/code/copies.ts'
 import { COPY } from '../../core/installation.ts'
+import { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import { Uploads } from '../../files/uploads.ts'
 import { openAiRoutes } from '../../workloads/openai/routes.ts'
 import type { ConfigRow } from '../../core/config/options.ts'
@@ -70,6 +71,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const openAi = openAiRoutes({ node, services, dataDir })
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
+  const deputy = new OwnDeputy({ node, dataDir })
   // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
   const damaged = async () => [...(await services.damaged()), ...[studies, maps, steps].flatMap((m) => m.damage.all)]
@@ -77,7 +79,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
   let loadingApi: ReturnType<typeof makeApi> | undefined
   const api = async (): ReturnType<typeof makeApi> =>
-    await (loadingApi ??= makeApi({ ...parts, hold, damaged }, version))
+    await (loadingApi ??= makeApi({ ...parts, deputy, hold, damaged }, version))
   // Normally the node runs from a private copy of its code, which `COPY` or the variable `GIVEN_COPY` names. Without
   // one, load the API now, since the installed files could be replaced before the first request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()
@@ -97,7 +99,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
         void loadingApi?.catch(async () => await shutdown({ restart: true }))
       })
   })
-  const closeAttachments = serveAttachments(server, { node, onFault }, (req) => guard?.(req))
+  const closeAttachments = serveAttachments(server, { node, deputy, onFault }, (req) => guard?.(req))
   await listenOn(server, socket, () => {
     if (options.needsToken === true) guard = createApiToken(socket, dataDir)
     else removeApiToken(socket)
@@ -107,6 +109,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   hold.start(() => {
     for (const manager of [studies, maps, steps]) void manager.open().catch(onFault)
     node.useMaps(maps)
+    deputy.start()
     void services
       .open()
       .catch(onFault)
@@ -122,7 +125,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
         closeAttachments()
         hold.close()
         stopRevoking()
-        const closable = [page, uploads, studies, maps, steps, openAi, services]
+        const closable = [page, deputy, uploads, studies, maps, steps, openAi, services]
         await Promise.all([...closable.map((part) => part.close()), dashboards.closeAll(), notebooks.closeAll()])
       }))
   }

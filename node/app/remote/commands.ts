@@ -1,6 +1,9 @@
 /** Which commands `--on` and SWARM_ON apply to. */
 import { UsageError } from '../command/errors.ts'
 
+/** The value of `--on` for the user's deputy. No ssh host begins with `@`. */
+export const DEPUTY = '@deputy'
+
 const REMOTE_COMMANDS =
   'run|ps|queue|logs|cancel|exec|providers|finetune|map|tune|pipeline|job (?:list|show|logs|wait|result|apply|stop|again|replace|exec|debug)'
 /** Job-related commands that cannot run remotely. Running them locally would silently ignore SWARM_ON. */
@@ -16,12 +19,12 @@ export function runsOnHost(command: string, host: string, isFromFlag: boolean): 
   const source = isFromFlag ? '--on' : 'SWARM_ON'
   const isSupported = new RegExp(`^(?:${REMOTE_COMMANDS})(?: |$)`).test(command)
   if (!isSupported && !isFromFlag && !UNSUPPORTED.test(command)) return false
-  if (!/^\w[\w.@:/%+[\]-]*$/.test(host))
+  if (host !== DEPUTY && !/^\w[\w.@:/%+[\]-]*$/.test(host))
     throw new UsageError(`${source}: '${host}' is not a host`, 'use HOST, USER@HOST or a name from ~/.ssh/config')
   if (isSupported) return true
   throw new UsageError(
     `${source} does not apply to \`swarm ${command}\``,
-    `run it there after \`ssh ${host}\`, or here without ${source}`
+    host === DEPUTY ? `run it without ${source}` : `run it there after \`ssh ${host}\`, or here without ${source}`
   )
 }
 
@@ -43,4 +46,9 @@ export function withHost(message: string, host: string): string {
     .replaceAll(new RegExp(`\\bswarm (?=(?:${REMOTE_COMMANDS})\\b)`, 'g'), `swarm --on ${host} `)
     .replaceAll(NODE_COMMANDS, `\`ssh ${host} $1\``)
     .replaceAll(MANAGING_MACHINE, host)
+}
+
+/** Like `withHost`. Suggested commands stay as they are, because they find the deputy's work by themselves. */
+export function withDeputy(message: string, host: string): string {
+  return message.replaceAll(MANAGING_MACHINE, () => host)
 }

@@ -18,7 +18,7 @@ import type { JobContents } from '../http/exposure.ts'
 import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
-import type { SshLink } from './ssh-link.ts'
+import type { HostLink } from './host-link.ts'
 import { unsupportedWithOnError, partsOf, type Submission, Upload } from './upload.ts'
 import { type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
@@ -48,7 +48,7 @@ interface View extends UploadNotes {
 }
 
 interface ProxyOptions {
-  link: SshLink
+  link: HostLink
   rules: LocalRules
   results: Results
   note: (text: string) => void

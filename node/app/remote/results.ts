@@ -7,12 +7,12 @@ import { replaceFile } from '../../core/disk/replace-file.ts'
 import { isWithin } from '../../machine/privileged/host/within.ts'
 import { excludeFromUploads } from '../../files/ignored-results.ts'
 import { byPath, Download, type EarlierResults, type Messages } from './download.ts'
-import type { SshLink } from './ssh-link.ts'
+import type { HostLink } from './host-link.ts'
 import { type Entry, withArgument } from './wire.ts'
 
 const MACHINE_ID = 'machine-id'
 
-type Link = Pick<SshLink, 'root' | 'call' | 'read'>
+type Link = Pick<HostLink, 'root' | 'call' | 'read'>
 
 export class Results {
   readonly #link: Link

@@ -1,15 +1,12 @@
-/** One ssh session to the host, which carries all requests of a command. */
+/** Connects to the node on an ssh host. */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2'
-import { Duplex, PassThrough, pipeline, type Readable } from 'node:stream'
-import { json } from 'node:stream/consumers'
+import { Duplex, type Readable } from 'node:stream'
 import { isAtLeast } from '../../../protocol/fit/nvidia.ts'
 import { type CliError, internalError } from '../command/errors.ts'
 import { plain } from '../format/text.ts'
-import { NodeAnswerError } from '../http/client.ts'
-import type { ErrorBody } from '../schema/errors.ts'
 import { HOST_COMMAND, LOGIN_MARK } from './host-command.ts'
-import { ELSEWHERE, GREETING, type Greeting, SESSION_OPTIONS, WINDOW_BYTES } from './wire.ts'
+import { HostLink } from './host-link.ts'
+import { ELSEWHERE, GREETING, type Greeting } from './wire.ts'
 
 const SSH_OPTIONS = ['ConnectTimeout=30', 'ServerAliveInterval=15', 'RemoteCommand=none', 'ClearAllForwardings=yes']
 /** Runs ssh with SIGINT ignored: Ctrl+C reaches ssh too, but the command still needs the connection to finish. */
@@ -22,87 +19,21 @@ const STARTUP_ADVICE = "check that your shell's startup files there neither wait
 /** A node ignores job fields that it does not know, so `http/newer-fields.ts` checks for newer ones. */
 const OLDEST_HOST = '0.6.0'
 
-export interface HostResponse {
-  status: number
-  headers: IncomingHttpHeaders
-  body: Readable
-}
-
-export class SshLink implements Disposable {
-  readonly host: string
-  /** The host's directory for uploaded files and results. */
-  readonly root: string
-  readonly machine: string | undefined
-  readonly #session: ClientHttp2Session
-  readonly #endSsh: () => void
-
-  private constructor(host: string, { root, machine }: Greeting, connection: Duplex, endSsh: () => void) {
-    this.host = host
-    this.root = root
-    this.machine = machine
-    this.#endSsh = endSsh
-    this.#session = connect('http://localhost', { ...SESSION_OPTIONS, createConnection: () => connection })
-    this.#session.once('connect', () => this.#session.setLocalWindowSize(WINDOW_BYTES))
-    // Safe to ignore, because each open request gets the error too.
-    this.#session.on('error', () => {})
-    connection.once('end', () => this.#session.destroy(new Error('ssh has ended')))
+/** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
+export async function openSshLink(host: string, warn: (text: string) => void): Promise<HostLink> {
+  const args = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
+  const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
+  const endSsh = (): void => void ssh.kill()
+  const greeting = await readGreeting(ssh, host, warn).catch((error: unknown) => {
+    endSsh()
+    throw error
+  })
+  const { version } = greeting
+  if (!isAtLeast(releaseOf(version), OLDEST_HOST)) {
+    endSsh()
+    throw hostTooOldError(host, `its node runs ${plain(version)}, and this command needs ${OLDEST_HOST}`)
   }
-
-  /** @throws CliError if the host cannot be reached, or its Swarm is missing or too old */
-  static async open(host: string, warn: (text: string) => void): Promise<SshLink> {
-    const args = ['-T', ...SSH_OPTIONS.flatMap((option) => ['-o', option]), '--', host, HOST_COMMAND]
-    const ssh = spawn('/bin/sh', ['-c', SSH_WRAPPER, 'ssh', ...args], { stdio: ['pipe', 'pipe', 'inherit'] })
-    const endSsh = (): void => void ssh.kill()
-    const greeting = await readGreeting(ssh, host, warn).catch((error: unknown) => {
-      endSsh()
-      throw error
-    })
-    const { version } = greeting
-    if (!isAtLeast(releaseOf(version), OLDEST_HOST)) {
-      endSsh()
-      throw hostTooOldError(host, `its node runs ${plain(version)}, and this command needs ${OLDEST_HOST}`)
-    }
-    return new SshLink(host, greeting, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
-  }
-
-  get isBroken(): boolean {
-    return this.#session.destroyed || this.#session.closed
-  }
-
-  async send(
-    method: string,
-    path: string,
-    content: string | Readable = '',
-    signal?: AbortSignal
-  ): Promise<HostResponse> {
-    const head = { ':method': method, ':path': path }
-    const stream = this.#session.request(head, { endStream: false, ...(signal && { signal }) })
-    if (typeof content === 'string') stream.end(content)
-    else content.on('error', (error) => stream.destroy(error)).pipe(stream)
-    // Node.js reports a premature close if reading begins only after the whole response has arrived.
-    const body = pipeline(stream, new PassThrough(), () => {})
-    return await new Promise((resolve, reject) => {
-      stream.on('response', (headers) => resolve({ status: headers[':status'] ?? 500, headers, body }))
-      stream.on('error', reject)
-      stream.on('close', () => reject(new Error(`${this.host} did not respond`)))
-    })
-  }
-
-  /** The body of a successful response. @throws NodeAnswerError */
-  async read(method: string, path: string, content?: string | Readable): Promise<Readable> {
-    const { status, body } = await this.send(method, path, content)
-    if (status >= 400) throw new NodeAnswerError(status, (await json(body)) as ErrorBody)
-    return body
-  }
-
-  async call<T>(method: string, path: string, content?: string | Readable): Promise<T> {
-    return (await json(await this.read(method, path, content))) as T
-  }
-
-  [Symbol.dispose](): void {
-    this.#session.destroy()
-    this.#endSsh()
-  }
+  return new HostLink(host, greeting, Duplex.from({ readable: ssh.stdout, writable: ssh.stdin }), endSsh)
 }
 
 async function readGreeting(

@@ -53,6 +53,7 @@ export const STATE: readonly StateRow[] = [
   rows('tokens.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.tokens }),
   rows('guests.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.guests }),
   rows('projects.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.projects }),
+  rows('deputy.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.deputy }),
   rows('trust.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.trust }),
   rows('attestation.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.attestation }),
   rows('traffic.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.traffic }),

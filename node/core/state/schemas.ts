@@ -42,6 +42,11 @@ export const SCHEMAS = {
       })
     }),
   projects: () => z.object({ projects: list({ ...project(), machines: machines() }) }),
+  deputy: () =>
+    z.object({
+      deputy: z.object({ host: z.object({ peer: z.string(), name: z.string() }), seenAt: z.number() }).optional(),
+      untold: peers()
+    }),
   trust: () =>
     z.object({
       providers: list({

@@ -13,6 +13,8 @@ import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
+import type { PeerServices } from '../peer-services.ts'
+import type { Mandates } from '../projects/mandate.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
 import type { DoubleLeases } from '../double-leases/double-leases.ts'
 import type { TrustNode } from '../trust/trust.ts'
@@ -53,6 +55,8 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   people: PeopleNode
   /** Project keys. */
   projects: ProjectNode
+  mandates: Mandates
+  peerServices: PeerServices
   /** Join tokens. */
   tokens: TokenNode
   /** The connection to the node whose join token this provider used. */

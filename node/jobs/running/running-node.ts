@@ -62,6 +62,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   /** Friends and bans. */
   readonly people: PeopleNode
   readonly projects: ProjectNode
+  readonly mandates: NodeParts['mandates']
+  readonly peerServices: NodeParts['peerServices']
   readonly trust: NodeParts['trust']
   readonly tokens: TokenNode
   readonly ownerLink: OwnerLink
@@ -86,6 +88,8 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.upgrade = parts.upgrade
     this.people = parts.people
     this.projects = parts.projects
+    this.mandates = parts.mandates
+    this.peerServices = parts.peerServices
     this.trust = parts.trust
     this.tokens = parts.tokens
     this.ownerLink = parts.ownerLink

@@ -1,0 +1,20 @@
+/** Routes under `/v1/deputy`: the node that manages this user's detached work on another machine. */
+import { Hono } from 'hono'
+import { DeputyQuery, HostsQuery, UseDeputySchema } from '../../../deputies/own/schema.ts'
+import type { ApiContext } from '../context.ts'
+import { accept } from '../validate.ts'
+
+export function deputyRoutes({ deputy }: ApiContext) {
+  return new Hono()
+    .get('/', accept('query', DeputyQuery), async (c) =>
+      c.json({ deputy: await deputy.view(c.req.valid('query').waitMs) })
+    )
+    .put('/', accept('json', UseDeputySchema), async (c) => {
+      await deputy.use(c.req.valid('json').host)
+      return c.json({ deputy: await deputy.view() })
+    })
+    .delete('/', async (c) => c.json(await deputy.remove()))
+    .get('/hosts', accept('query', HostsQuery), async (c) =>
+      c.json({ hosts: await deputy.offers(c.req.valid('query').host) })
+    )
+}

@@ -1,0 +1,64 @@
+/** Finds the machines that would host this user's deputy. */
+import type { MachineView } from '../../jobs/machine-schema.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { nameKey } from '../../core/text/only.ts'
+import { DeputyError, DeputyErrorCode } from '../errors.ts'
+import { askHost } from './host-request.ts'
+import type { Host, HostOffer } from './schema.ts'
+
+type Node = Pick<SwarmNode, 'machines' | 'peerServices'>
+
+const OFFER_TIMEOUT_MS = 3000
+/** Own machines and those of friends are listed first, so a large network loses only other members' offers. */
+const MAX_ASKED = 64
+/** As many characters as `swarm machines` shows. */
+const SHORT_ID_CHARS = 8
+
+/** Asks the machines that are online. Those that agree come first. */
+export async function findOffers(node: Node): Promise<HostOffer[]> {
+  const machines = (await otherMachines(node)).filter(({ isOnline, isTemporary }) => isOnline && isTemporary !== true)
+  const offers = await Promise.all(machines.slice(0, MAX_ASKED).map(async (machine) => await askOffer(node, machine)))
+  return offers.toSorted((a, b) => Number(a.terms === undefined) - Number(b.terms === undefined))
+}
+
+export async function askOffer({ peerServices }: Node, { peer, name }: Host): Promise<HostOffer> {
+  try {
+    const { response } = await askHost(peerServices, peer, { type: 'offer' }, AbortSignal.timeout(OFFER_TIMEOUT_MS))
+    return response.terms === undefined || response.refusal !== undefined
+      ? { peer, name, why: response.refusal?.message ?? 'runs no deputies' }
+      : { peer, name, terms: response.terms }
+  } catch {
+    return { peer, name, why: 'does not respond' }
+  }
+}
+
+/**
+ * @param text a machine's name or peer ID, or the name of a person with one machine
+ * @throws DeputyError
+ */
+export async function findHost(node: Node, text: string): Promise<Host> {
+  const isMeant = ({ peer, name, friend, member }: MachineView): boolean =>
+    (text.length >= SHORT_ID_CHARS && peer.endsWith(text.replace(/^…/, ''))) ||
+    [name, friend, member].some((each) => each !== undefined && nameKey(each) === nameKey(text))
+  const [found, ...others] = (await otherMachines(node)).filter(isMeant)
+  if (found === undefined)
+    throw new DeputyError(
+      DeputyErrorCode.unknown,
+      `no other machine of yours, a friend or a member is called ${text}; \`swarm deputy hosts\` lists them`
+    )
+  // A machine chooses its own name, so a second one could be an impostor.
+  if (others.length > 0)
+    throw new DeputyError(
+      DeputyErrorCode.refused,
+      `${text} fits several machines; choose one by its peer ID: ${[found, ...others].map(describeMachine).join(', ')}`
+    )
+  return { peer: found.peer, name: found.name || text }
+}
+
+function describeMachine({ peer, name, friend, member }: MachineView): string {
+  return `${peer} (${[name, friend ?? member].filter(Boolean).join(' of ')})`
+}
+
+async function otherMachines({ machines }: Node): Promise<MachineView[]> {
+  return (await machines.list()).filter(({ relation }) => relation !== 'self')
+}

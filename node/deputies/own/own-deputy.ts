@@ -1,0 +1,241 @@
+/** This user's deputy, as her own node sees it: which host runs it, and what it reported last. */
+import { join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { omitUndefined } from '../../core/given.ts'
+import { readState, writeState } from '../../core/state/state-files.ts'
+import { MINUTE_MS } from '../../core/text/duration.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { DeputyError, DeputyErrorCode } from '../errors.ts'
+import type { HostRequest, HostResponse } from '../wire.ts'
+import { askHost, type HostReply } from './host-request.ts'
+import { askOffer, findHost, findOffers } from './hosts.ts'
+import type { DeputyView, Host, HostOffer } from './schema.ts'
+import { expiryWarnings, lossWarning } from './warnings.ts'
+
+const SYNC_INTERVAL_MS = 5 * MINUTE_MS
+/** A new ban should reach the deputy soon after its host is back. */
+const RETRY_MS = 15_000
+const REQUEST_TIMEOUT_MS = 20_000
+/** Includes the start of the deputy's node on a busy host. */
+const SESSION_TIMEOUT_MS = 90_000
+
+interface Chosen extends Pick<DeputyView, 'host' | 'since' | 'seenAt' | 'terms' | 'usedBytes' | 'report'> {
+  /** Whether a session may have submitted work since the report. */
+  hasNewerWork?: boolean
+  /** What was lost when the host deleted the deputy. */
+  loss?: string | undefined
+}
+
+interface Saved {
+  deputy?: Chosen | undefined
+  /** Former hosts that have not heard of the removal. */
+  untold: PeerId[]
+}
+
+export interface OwnDeputyOptions {
+  node: Pick<SwarmNode, 'machines' | 'peerServices' | 'mandates'>
+  dataDir: string
+  now?: () => number
+}
+
+export class OwnDeputy {
+  readonly #node: OwnDeputyOptions['node']
+  readonly #file: string
+  readonly #now: () => number
+  readonly #closing = new AbortController()
+  #saved: Saved
+  #status: Pick<DeputyView, 'state' | 'why'> = { state: 'silent', why: 'has not responded yet' }
+  #syncing: Promise<void> | undefined
+  #timer: NodeJS.Timeout | undefined
+
+  constructor({ node, dataDir, now = Date.now }: OwnDeputyOptions) {
+    this.#node = node
+    this.#file = join(dataDir, 'deputy.json')
+    this.#now = now
+    this.#saved = readState<Saved>(this.#file) ?? { untold: [] }
+  }
+
+  start(): void {
+    const unsubscribe = this.#node.mandates.onChange(() => void this.#syncAgain())
+    this.#closing.signal.addEventListener('abort', unsubscribe)
+    void this.#sync()
+  }
+
+  close(): void {
+    this.#closing.abort()
+    clearTimeout(this.#timer)
+  }
+
+  /**
+   * Undefined if the user has no deputy.
+   * @param waitMs how long to wait for a new report; with 0, the host is not asked
+   */
+  async view(waitMs = 0): Promise<DeputyView | undefined> {
+    if (this.#saved.deputy === undefined) return undefined
+    const askedAt = this.#now()
+    if (waitMs > 0) await settleWithin(waitMs, this.#sync())
+    if (this.#saved.deputy === undefined) return undefined
+    const { hasNewerWork: _, loss, ...deputy } = this.#saved.deputy
+    const isLate = waitMs > 0 && deputy.seenAt < askedAt && this.#syncing !== undefined
+    const warnings = [...(loss === undefined ? [] : [loss]), ...expiryWarnings(deputy.host, deputy.report, this.#now())]
+    return { ...deputy, ...(isLate ? { state: 'silent', why: 'does not respond' } : this.#status), warnings }
+  }
+
+  /** @param host the only machine to ask */
+  async offers(host?: string): Promise<HostOffer[]> {
+    if (host === undefined) return await findOffers(this.#node)
+    return [await askOffer(this.#node, await findHost(this.#node, host))]
+  }
+
+  /** Has the host create the deputy. The caller has obtained the user's consent. @throws DeputyError */
+  async use(hostName: string): Promise<void> {
+    const host = await findHost(this.#node, hostName)
+    const { deputy: earlier, untold } = this.#saved
+    if (earlier !== undefined && earlier.host.peer !== host.peer)
+      throw new DeputyError(
+        DeputyErrorCode.refused,
+        `your deputy is on ${earlier.host.name}; collect its results, and then run: swarm deputy remove`
+      )
+    // The former deputy has a revoked key.
+    if (untold.includes(host.peer)) await this.#ask(host, { type: 'remove' })
+    const { response } = await this.#ask(host, { type: 'use', mandate: this.#node.mandates.issue() })
+    checkAccepted(host, response)
+    this.#save({
+      deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined },
+      untold: untold.filter((peer) => peer !== host.peer)
+    })
+    this.#record(host, response)
+    this.#schedule()
+  }
+
+  /**
+   * Revokes the deputy's key, and has the host delete it, now or once it can be reached.
+   * @throws DeputyError
+   */
+  async remove(): Promise<{ host: Host; isDeleted: boolean }> {
+    const { host } = this.#chosen()
+    this.#save({ untold: [...this.#saved.untold, host.peer] })
+    // The deputy needs its key to stop its jobs.
+    await this.#tellFormerHosts()
+    await this.#node.mandates.revoke()
+    this.#schedule()
+    return { host, isDeleted: !this.#saved.untold.includes(host.peer) }
+  }
+
+  /** Starts the deputy, and returns a connection for the protocol of `--on`. @throws DeputyError */
+  async openSession(): Promise<Duplex> {
+    const { host } = this.#chosen()
+    const { response, session } = await this.#askDeputy(host, 'session')
+    checkAccepted(host, response)
+    const connection = session as Duplex
+    this.#update({ hasNewerWork: true })
+    // The report then has what the command submitted, even if the host goes down before the next `swarm ps`.
+    return connection.once('close', () => void this.#syncAgain())
+  }
+
+  /** A deputy that the host no longer has is created again, since the user's consent stands. */
+  async #askDeputy(host: Host, type: 'sync' | 'session'): Promise<HostReply> {
+    const ask = async (kind: 'use' | typeof type): Promise<HostReply> => {
+      const reply = await this.#ask(host, { type: kind, mandate: this.#node.mandates.issue() })
+      this.#record(host, reply.response)
+      return reply
+    }
+    const reply = await ask(type)
+    if (type === 'sync' || reply.response.refusal?.code !== 'unknown') return reply
+    checkAccepted(host, (await ask('use')).response)
+    return await ask(type)
+  }
+
+  async #ask(host: Host, request: HostRequest): Promise<HostReply> {
+    const timeout = AbortSignal.timeout(request.type === 'session' ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS)
+    try {
+      return await askHost(
+        this.#node.peerServices,
+        host.peer,
+        request,
+        AbortSignal.any([timeout, this.#closing.signal])
+      )
+    } catch (cause) {
+      if (host.peer === this.#saved.deputy?.host.peer) this.#status = { state: 'silent', why: 'does not respond' }
+      throw new DeputyError(DeputyErrorCode.unreachable, `${host.name} does not respond`, { cause })
+    }
+  }
+
+  #record(host: Host, { refusal, isRunning, terms, usedBytes, report }: HostResponse): void {
+    const { deputy } = this.#saved
+    if (deputy?.host.peer !== host.peer) return
+    const isGone = refusal?.code === 'unknown' || refusal?.code === 'not-allowed'
+    const isReplaced = report !== undefined && deputy.report !== undefined && report.peer !== deputy.report.peer
+    if (isGone || isReplaced) {
+      const loss = lossWarning(host, deputy.report, deputy.hasNewerWork === true) ?? deputy.loss
+      this.#update({ loss, report: undefined, usedBytes: undefined, hasNewerWork: false })
+    }
+    const isRefused = refusal !== undefined && refusal.code !== 'unknown'
+    this.#status = isRefused ? { state: 'refused', why: refusal.message } : { state: isRunning ? 'running' : 'idle' }
+    const news = omitUndefined({ terms, usedBytes, report })
+    this.#update({ ...news, seenAt: this.#now(), ...(report !== undefined && { hasNewerWork: false }) })
+  }
+
+  /** For a change that a sync in progress may have missed. */
+  async #syncAgain(): Promise<void> {
+    await this.#syncing
+    await this.#sync()
+  }
+
+  /** Never rejects: the status says what went wrong. */
+  async #sync(): Promise<void> {
+    const { deputy } = this.#saved
+    this.#syncing ??= Promise.allSettled([
+      deputy && this.#askDeputy(deputy.host, 'sync'),
+      this.#tellFormerHosts()
+    ]).then(() => {
+      this.#syncing = undefined
+      this.#schedule()
+    })
+    await this.#syncing
+  }
+
+  #schedule(): void {
+    clearTimeout(this.#timer)
+    const { deputy, untold } = this.#saved
+    if (this.#closing.signal.aborted || (deputy === undefined && untold.length === 0)) return
+    const isSilent = deputy !== undefined && this.#status.state === 'silent'
+    this.#timer = setTimeout(() => void this.#sync(), isSilent ? RETRY_MS : SYNC_INTERVAL_MS).unref()
+  }
+
+  async #tellFormerHosts(): Promise<void> {
+    const tell = async (peer: PeerId): Promise<void> => {
+      const { response } = await this.#ask({ peer, name: peer }, { type: 'remove' })
+      if (response.refusal?.code === 'failed') return
+      this.#save({ ...this.#saved, untold: this.#saved.untold.filter((each) => each !== peer) })
+    }
+    await Promise.allSettled(this.#saved.untold.map(tell))
+  }
+
+  #chosen(): Chosen {
+    if (this.#saved.deputy !== undefined) return this.#saved.deputy
+    throw new DeputyError(DeputyErrorCode.unknown, 'you have no deputy; `swarm deputy hosts` lists who would run one')
+  }
+
+  #update(changes: Partial<Chosen>): void {
+    const { deputy } = this.#saved
+    if (deputy === undefined) return
+    this.#saved = { ...this.#saved, deputy: { ...deputy, ...changes } }
+    try {
+      writeState(this.#file, this.#saved)
+    } catch {
+      // A full disk must not hide the deputy's work. The next response is saved again.
+    }
+  }
+
+  #save(saved: Saved): void {
+    writeState(this.#file, saved)
+    this.#saved = saved
+  }
+}
+
+function checkAccepted({ name }: Host, { refusal }: HostResponse): void {
+  if (refusal !== undefined) throw new DeputyError(DeputyErrorCode.refused, `${name} ${refusal.message}`)
+}

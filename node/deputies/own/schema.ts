@@ -1,0 +1,43 @@
+/** The API schemas of this user's deputy. */
+import * as z from 'zod'
+import { Count } from '../../core/schema.ts'
+import { DeputyReportSchema } from '../report.ts'
+import { TermsSchema } from '../wire.ts'
+
+const HostSchema = z.object({ peer: z.string(), name: z.string() })
+export type Host = z.infer<typeof HostSchema>
+
+export const DeputySchema = z.object({
+  host: HostSchema,
+  since: Count.describe('when the user chose this host'),
+  state: z
+    .enum(['running', 'idle', 'silent', 'refused'])
+    .describe('`silent` and `refused` describe the host; the report is then that of `seenAt`'),
+  why: z.string().optional().describe('what the host said, or why it cannot be reached'),
+  seenAt: Count.describe('when the host last responded'),
+  terms: TermsSchema.optional(),
+  usedBytes: Count.optional(),
+  report: DeputyReportSchema.optional(),
+  warnings: z.array(z.string()).describe('about results that will be deleted soon, and work that was lost')
+})
+export type DeputyView = z.infer<typeof DeputySchema>
+
+export const HostOfferSchema = HostSchema.extend({
+  terms: TermsSchema.optional().describe('present if it would run a deputy for this user'),
+  why: z.string().optional().describe('why it would not')
+})
+export type HostOffer = z.infer<typeof HostOfferSchema>
+
+export const OwnDeputySchema = z.object({ deputy: DeputySchema.optional().describe('absent if the user has none') })
+export const HostOffersSchema = z.object({ hosts: z.array(HostOfferSchema) })
+export const DeputyRemovedSchema = z.object({
+  host: HostSchema,
+  isDeleted: z.boolean().describe('if not, the host deletes it once it can be reached')
+})
+
+const HostName = z.string().min(1).max(200).describe("a machine's name or peer ID")
+export const UseDeputySchema = z.object({ host: HostName })
+export const HostsQuery = z.object({ host: HostName.optional() })
+export const DeputyQuery = z.object({
+  waitMs: z.coerce.number().int().min(0).max(60_000).optional().describe('ask the host, and wait this long for it')
+})
