@@ -17,6 +17,6 @@ export const DeputyReportSchema = z.object({
   uncollected: z
     .array(UncollectedSchema)
     .describe('results that have not been downloaded, or were deleted before that'),
-  list: z.unknown().describe('its rows of `swarm ps`')
+  list: z.unknown().describe('its newest jobs and workloads, unchecked, since it may have another release')
 })
 export type DeputyReport = z.infer<typeof DeputyReportSchema>
