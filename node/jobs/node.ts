@@ -278,7 +278,7 @@ export interface SwarmNode {
   readonly limit: MonthlyLimit
   /** This node's own machines, its friends' and those of its private network. */
   readonly machines: {
-    list: () => Promise<MachineView[]>
+    list: (waitMs?: number) => Promise<MachineView[]>
     queue: () => Promise<NetworkQueue>
     forget: (peer: PeerId) => Promise<void>
   }

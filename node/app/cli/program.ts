@@ -219,6 +219,7 @@ function addNotebookCommand(program: Command): void {
 const NOTEBOOK_EXCLUDED_FLAGS: ReadonlySet<string> = new Set([
   ...ALL_FIELDS.filter(([, { not = [] }]) => not.includes('notebook')).map(([name]) => name),
   'unset',
+  'noDeputy',
   'dryRun',
   'quiet'
 ])

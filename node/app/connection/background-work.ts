@@ -52,10 +52,17 @@ export async function followWork<View extends { name: string; state: string }>(
   return await end(view)
 }
 
+let sleepNote: string | undefined
+
+/** Sets the line in which `printDetached` says whether this machine may sleep. */
+export function noteSleep(text: string): void {
+  sleepNote = text
+}
+
 /** For work that this node queues and restarts. */
 export function printDetached(err: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
   printReattachHint(err, goesOn, name, commands)
-  if (!isOnHost()) err.line('queued work needs this machine awake; to let it sleep, submit with --on HOST')
+  if (!isOnHost()) err.line(sleepNote ?? 'queued work needs this machine awake; to let it sleep, submit with --on HOST')
 }
 
 export function printReattachHint(

@@ -36,7 +36,7 @@ export interface ApiContext {
   maps: Pick<Maps, 'begin' | 'resume' | 'list' | 'view' | 'wait' | 'stop' | 'remove' | 'damage'>
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing' | 'damage'>
   /** This user's deputy on another machine. */
-  deputy: Pick<OwnDeputy, 'view' | 'offers' | 'use' | 'remove' | 'openSession'>
+  deputy: Pick<OwnDeputy, 'view' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession'>
   /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
   /** Starts a graceful shutdown or restart of the node. Resolves once it has begun. */

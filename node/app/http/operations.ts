@@ -51,6 +51,7 @@ import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import * as deputy from '../../deputies/own/schema.ts'
+import { ObstacleSchema } from '../schema/deputy.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -332,7 +333,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       "Revoke the deputy's key, and delete it with its work and results",
       deputy.DeputyRemovedSchema
     ],
-    'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema]
+    'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema],
+    'POST /v1/deputy/check': ['Ask whether jobs may go to the deputy', ObstacleSchema]
   },
   Wallet: {
     'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],

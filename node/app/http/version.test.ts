@@ -27,6 +27,7 @@ test('a command notes once that the node has another version', async (t) => {
     page: absent,
     explain: absent,
     uploads: absent,
+    deputy: absent,
     studies: absent,
     maps: absent,
     steps: absent,

@@ -8,16 +8,20 @@ import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
 import type { NodeLocation } from '../connection/connect.ts'
+import { plain } from '../format/text.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
-import { type Job, unsupportedWithOnError } from './upload.ts'
+import type { HandoverJob } from '../schema/deputy.ts'
+import { type Job, partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
 
 export class LocalRules {
   readonly #nodeLocation: NodeLocation
   readonly #invocation: Invocation<object>
+  readonly #isDeputy: boolean
 
-  constructor(nodeLocation: NodeLocation, invocation: Invocation<object>) {
+  constructor(nodeLocation: NodeLocation, invocation: Invocation<object>, isDeputy = false) {
+    this.#isDeputy = isDeputy
     this.#nodeLocation = nodeLocation
     this.#invocation = invocation
   }
@@ -39,6 +43,14 @@ export class LocalRules {
     return await responseJson(node.privacy.$put({ json: { only } }))
   }
 
+  /** @throws UsageError if the work goes to the user's deputy, and may not */
+  async checkHost(body: Submission): Promise<void> {
+    const node = this.#isDeputy ? await this.#node() : undefined
+    const reason = node && (await findObstacle(node, body, true))
+    if (reason !== undefined)
+      throw new UsageError(`your deputy cannot take this work, because ${plain(reason)}`, 'submit it on this machine')
+  }
+
   /**
    * @throws UsageError if a job uses one of this machine's named datasets, or the node's error if a file is restricted
    */
@@ -53,7 +65,7 @@ export class LocalRules {
         localDataset.only === undefined
           ? `upload it with --data ${name}=${localDataset.path}`
           : 'its rule would be lost; run without --on'
-      throw unsupportedWithOnError(`this machine's named dataset ${name}`, hint)
+      throw new UnsupportedOnHostError(`this machine's named dataset ${name}`, hint)
     }
     if (sets.every(({ only }) => only === undefined)) return
     for (let offset = 0; offset < files.length; offset += PATHS_PER_REQUEST) {
@@ -68,6 +80,15 @@ export class LocalRules {
       ? await ensureNode(this.#nodeLocation, this.#invocation)
       : undefined
   }
+}
+
+/**
+ * Why work must stay on this machine instead of going to the deputy, as a clause that follows "because".
+ * @param isChosen the work must go to the deputy, so only a prohibition counts
+ */
+export async function findObstacle(node: ApiClient, body: Submission, isChosen: boolean): Promise<string | undefined> {
+  const jobs = partsOf(body).map(({ job }) => job as HandoverJob)
+  return (await responseJson(node.deputy.check.$post({ json: { jobs, isChosen } }))).reason
 }
 
 /**

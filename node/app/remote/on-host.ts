@@ -30,7 +30,7 @@ export async function runOnHost(
   const local = await findNode(flags, env)
   using link = on === DEPUTY ? await linkToDeputy(local, invocation) : await openSshLink(on, (text) => warn(err, text))
   const { host } = link
-  await using served = await serveProxy(link, local, invocation)
+  await using served = await serveProxy(link, local, invocation, on === DEPUTY)
   const { socket, proxy, results } = served
   const last = results.lastMachine(host)
   if (last !== undefined && link.machine !== undefined && last !== link.machine)

@@ -32,11 +32,12 @@ export interface ProxySocket extends AsyncDisposable {
 export async function serveProxy(
   link: HostLink,
   local: NodeLocation,
-  invocation: Invocation<{ quiet?: true }>
+  invocation: Invocation<{ quiet?: true }>,
+  isDeputy: boolean
 ): Promise<ProxySocket> {
   const { flags, env } = invocation
   const { err } = invocation.output
-  const rules = new LocalRules(local, { ...invocation, env: { ...env } })
+  const rules = new LocalRules(local, { ...invocation, env: { ...env } }, isDeputy)
   const note = (text: string): void => {
     // On a terminal, clear the progress line first.
     if (flags.quiet !== true) err.line(err.isTerminal ? `\r\u001b[K${text}` : text)

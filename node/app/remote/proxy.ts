@@ -19,7 +19,7 @@ import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
-import { unsupportedWithOnError, partsOf, type Submission, Upload } from './upload.ts'
+import { UnsupportedOnHostError, partsOf, type Submission, Upload } from './upload.ts'
 import { type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
@@ -59,6 +59,10 @@ export class HostProxy {
   followCommand: string | undefined
   /** Commands tolerate a job without results, so a failed download is recorded here to make the command fail. */
   downloadFailure: CliError | undefined
+  /** Whether the host may have started work. If not, the work can be submitted elsewhere without running twice. */
+  mayHaveSubmitted = false
+  /** The last error of the proxy itself. The command sees only its description. */
+  failure: unknown
   readonly #options: ProxyOptions
   #hasNotedRunning = false
 
@@ -70,6 +74,7 @@ export class HostProxy {
     try {
       await this.#forward(request, response)
     } catch (error) {
+      this.failure = error
       if (response.headersSent) response.destroy()
       else response.writeHead(500).end(JSON.stringify(describeFailure(error)))
     }
@@ -101,12 +106,12 @@ export class HostProxy {
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
     }
     const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
-    const hostResponse = await link.send(
-      method,
-      url,
-      JSON.stringify(await this.#rewriteBodyForHost(route, body)),
-      disconnected.signal
-    )
+    const hostBody = JSON.stringify(await this.#rewriteBodyForHost(route, body))
+    if (upload !== undefined) this.mayHaveSubmitted = true
+    const hostResponse = await link.send(method, url, hostBody, disconnected.signal)
+    // 500 and 503 can also mean that the host's node stopped halfway.
+    if (upload !== undefined)
+      this.mayHaveSubmitted = hostResponse.status < 400 || [500, 503].includes(hostResponse.status)
     const headers = Object.fromEntries(Object.entries(hostResponse.headers).filter(([name]) => name !== ':status'))
     if (hostResponse.headers['content-type']?.startsWith('application/json') !== true) {
       response.writeHead(hostResponse.status, headers).flushHeaders()
@@ -129,7 +134,7 @@ export class HostProxy {
     const { rules, results } = this.#options
     const { output, caBundle, jobs = [] } = (body ?? {}) as { output?: string; caBundle?: string; jobs?: JobContents[] }
     if (caBundle !== undefined)
-      throw unsupportedWithOnError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
+      throw new UnsupportedOnHostError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
     // This route warns if strangers could see a job's files. A user who has limited the providers with the `only`
     // setting needs no such prompt, so no jobs are checked.
     if (route === 'POST /v1/privacy/check')
@@ -144,6 +149,7 @@ export class HostProxy {
   async #upload(body: Submission, signal: AbortSignal): Promise<Upload> {
     const { link, rules, note } = this.#options
     this.followCommand = undefined
+    await rules.checkHost(body)
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {
       const localRule = await rules.only()

@@ -83,8 +83,13 @@ export function partsOf(body: Submission): Part[] {
   return [{ job: body.job, folder: body, env: body.env, map: 'inputs' in body ? body : undefined }]
 }
 
-export function unsupportedWithOnError(what: string, hint: string): UsageError {
-  return new UsageError(`${what} cannot be used with --on`, hint)
+export class UnsupportedOnHostError extends UsageError {
+  readonly what: string
+
+  constructor(what: string, hint: string) {
+    super(`${what} cannot be used with --on`, hint)
+    this.what = what
+  }
 }
 
 export class Upload {
@@ -112,14 +117,14 @@ export class Upload {
    */
   async add(body: Submission): Promise<void> {
     if (body.check?.program !== undefined)
-      throw unsupportedWithOnError('--compare', 'it would run on the host; use --tolerance')
+      throw new UnsupportedOnHostError('--compare', 'it would run on the host; use --tolerance')
     const results = resultPaths(body.output, 'steps' in body ? body.steps : undefined)
     const pipelineFile = 'steps' in body ? body.file : undefined
     for (const part of partsOf(body)) {
       const { job, folder } = part
       const { dir } = folder
       if (isAbsolute(job.image ?? ''))
-        throw unsupportedWithOnError(`the image ${job.image}`, 'push it to a registry, and pass its name')
+        throw new UnsupportedOnHostError(`the image ${job.image}`, 'push it to a registry, and pass its name')
       const included = includedOf(dir, job)
       await this.#addPackages(job)
       const excludedPaths = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
@@ -187,7 +192,7 @@ export class Upload {
       const files = [job.requirements]
       await readRequirementsFile(job.requirements, (path, namedIn) => {
         if (readFileSync(namedIn, 'utf8').includes(path))
-          throw unsupportedWithOnError(`the absolute path ${path} in ${namedIn}`, 'make it relative')
+          throw new UnsupportedOnHostError(`the absolute path ${path} in ${namedIn}`, 'make it relative')
         files.push(path)
       })
       job.requirements = join(await this.#snapshot([], files), job.requirements)

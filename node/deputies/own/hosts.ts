@@ -8,22 +8,31 @@ import type { Host, HostOffer } from './schema.ts'
 
 type Node = Pick<SwarmNode, 'machines' | 'peerServices'>
 
-const OFFER_TIMEOUT_MS = 3000
+const LIST_TIMEOUT_MS = 6000
+const OFFER_TIMEOUT_MS = 20_000
 /** Own machines and those of friends are listed first, so a large network loses only other members' offers. */
 const MAX_ASKED = 64
 /** As many characters as `swarm machines` shows. */
 const SHORT_ID_CHARS = 8
 
 /** Asks the machines that are online. Those that agree come first. */
-export async function findOffers(node: Node): Promise<HostOffer[]> {
-  const machines = (await otherMachines(node)).filter(({ isOnline, isTemporary }) => isOnline && isTemporary !== true)
-  const offers = await Promise.all(machines.slice(0, MAX_ASKED).map(async (machine) => await askOffer(node, machine)))
+export async function findOffers(node: Node, waitMs = LIST_TIMEOUT_MS): Promise<HostOffer[]> {
+  const machines = await otherMachines(node, waitMs / 2)
+  const candidates = machines
+    .filter(({ isOnline, isTemporary }) => isOnline && isTemporary !== true)
+    .slice(0, MAX_ASKED)
+  const offers = await Promise.all(candidates.map(async (machine) => await askOffer(node, machine, waitMs / 2)))
   return offers.toSorted((a, b) => Number(a.terms === undefined) - Number(b.terms === undefined))
 }
 
-export async function askOffer({ peerServices }: Node, { peer, name }: Host): Promise<HostOffer> {
+export async function askOffer(node: Node, { peer, name }: Host, waitMs = OFFER_TIMEOUT_MS): Promise<HostOffer> {
   try {
-    const { response } = await askHost(peerServices, peer, { type: 'offer' }, AbortSignal.timeout(OFFER_TIMEOUT_MS))
+    const { response } = await askHost(
+      node.peerServices,
+      peer,
+      { type: 'offer' },
+      AbortSignal.timeout(Math.ceil(waitMs))
+    )
     return response.terms === undefined || response.refusal !== undefined
       ? { peer, name, why: response.refusal?.message ?? 'runs no deputies' }
       : { peer, name, terms: response.terms }
@@ -59,6 +68,6 @@ function describeMachine({ peer, name, friend, member }: MachineView): string {
   return `${peer} (${[name, friend ?? member].filter(Boolean).join(' of ')})`
 }
 
-async function otherMachines({ machines }: Node): Promise<MachineView[]> {
-  return (await machines.list()).filter(({ relation }) => relation !== 'self')
+async function otherMachines({ machines }: Node, waitMs?: number): Promise<MachineView[]> {
+  return (await machines.list(waitMs)).filter(({ relation }) => relation !== 'self')
 }

@@ -11,6 +11,7 @@ import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import type { HostRequest, HostResponse } from '../wire.ts'
 import { askHost, type HostReply } from './host-request.ts'
 import { askOffer, findHost, findOffers } from './hosts.ts'
+import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
 import type { DeputyView, Host, HostOffer } from './schema.ts'
 import { expiryWarnings, lossWarning } from './warnings.ts'
 
@@ -35,13 +36,13 @@ interface Saved {
 }
 
 export interface OwnDeputyOptions {
-  node: Pick<SwarmNode, 'machines' | 'peerServices' | 'mandates'>
+  node: SwarmNode
   dataDir: string
   now?: () => number
 }
 
 export class OwnDeputy {
-  readonly #node: OwnDeputyOptions['node']
+  readonly #node: SwarmNode
   readonly #file: string
   readonly #now: () => number
   readonly #closing = new AbortController()
@@ -84,9 +85,21 @@ export class OwnDeputy {
   }
 
   /** @param host the only machine to ask */
-  async offers(host?: string): Promise<HostOffer[]> {
-    if (host === undefined) return await findOffers(this.#node)
+  async offers({ host, waitMs }: { host?: string | undefined; waitMs?: number | undefined }): Promise<HostOffer[]> {
+    if (host === undefined) return await findOffers(this.#node, waitMs)
     return [await askOffer(this.#node, await findHost(this.#node, host))]
+  }
+
+  /**
+   * Why the jobs must stay on this machine, as a clause that follows "because".
+   * @param isChosen they must go to the deputy, so only a prohibition counts
+   * @throws DeputyError
+   */
+  async findObstacle(jobs: readonly CheckedJob[], isChosen: boolean): Promise<string | undefined> {
+    const { host } = this.#chosen()
+    const refusal = jobs.map((job) => findRefusal(this.#node, host, job)).find(Boolean)
+    if (refusal !== undefined || isChosen) return refusal
+    return (await Promise.all(jobs.map(async (job) => await findDrawback(this.#node, job)))).find(Boolean)
   }
 
   /** Has the host create the deputy. The caller has obtained the user's consent. @throws DeputyError */

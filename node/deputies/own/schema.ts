@@ -37,7 +37,9 @@ export const DeputyRemovedSchema = z.object({
 
 const HostName = z.string().min(1).max(200).describe("a machine's name or peer ID")
 export const UseDeputySchema = z.object({ host: HostName })
-export const HostsQuery = z.object({ host: HostName.optional() })
-export const DeputyQuery = z.object({
-  waitMs: z.coerce.number().int().min(0).max(60_000).optional().describe('ask the host, and wait this long for it')
+const WaitMs = z.coerce.number().int().min(0).max(60_000).optional()
+export const HostsQuery = z.object({
+  host: HostName.optional(),
+  waitMs: WaitMs.describe('how long to wait for the machines')
 })
+export const DeputyQuery = z.object({ waitMs: WaitMs.describe('ask the host, and wait this long for it') })

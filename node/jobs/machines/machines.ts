@@ -90,9 +90,9 @@ export class Machines {
   }
 
   /** This machine comes first. The others are sorted by relation and name. */
-  async list(): Promise<MachineView[]> {
+  async list(waitMs = LIST_TIMEOUT_MS): Promise<MachineView[]> {
     const { p2p, ownReport, now } = this.#options
-    await settleWithin(LIST_TIMEOUT_MS, this.#refresh())
+    await settleWithin(waitMs, this.#refresh())
     const connected = this.#connected()
     const { attested = {} } = this.#options.people.contacts
     const others = [...this.#relations(connected)].map(([peer, relation]) => ({

@@ -21,8 +21,8 @@ export async function runAgain(invocation: Invocation<RunFlags>): Promise<number
     {
       ...options,
       inherited: Object.fromEntries(Object.entries(fields).filter(([name]) => !Object.hasOwn(invocation.flags, name))),
-      async onSubmitted(newJob) {
-        const submitted = await responseJson(client.jobs[':job'].submission.$get({ param: { job: newJob } }))
+      async onSubmitted(newJob, manager) {
+        const submitted = await responseJson(manager.jobs[':job'].submission.$get({ param: { job: newJob } }))
         for (const difference of differences(submitted)) warn(invocation.output.err, plain(difference))
       }
     }

@@ -5,7 +5,7 @@ import { FIELD_HEADINGS, MACHINE_FIELDS, PROGRAM_FIELDS } from '../../../jobs/fi
 import { type CommonFlags, withCommonFlags } from '../../command/command.ts'
 import { UsageError } from '../../command/errors.ts'
 import { continueParsing } from '../../submit/after-file.ts'
-import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
+import { addFlags, noDeputyOption, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import type { RunFlags } from '../../submit/job/submission.ts'
 
 export interface MapFlags extends RunFlags, CommonFlags {
@@ -31,6 +31,7 @@ export function addMapFlags<C extends Command>(map: C): C {
   return addFlags(withPrivacyQuestion(map), { ...mapFields, ...MACHINE_FIELDS, ...PROGRAM_FIELDS })
     .option('--max-cost <AMOUNT>', 'maximum total cost of all pieces, in credits or like 5USD (default: no limit)')
     .option('-d, --detach', 'do not wait for the results')
+    .addOption(noDeputyOption())
     .optionsGroup('Result verification:')
     .option(
       '--check <SHARE>',

@@ -7,6 +7,7 @@ import { responseJson, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
+import { Handover } from '../../remote/handover.ts'
 import { connect, findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -77,15 +78,17 @@ export async function map(rawInvocation: Invocation<MapFlags>): Promise<number> 
   Object.assign(job, { ...audience, ...job })
   printDeletionNotice(output.err, [job])
   const onRefused = await excludeFromUploads(body.output, dir)
-  const submit = async (): Promise<MapView> => await responseJson(client.maps.$post({ json: body }))
-  const view = await withHubNotices(client, { data: job.data }, (text) => output.err.line(text), submit).catch(
-    onRefused
-  )
+  await using handover = new Handover(invocation, node, client)
+  const send = async (manager: ApiClient): Promise<MapView> =>
+    await withHubNotices(manager, { data: job.data }, output.err.line, () =>
+      responseJson(manager.maps.$post({ json: body }))
+    )
+  const view = await handover.submit('map', body, send).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, [view], 'worker')
+  await printPrices(handover.client, output.err, [view], 'worker')
   printPackages(output.err, project)
-  return await follow(client, output, view, flags.detach === true)
+  return await follow(handover.client, output, view, flags.detach === true)
 }
 
 /**

@@ -4,6 +4,7 @@ import type { PackedSource, SubmittedJob } from '../../../jobs/job.ts'
 import { resolveShippedPath } from '../../../core/installation.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
+import { Handover } from '../../remote/handover.ts'
 import { findNode } from '../../connection/connect.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -97,7 +98,7 @@ export interface SubmitOptions extends JobOptions {
   /** Called once the working directory is packed. */
   onPacked?: (archive: UploadNotes) => void
   /** Called once the node has accepted the job, before its plan is shown. */
-  onSubmitted?: (job: string) => Promise<void>
+  onSubmitted?: (job: string, client: ApiClient) => Promise<void>
 }
 
 /** Submits a job, and follows it unless its flags say otherwise. */
@@ -155,27 +156,34 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const steps = createSteps(err, sinceAt)
   steps.now(firstStep(submission, dir))
   using interrupt = listenForInterrupt()
+  await using handover = new Handover(invocation, node, client)
   const send = async (): ReturnType<typeof submit> => {
-    const interruptSignal = interrupt.signal
+    const { revise } = options
+    const left = interrupt.signal
     try {
-      submission =
-        (await options.revise?.(submission, { client, note: steps.note, left: interruptSignal })) ?? submission
+      const revision = async (): Promise<Submission> =>
+        (await revise?.(submission, { client, note: steps.note, left })) ?? submission
+      if (revise !== undefined) submission = await withHubNotices(client, submission, steps.note, revision)
     } catch (error) {
-      if (!interruptSignal.aborted) throw error
+      if (!left.aborted) throw error
     }
-    return interruptSignal.aborted ? undefined : await submit(client, submission, interruptSignal)
+    return await handover.submit('job', submission, async (manager) =>
+      withHubNotices(manager, submission, steps.note, async () =>
+        left.aborted ? undefined : await submit(manager, submission, left)
+      )
+    )
   }
-  const submitted = await withHubNotices(client, submission, steps.note, send).finally(steps.close)
+  const submitted = await send().finally(steps.close)
   if (submitted === undefined) {
     err.line('interrupted before the job was submitted; nothing was started')
     return INTERRUPT_EXIT_CODE
   }
   const { job, archive, image, apt } = submitted
   recordRecipe(node.dataDir, job, { ...recipe, command: recipe.command ?? submission.command })
-  const context = { client, dataDir: node.dataDir, flags, env, output, terminal, left: interrupt.signal }
+  const context = { client, dataDir: node.dataDir, flags, env: handover.env, output, terminal, left: interrupt.signal }
   const inPlace =
     options.hasOwnProgram === true ? undefined : await recordSubmission({ ...context, submission, submitted, sinceAt })
-  await options.onSubmitted?.(job)
+  await options.onSubmitted?.(job, handover.client)
   const { needs } = submission
   warnOfAptModules(err, apt)
   // Include the package notes, which would otherwise go unseen with `--quiet` or `--detach`.
@@ -185,7 +193,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     printUploadNotes(err, { ...archive, leftOut })
     printRestrictions(err, submitted.restrictedBy)
     if (!output.json) out.line(job)
-    const { priced, lines } = await detachedPrices(client, job)
+    const { priced, lines } = await detachedPrices(handover.client, job)
     if (output.json) printJson(output, { job, output: submitted.output, ...priced })
     for (const line of lines) err.line(line)
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))

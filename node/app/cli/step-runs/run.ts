@@ -9,6 +9,7 @@ import { responseJson, type ApiClient } from '../../http/client.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { CommonFlags, Invocation } from '../../command/command.ts'
+import { Handover } from '../../remote/handover.ts'
 import { connect, findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -83,15 +84,17 @@ export async function startSteps(invocation: Invocation<RunFlags>, read: (amend:
   const data = body.steps.flatMap(({ job }) => job.data ?? [])
   const dirs = body.steps.map(({ dir }) => dir).filter((dir) => dir !== '')
   const onRefused = await excludeFromUploads(body.output, dirs)
-  const submit = async (): Promise<StepsView> => await responseJson(client.steps.$post({ json: body }))
-  const view = await withHubNotices(client, { data }, (text) => output.err.line(text), submit).catch(onRefused)
+  await using handover = new Handover(invocation, nodeLocation, client)
+  const send = async (manager: ApiClient): Promise<StepsView> =>
+    await withHubNotices(manager, { data }, output.err.line, () => responseJson(manager.steps.$post({ json: body })))
+  const view = await handover.submit('pipeline', body, send).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, view.steps)
+  await printPrices(handover.client, output.err, view.steps)
   if (view.steps.every(({ phase }) => phase === StepPhase.done))
     output.err.line(`no step has changed; \`swarm pipeline remove ${view.name}\` forces a full run`)
   try {
-    return await follow(client, output, view, flags.detach === true)
+    return await follow(handover.client, output, view, flags.detach === true)
   } catch (error) {
     if (!isUnreachableError(error)) throw error
     return await stopUnreachablePipeline(client, output, view.name)

@@ -2,7 +2,7 @@
 import { Argument, type Command, Option } from 'commander'
 import { JOB_FIELDS, MACHINE_FIELDS } from '../../../jobs/fields/table.ts'
 import { subcommandAdder } from '../../command/command.ts'
-import { addFlags, withPrivacyQuestion } from '../../submit/job/flags.ts'
+import { addFlags, noDeputyOption, withPrivacyQuestion } from '../../submit/job/flags.ts'
 import { fieldsFor, unsetOption } from '../../submit/job/unset.ts'
 
 const SHELL_FIELDS = ['requirements', 'repository', 'gitHistory', 'include', 'shellEnv'] as const
@@ -21,6 +21,7 @@ export function addTuneCommands(program: Command): void {
       'study file with the program, search space and searcher; reusing the name of an earlier study resumes it'
     )
     .addOption(DETACH)
+    .addOption(noDeputyOption())
     .option('--max-trials <N>', 'number of trials (overrides the file); a higher number extends an earlier study')
   addFlags(withPrivacyQuestion(tune), {
     maxPrice: { kind: MACHINE_FIELDS.maxPrice.kind, meaning: 'maximum price per GPU hour (overrides the file)' },

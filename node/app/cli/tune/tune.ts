@@ -5,6 +5,7 @@ import type { StudyView } from '../../../workloads/studies/view.ts'
 import { followWork } from '../../connection/background-work.ts'
 import { ensureNode, waitForProviders } from '../../connection/background.ts'
 import type { Invocation } from '../../command/command.ts'
+import { Handover } from '../../remote/handover.ts'
 import { connect, findNode } from '../../connection/connect.ts'
 import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
@@ -58,13 +59,15 @@ export async function tune(invocation: Invocation<TuneFlags>): Promise<number> {
   printDeletionNotice(output.err, [job])
   body.job = { ...audience, ...job }
   const onRefused = await excludeFromUploads(body.output, body.dir)
-  const submit = async (): Promise<StudyView> => await responseJson(client.studies.$post({ json: body }))
-  const view = await withHubNotices(client, body.job, (text) => output.err.line(text), submit).catch(onRefused)
+  await using handover = new Handover(invocation, nodeLocation, client)
+  const send = async (manager: ApiClient): Promise<StudyView> =>
+    await withHubNotices(manager, body.job, output.err.line, () => responseJson(manager.studies.$post({ json: body })))
+  const view = await handover.submit('study', body, send).catch(onRefused)
   printUploadNotes(output.err, view)
   printRestrictions(output.err, view.restrictedBy)
-  await printPrices(client, output.err, [view], 'trial')
+  await printPrices(handover.client, output.err, [view], 'trial')
   printPackages(output.err, project)
-  return await followStudy(client, output, view, flags.detach === true)
+  return await followStudy(handover.client, output, view, flags.detach === true)
 }
 
 /** Resumes a stopped study. */

@@ -1,6 +1,7 @@
 /** Routes under `/v1/deputy`: the node that manages this user's detached work on another machine. */
 import { Hono } from 'hono'
 import { DeputyQuery, HostsQuery, UseDeputySchema } from '../../../deputies/own/schema.ts'
+import { HandoverSchema } from '../../schema/deputy.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
@@ -15,6 +16,10 @@ export function deputyRoutes({ deputy }: ApiContext) {
     })
     .delete('/', async (c) => c.json(await deputy.remove()))
     .get('/hosts', accept('query', HostsQuery), async (c) =>
-      c.json({ hosts: await deputy.offers(c.req.valid('query').host) })
+      c.json({ hosts: await deputy.offers(c.req.valid('query')) })
     )
+    .post('/check', accept('json', HandoverSchema), async (c) => {
+      const { jobs, isChosen = false } = c.req.valid('json')
+      return c.json({ reason: await deputy.findObstacle(jobs, isChosen) })
+    })
 }

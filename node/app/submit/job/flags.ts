@@ -66,6 +66,12 @@ export function withPrivacyQuestion<C extends Command>(command: C): C {
   return command.option('-y, --yes', 'warn instead of asking if strangers may receive variables or data')
 }
 
+/** Not a negation to commander, which would add `deputy: true` to every command's flags. */
+export function noDeputyOption(): Option {
+  const option = new Option('--no-deputy', 'with --detach: manage the work on this machine, not through your deputy')
+  return Object.assign(option, { negate: false })
+}
+
 export const VERBOSE_HELP = 'in a terminal, also show each step: bids, the plan, leases and receipts'
 
 /** Adds all flags of `swarm run` to a command. */
@@ -82,6 +88,7 @@ export function addRunFlags<C extends Command>(run: C): C {
     .addOption(unsetOption(Object.keys(fields), 'the job file or the earlier job'))
     .option('--dry-run', 'show the plan without running anything')
     .option('-d, --detach', 'print the job ID and return without waiting')
+    .addOption(noDeputyOption())
     .option('-q, --quiet', "print only the program's output unless the run fails; useful for cron")
     .option('--verbose', VERBOSE_HELP)
     .option('-y, --yes', 'run without asking to confirm the plan, or who may see the job')

@@ -34,6 +34,7 @@ import { readRepository, withRelativeScripts } from '../repository.ts'
 export interface RunFlags extends FieldFlags, UnsetFlag {
   dryRun?: true
   detach?: true
+  noDeputy?: true
   yes?: true
   quiet?: true
   verbose?: true

@@ -21,7 +21,7 @@ import { inFolder } from '../../../jobs/fields/kinds.ts'
 /** Flags of `swarm tune`, which replace fields of the file. */
 export interface TuneFlags
   extends UnsetFlag,
-    Pick<RunFlags, 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'> {
+    Pick<RunFlags, 'noDeputy' | 'requirements' | 'repository' | 'gitHistory' | 'include' | 'shellEnv'> {
   maxTrials?: string
   maxPrice?: string
   parallel?: string

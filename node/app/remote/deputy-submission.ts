@@ -1,0 +1,115 @@
+/** Submits work through the user's deputy, or finds why it must stay on this machine. */
+import type { DeputyView } from '../../deputies/own/schema.ts'
+import { jobAddress, jobInAddress } from '../../files/data/address.ts'
+import type { Invocation } from '../command/command.ts'
+import { internalError, UsageError } from '../command/errors.ts'
+import type { NodeLocation } from '../connection/connect.ts'
+import { plain } from '../format/text.ts'
+import { type ApiClient, apiClient, responseJson } from '../http/client.ts'
+import { DEPUTY } from './commands.ts'
+import { openDeputyLink } from './deputy-link.ts'
+import { findObstacle } from './local-rules.ts'
+import { locate } from './locate.ts'
+import type { HostProxy } from './proxy.ts'
+import { serveProxy } from './proxy-socket.ts'
+import { partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
+
+const REPORT_WAIT_MS = 3000
+
+export interface NewWork {
+  kind: 'job' | 'map' | 'study' | 'pipeline'
+  name: string
+  /** The jobs that it waits for. */
+  after?: string[] | undefined
+  /** The request that submits it. */
+  body: Submission
+}
+
+interface Context {
+  invocation: Invocation<{ detach?: true; dryRun?: true; quiet?: true; noDeputy?: true }>
+  node: NodeLocation
+  client: ApiClient
+  /** Closes the connection to the deputy, which the command needs until it ends. */
+  cleanup: AsyncDisposableStack
+}
+
+/** `reason` is a clause that follows "because". */
+type Outcome<T> = { reason: string } | { result: T; client: ApiClient; on: string }
+
+/** Earlier work that a submission continues, or takes results from. */
+interface Ties {
+  here?: string
+  deputy?: string
+}
+
+/** @throws UsageError if the work depends on the deputy's, but cannot go there */
+export async function submitToDeputy<T>(
+  context: Context,
+  deputy: DeputyView,
+  work: NewWork,
+  send: (client: ApiClient) => Promise<T>
+): Promise<Outcome<T>> {
+  const { flags } = context.invocation
+  const host = plain(deputy.host.name)
+  const ties = await findTies(context.client, work, flags.noDeputy !== true)
+  const tieError = (hint: string): UsageError =>
+    new UsageError(`this work ${plain(ties.deputy ?? '')}, which your deputy on ${host} manages`, hint)
+  if (flags.detach !== true || flags.dryRun === true || flags.noDeputy === true) {
+    if (ties.deputy === undefined) return { reason: 'of --no-deputy' }
+    throw tieError(`submit it there too: with --detach and without --no-deputy, or with \`swarm --on ${DEPUTY} …\``)
+  }
+  const reason =
+    ties.here === undefined
+      ? await findObstacle(context.client, work.body, ties.deputy !== undefined)
+      : `it ${ties.here}, which is here`
+  if (reason !== undefined && ties.deputy !== undefined)
+    throw tieError(`it cannot go there, because ${plain(reason)}; download the earlier results, and pass their path`)
+  if (reason !== undefined) return { reason }
+  let proxy: HostProxy | undefined
+  try {
+    const link = context.cleanup.use(await openDeputyLink(context.node.socket, deputy.host.name))
+    const served = context.cleanup.use(await serveProxy(link, context.node, context.invocation, true))
+    proxy = served.proxy
+    const client = apiClient(served.socket)
+    return { result: await send(client), client, on: DEPUTY }
+  } catch (cause) {
+    if (proxy?.mayHaveSubmitted === true) {
+      const problem = `your deputy on ${host} did not confirm the submission, but may have accepted it`
+      throw internalError('ERR_HOST_LOST', problem, 'see `swarm ps` before you submit it again', { cause })
+    }
+    if (ties.deputy !== undefined) throw cause
+    // If the work itself is at fault, the submission on this machine fails too, and says why.
+    const { failure = cause } = proxy ?? {}
+    if (failure instanceof UnsupportedOnHostError) return { reason: `a deputy cannot use ${failure.what}` }
+    return { reason: `your deputy cannot take it: ${(cause as Error).message}` }
+  }
+}
+
+/** @param mayResume whether a workload continues an earlier one of its name in either place */
+async function findTies(client: ApiClient, work: NewWork, mayResume: boolean): Promise<Ties> {
+  const { kind } = work
+  const earlier = earlierNames(work)
+  const resumes = mayResume && kind !== 'job'
+  if (!resumes && earlier.length === 0) return {}
+  const { deputy } = await responseJson(client.deputy.$get({ query: { waitMs: String(REPORT_WAIT_MS) } }))
+  if (deputy === undefined) return {}
+  const ties: Ties = {}
+  for (const name of earlier) {
+    const place = (await locate(client, deputy, 'job', name)) ?? (await locate(client, deputy, 'map', name))
+    if (place !== undefined) ties[place] ??= `needs ${name}`
+  }
+  const place = resumes ? await locate(client, deputy, kind, work.name) : undefined
+  if (place !== undefined) ties[place] ??= `continues the ${kind} ${work.name}`
+  return ties
+}
+
+/** The jobs and maps that the work waits for or reads, without a pipeline's own steps. */
+function earlierNames({ body, after = [] }: NewWork): string[] {
+  const ownSteps = 'steps' in body ? body.steps.map(({ name }) => jobAddress(name)) : []
+  const addresses = partsOf(body).flatMap(({ job, map }) => [
+    ...(job.data ?? []).flatMap(({ path }) => path ?? []),
+    ...(map?.inputs ?? [])
+  ])
+  const names = addresses.flatMap((address) => (ownSteps.includes(address) ? [] : (jobInAddress(address) ?? [])))
+  return [...new Set([...after, ...names])]
+}

@@ -1,0 +1,77 @@
+/** Finds why a job must stay on the user's own machine instead of going to her deputy. */
+import type { AudienceRule } from '../../../protocol/job-spec.ts'
+import type { Requirements } from '../../../protocol/messages/messages.ts'
+import { CREDITS } from '../../../protocol/payment/money.ts'
+import { isInAudience } from '../../../protocol/requester/audience.ts'
+import { parseTarget } from '../../core/notify/target.ts'
+import { ANYONE } from '../../core/text/only.ts'
+import type { ProviderListing, SwarmNode } from '../../jobs/node.ts'
+import { parseRule } from '../../jobs/people/audience-rules.ts'
+import type { Host } from './schema.ts'
+
+export interface CheckedJob {
+  needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>
+  command: string[]
+  /** Includes the audience of the user's answer about her shell. */
+  only?: string | undefined
+  volume?: string[] | undefined
+  notify?: string[] | undefined
+}
+
+type Node = Pick<SwarmNode, 'people' | 'providers' | 'provider' | 'tokens' | 'limit' | 'quote'>
+
+/** What a deputy may never do, or would do wrongly. Returns a clause that follows "because". */
+export function findRefusal({ people }: Node, host: Host, job: CheckedJob): string | undefined {
+  const setting = parseRule(people.only || ANYONE, `the setting only=${people.only}`)
+  const excluding = [parseRule(job.only ?? ANYONE), setting].find(
+    (rule) => rule !== undefined && !isInAudience(people.contacts, [rule], host.peer)
+  )
+  if (excluding !== undefined) return `${excluding.label} does not allow ${host.name}`
+  if (!isInAudience(people.contacts, [], host.peer)) return `you have banned ${host.name}`
+  // Providers keep a volume for one requester, so the deputy's would be empty.
+  if ((job.volume ?? []).length > 0) return 'its volumes belong to this machine'
+  if ((job.notify ?? []).some(needsThisMachine)) return 'a deputy can notify only https webhooks'
+  return undefined
+}
+
+/** Whether the job would lose the providers that it needs, or a start at once. Returns a clause like `findRefusal`. */
+export async function findDrawback(node: Node, job: CheckedJob): Promise<string | undefined> {
+  const { needs } = job
+  const rules: AudienceRule[] = [parseRule(job.only ?? (node.people.only || ANYONE)) ?? []].flat()
+  const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
+  const allowed = providers.filter(({ peer, poolOf }) => isInAudience(node.people.contacts, rules, poolOf ?? peer))
+  const self = allowed.find((provider) => provider.self)
+  if (self !== undefined && needs.gpus !== undefined && needs.nodes === 1 && hasFreeGpus(node, needs.gpus.count))
+    return "this machine's own GPU is free for it"
+  const joined = new Set(node.tokens.view.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
+  const isPooled = ({ pool, poolOf }: ProviderListing): boolean => pool !== undefined || poolOf !== undefined
+  const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !joined.has(provider.peer))
+  if (usable.length < needs.nodes) {
+    if (allowed.some(isPooled)) return 'it needs a pool'
+    if (allowed.some(({ peer }) => joined.has(peer))) return 'it needs a machine of your join tokens'
+    if (self !== undefined) return 'it needs this machine as a provider'
+  }
+  return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined
+}
+
+function needsThisMachine(text: string): boolean {
+  const target = parseTarget(text)
+  return target?.type === 'webhook' ? !target.url.startsWith('https:') : target?.type !== 'none'
+}
+
+function hasFreeGpus({ provider }: Node, count: number): boolean {
+  const { settings, leases, queue = [], notOffered } = provider.view()
+  const leased = leases.reduce((sum, { units }) => sum + units.length, 0)
+  return notOffered === undefined && queue.length === 0 && settings.units.length - leased >= count
+}
+
+/** Only a provider knows whether it charges this user, so they are asked. */
+async function needsMoney(node: Node, job: CheckedJob, providers: readonly ProviderListing[]): Promise<boolean> {
+  const sellers = providers.filter(({ advert }) => advert.payment !== undefined).map(({ peer }) => peer)
+  if (sellers.length === 0 || node.limit.view().limit === undefined) return false
+  const prices = await node.quote(job, sellers)
+  if (!prices.some(({ currency, highestMicro }) => currency !== undefined && highestMicro > 0)) return false
+  const freeCount = providers.length - sellers.length + Number(prices.some(({ currency }) => currency === undefined))
+  const offersMoney = (job.needs.limitUnit ?? CREDITS) !== CREDITS
+  return offersMoney || freeCount < job.needs.nodes
+}
