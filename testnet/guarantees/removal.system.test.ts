@@ -164,7 +164,7 @@ async function finishOnSpare(name: string, waiting: Promise<ExecResult>): Promis
   return await network.until(async () => {
     for (const { job } of await halfwayOn(SPARE, name))
       await network.requester.swarm('job', 'exec', job, '--', 'touch', GATE)
-    return await Promise.race([waiting, undefined])
+    return await Promise.race([waiting, Promise.resolve(undefined)])
   })
 }
 

@@ -13,7 +13,14 @@ test('a new advert follows when the way in which this node is reached changes, a
     clock: systemClock,
     settings: { offering: false, diskMib: 1, allow: [] },
     bulk: { cache: { forJobs: { usedBytes: 0, maxBytes: 0 } } },
-    people: { owners: [], marked: [], friendly: [], banned: [], contacts: { mine: [] } },
+    people: {
+      owners: [],
+      marked: [],
+      friendly: [],
+      banned: [],
+      contacts: { mine: [] },
+      expandAllowed: (allow: string[]) => allow
+    },
     maintainers: { excludedExcept: () => [] },
     interpreter: {
       report() {},
