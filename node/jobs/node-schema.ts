@@ -123,6 +123,7 @@ export const StatusSchema = z.object({
   addrs: z.array(z.string()).describe('addresses at which peers can dial this node, best first'),
   activeJobs: z.array(z.string()).describe("this node's own jobs that have not ended"),
   waitingJobs: z.array(z.string()).optional().describe('those of them that wait for a provider or for another job'),
+  pendingDeletions: Count.optional().describe('how many jobs have unconfirmed deletion requests; absent if none has'),
   paidJobs: z.array(z.string()).optional().describe('those that end within a minute if this node stops paying'),
   warnings: z.array(z.string()).describe('what failed at startup, most important first'),
   joinAddresses: z

@@ -141,6 +141,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       connectedPeers: p2p.peers().filter(({ connected }) => connected).length,
       provider,
       activeJobs: jobs.filter(({ phase }) => phase !== 'ended').map(({ job }) => job),
+      ...(this.parts.trail.pending.size > 0 && { pendingDeletions: this.parts.trail.pending.size }),
       waitingJobs: jobs.filter(({ phase }) => phase === 'waiting' || phase === 'offered').map(({ job }) => job),
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
