@@ -5,6 +5,8 @@ export const DeputyErrorCode = {
   unknown: 'ERR_DEPUTY_UNKNOWN',
   refused: 'ERR_DEPUTY_REFUSED',
   unreachable: 'ERR_DEPUTY_UNREACHABLE',
+  /** The deputy no longer keeps a job's result. */
+  deleted: 'ERR_DEPUTY_DELETED',
   /** An upload exceeds the deputy's quota. */
   full: 'ERR_DEPUTY_FULL'
 } as const

@@ -23,7 +23,9 @@ export async function openDeputyLink(socket: string, hostName: string): Promise<
   try {
     const { version, root } = await readGreeting(connection)
     // A sandbox's hostname says nothing about the machine.
-    return new HostLink(host, { version, root }, connection, () => connection.destroy())
+    const link = new HostLink(host, { version, root }, connection, () => connection.destroy())
+    link.isDeputy = true
+    return link
   } catch (cause) {
     connection.destroy()
     throw new DeputyError(DeputyErrorCode.unreachable, `your deputy on ${host} does not respond`, { cause })

@@ -17,6 +17,8 @@ export class HostLink implements Disposable {
   /** The host's directory for uploaded files and results. */
   readonly root: string
   readonly machine: string | undefined
+  /** Only a deputy deletes results, and so must hear which have been downloaded. */
+  isDeputy = false
   readonly #session: ClientHttp2Session
   readonly #end: () => void
 

@@ -5,7 +5,7 @@ import type { Host } from './schema.ts'
 
 const WARN_BEFORE_MS = 7 * DAY_MS
 const MAX_NAMED = 3
-const COLLECT: Readonly<Record<Uncollected['kind'], string>> = {
+export const COLLECT: Readonly<Record<Uncollected['kind'], string>> = {
   job: 'swarm job result',
   map: 'swarm map show',
   study: 'swarm tune show',
