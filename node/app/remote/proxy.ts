@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { checkResultFolder } from '../../core/disk/folder.ts'
+import { DeputyErrorCode } from '../../deputies/errors.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
@@ -20,7 +21,7 @@ import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
 import { UnsupportedOnHostError, partsOf, type Submission, Upload } from './upload.ts'
-import { type FileEntry, SUBMISSION, withArgument } from './wire.ts'
+import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
@@ -44,6 +45,10 @@ interface View extends UploadNotes {
   output?: string
   archive?: UploadNotes
   upload?: object
+  /** The fields of an error. */
+  code?: string
+  message?: string
+  hint?: string
   providers?: Array<{ folder: string; sizeBytes: number; reason: string }>
 }
 
@@ -124,7 +129,14 @@ export class HostProxy {
       notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
     }
-    await this.#downloadResults(route, view)
+    if (RESULT_ROUTE.test(route) && view.code === DeputyErrorCode.deleted)
+      this.downloadFailure = new CliError(
+        ExitCode.badResult,
+        view.code,
+        plain(view.message ?? ''),
+        plain(view.hint ?? '')
+      )
+    await this.#downloadResults(route, view, (body as View | undefined)?.output !== undefined)
     const local = JSON.parse(this.#withLocalPaths(view)) as View
     if (RESULT_ROUTE.test(route)) markDeleted(local, link.host)
     response.writeHead(hostResponse.status, headers).end(JSON.stringify(local))
@@ -170,8 +182,12 @@ export class HostProxy {
     return upload
   }
 
-  /** Downloads the results of a job, or of a workload that has ended. */
-  async #downloadResults(route: string, { job, name, state, output }: View): Promise<void> {
+  /**
+   * Downloads the results of a job, or of a workload that has ended.
+   * @param isCopy whether the request named another directory than the work's own
+   */
+  async #downloadResults(route: string, view: View, isCopy: boolean): Promise<void> {
+    const { job, name, state, output, providers = [] } = view
     const [, , kind = ''] = route.split('/')
     if (FOLLOW_COMMANDS[kind] === undefined || output === undefined) return
     this.followCommand = `swarm ${FOLLOW_COMMANDS[kind]} ${plain(job ?? name ?? '')}`
@@ -184,6 +200,20 @@ export class HostProxy {
     await this.#options.results.download(output).catch((cause: Error) => {
       const problem = `the results could not be downloaded from ${this.#options.link.host}: ${plain(cause.message)}`
       const hint = `they are still there; try again: ${this.followCommand}`
+      this.downloadFailure = new CliError(ExitCode.badResult, 'ERR_HOST_DOWNLOAD', problem, hint, { cause })
+      throw this.downloadFailure
+    })
+    const isPartialCopy = isCopy && providers.some(({ reason }) => reason !== '')
+    if (!isPartialCopy) await this.#markCollected({ route: `/v1/${kind}/${job ?? name}`, folder: output })
+  }
+
+  /** A failure counts, because the deputy may have deleted the result just before the download. */
+  async #markCollected(collected: Collected): Promise<void> {
+    const { link } = this.#options
+    if (!link.isDeputy) return
+    await link.call('POST', withArgument('/collected', collected)).catch((cause: Error) => {
+      const problem = `${link.host} did not confirm the download: ${plain(cause.message)}`
+      const hint = `try again: ${this.followCommand}`
       this.downloadFailure = new CliError(ExitCode.badResult, 'ERR_HOST_DOWNLOAD', problem, hint, { cause })
       throw this.downloadFailure
     })

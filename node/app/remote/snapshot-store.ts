@@ -12,6 +12,7 @@ import { pipeline } from 'node:stream/promises'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { MAX_COPY_BYTES } from '../../files/data/dataset-copies.ts'
 import { UsageError } from '../command/errors.ts'
 import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 
@@ -51,9 +52,32 @@ export class SnapshotStore {
     await replaceFile(file, JSON.stringify(claim))
     await this.close()
     this.#pending = { file, claim, snapshots }
+    return this.#missingFiles(snapshots)
+  }
+
+  /**
+   * The disk space that a submission takes, at most: `totalBytes` with all of its files, and `addedBytes` without those
+   * that are here already.
+   */
+  spaceFor(snapshots: Snapshots): { totalBytes: number; addedBytes: number } {
+    // The node packs a project, whose snapshot has folders, and copies small datasets. It reads large ones in place.
+    const copied = Object.values(snapshots).filter(
+      (entries) => entries.some(({ type }) => type === 'folder') || sizeOf(entries) <= MAX_COPY_BYTES
+    )
+    const copyBytes = sizeOf(copied.flat())
+    return {
+      totalBytes: copyBytes + sizeOf([...this.#byCachePath(snapshots).values()]),
+      addedBytes: copyBytes + sizeOf(this.#missingFiles(snapshots))
+    }
+  }
+
+  #missingFiles(snapshots: Snapshots): FileEntry[] {
+    return [...this.#byCachePath(snapshots)].flatMap(([cached, entry]) => (existsSync(cached) ? [] : entry))
+  }
+
+  #byCachePath(snapshots: Snapshots): Map<string, FileEntry> {
     const files = Object.values(snapshots).flatMap((entries) => entries.filter((entry) => entry.type === 'file'))
-    const distinct = new Map(files.map((entry) => [this.#cachePath(entry), entry]))
-    return [...distinct].flatMap(([cached, entry]) => (existsSync(cached) ? [] : entry))
+    return new Map(files.map((entry) => [this.#cachePath(entry), entry]))
   }
 
   async receive(entry: FileEntry, content: Readable): Promise<void> {
@@ -123,8 +147,11 @@ export class SnapshotStore {
       })
   }
 
-  /** Removes the snapshots that no owner needs, and files that have long been unused. */
-  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now()): Promise<void> {
+  /**
+   * Removes the snapshots that no owner needs, and files that have long been unused.
+   * @param roomFor an upload for which all unused files go at once, except its own
+   */
+  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now(), roomFor?: Snapshots): Promise<void> {
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
       // A running workload's jobs may still read the snapshots of an earlier submission.
@@ -145,11 +172,13 @@ export class SnapshotStore {
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
     if (unsubmitted.some((id) => !existsSync(join(this.#root, SNAPSHOTS_FOLDER, id)))) return
+    const wanted = roomFor && this.#byCachePath(roomFor)
     for (const folder of ['cache', 'partial'])
       for (const name of await readdir(join(this.#root, folder))) {
         const path = join(this.#root, folder, name)
         const { nlink, ctimeMs } = await stat(path)
-        if ((folder === 'partial' || nlink === 1) && now - ctimeMs > UNUSED_TTL_MS) await rm(path, { recursive: true })
+        const isDue = folder === 'cache' && wanted !== undefined ? !wanted.has(path) : now - ctimeMs > UNUSED_TTL_MS
+        if ((folder === 'partial' || nlink === 1) && isDue) await rm(path, { recursive: true })
       }
   }
 
@@ -175,4 +204,8 @@ export class SnapshotStore {
   #newPartialPath(): string {
     return join(this.#root, 'partial', randomUUID())
   }
+}
+
+function sizeOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => sum + (entry.type === 'file' ? entry.sizeBytes : 0), 0)
 }

@@ -1,0 +1,235 @@
+import { hash } from 'node:crypto'
+import { existsSync, globSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import test, { type ExecutionContext } from 'ava'
+import { DAY_MS } from '../../core/text/duration.ts'
+import { scratch } from '../../files/data/_sets.ts'
+import type { ApiClient } from '../http/client.ts'
+import { typedCalls } from '../http/typed-calls.ts'
+import type { NodeResponse } from '../http/unix-fetch.ts'
+import { SnapshotStore } from '../remote/snapshot-store.ts'
+import type { Snapshots } from '../remote/wire.ts'
+import { Retention } from './retention.ts'
+
+const START_AT = Date.UTC(2026, 0, 1)
+const QUOTA_BYTES = 100_000
+
+interface View {
+  name: string
+  output: string
+  job?: string
+  phase?: string
+  state?: string
+  endedAt?: number
+  mayGetFiles?: true
+}
+
+/** A deputy whose node has only jobs and maps. Each use of `retention` is a restart. */
+async function deputy(t: ExecutionContext) {
+  const root = await scratch(t)
+  const node = { now: START_AT, jobs: [] as View[], maps: [] as View[], pendingDeletions: 0 }
+  const answer = (method: string, { pathname, searchParams }: URL): unknown => {
+    const [, , kind, id] = pathname.split('/')
+    const name = searchParams.get('name')
+    if (kind === 'status') return { activeJobs: [], pendingDeletions: node.pendingDeletions }
+    if (id === undefined)
+      return {
+        jobs: node.jobs.filter((job) => job.name === (name ?? job.name)),
+        maps: node.maps,
+        studies: [],
+        steps: []
+      }
+    const view = [...node.jobs, ...node.maps].find((each) => (each.job ?? each.name) === id)
+    if (method === 'DELETE') node.maps = node.maps.filter((map) => map !== view)
+    return view
+  }
+  const send = async (url: string, { method = 'GET' }): Promise<NodeResponse> => {
+    const body = answer(method, new URL(url, 'http://localhost'))
+    const status = body === undefined ? 404 : 200
+    return Response.json(body ?? { code: 'ERR_JOB_UNKNOWN', message: 'unknown', hint: '' }, { status }) as never
+  }
+  const usedBytes = async (): Promise<number> =>
+    globSync(join(root, '{results,cache}/**')).reduce(
+      (sum, path) => sum + (statSync(path).isFile() ? statSync(path).size : 0),
+      0
+    )
+  const client = typedCalls(send, ['v1']) as ApiClient
+  const retention = (): Retention =>
+    new Retention({ client, root, quotaBytes: QUOTA_BYTES, usedBytes, now: () => node.now })
+  const write = (name: string, sizeBytes: number): string => {
+    const output = join(root, 'results', name, 'home', name)
+    mkdirSync(output, { recursive: true })
+    if (sizeBytes > 0) writeFileSync(join(output, `result-${node.now}`), Buffer.alloc(sizeBytes))
+    return output
+  }
+  const addJob = (name: string, sizeBytes: number, fields: Partial<View> = {}): View => {
+    const output = fields.output ?? write(name, sizeBytes)
+    const job = { job: `j-${name}`, name, output, phase: 'ended', endedAt: node.now, ...fields }
+    node.jobs.push(job)
+    return job
+  }
+  const addMap = (name: string, sizeBytes: number, state: string): View => {
+    const map = { name, output: write(name, sizeBytes), state, endedAt: node.now, failed: 0, workers: [] }
+    node.maps.push(map)
+    return map
+  }
+  const collect = async ({ job, name, output }: View): Promise<void> =>
+    await retention().markCollected({ route: job ? `/v1/jobs/${job}` : `/v1/maps/${name}`, folder: output })
+  const uncollected = async (): Promise<Array<[string, number]>> =>
+    (await retention().review()).uncollected.map(({ name, deletesAt }) => [name, (deletesAt - START_AT) / DAY_MS])
+  return { root, node, retention, write, addJob, addMap, collect, uncollected }
+}
+
+/** A project with one file, which takes twice its size once the node has packed it. */
+function project(sizeBytes: number): Snapshots {
+  const sha256 = hash('sha256', Buffer.alloc(sizeBytes))
+  const file = { type: 'file', path: '/project/data', sizeBytes, mode: 0o644, mtimeMs: 0, sha256 } as const
+  return { [sha256]: [{ type: 'folder', path: '/project' }, file] }
+}
+
+function reading(name: string, output: string): string {
+  return JSON.stringify({ source: { dir: '' }, output, data: [{ name: 'in', path: `job:${name}` }] })
+}
+
+test('a deputy is busy with work, late files and deletions, but not for a provider that never returns', async (t) => {
+  const { node, retention, addJob, addMap } = await deputy(t)
+  const isBusy = async (): Promise<boolean> => (await retention().review()).isBusy
+  const job = addJob('train', 1, { phase: 'waiting' })
+  t.true(await isBusy())
+  job.phase = 'ended'
+  t.false(await isBusy())
+  const map = addMap('render', 1, 'running')
+  t.true(await isBusy())
+  map.state = 'stopped'
+  t.false(await isBusy())
+  node.pendingDeletions = 1
+  t.true(await isBusy())
+  node.pendingDeletions = 0
+  job.mayGetFiles = true
+  t.true(await isBusy())
+  node.pendingDeletions = 1
+  node.now += 7 * DAY_MS
+  t.false(await isBusy())
+})
+
+test('an uncollected result is kept for 14 days, and its deletion is reported and explained', async (t) => {
+  const { node, retention, addJob, addMap, collect, uncollected } = await deputy(t)
+  const job = addJob('train', 10)
+  const map = addMap('render', 10, 'failed')
+  addJob('never-started', 0)
+  const expected = [
+    ['train', 14],
+    ['render', 14]
+  ]
+  node.now += 14 * DAY_MS - 1
+  t.deepEqual(await uncollected(), expected)
+  t.true(existsSync(job.output) && existsSync(map.output))
+  await retention().checkRequest('POST', '/v1/jobs/j-train/result', '{}')
+  node.now += DAY_MS
+  t.deepEqual(await uncollected(), expected)
+  t.false(existsSync(job.output) || existsSync(map.output))
+  t.deepEqual(node.maps, [])
+  const message = /deleted the result of \w+ on 2026-01-15, because nobody had collected it/
+  await t.throwsAsync(retention().checkRequest('POST', '/v1/jobs/j-train/result', '{}'), { message })
+  await t.throwsAsync(retention().checkRequest('GET', '/v1/maps/render', ''), { message })
+  await t.throwsAsync(retention().checkRequest('POST', '/v1/jobs', reading('train', '/out')), { message })
+  await t.throwsAsync(collect(job), { message })
+  await retention().checkRequest('GET', '/v1/jobs/j-train/logs', '')
+  node.now += 14 * DAY_MS
+  t.deepEqual(await uncollected(), [])
+  addMap('render', 10, 'running')
+  await retention().checkRequest('GET', '/v1/maps/render', '')
+})
+
+test('a result counts as collected only until more of it arrives', async (t) => {
+  const { node, addJob, addMap, collect, uncollected } = await deputy(t)
+  const map = addMap('render', 10, 'stopped')
+  await collect(map)
+  await collect(addJob('late', 10, { mayGetFiles: true }))
+  t.deepEqual(await uncollected(), [['late', 14]])
+  node.now += DAY_MS
+  Object.assign(map, { state: 'completed', endedAt: node.now })
+  t.deepEqual(await uncollected(), [
+    ['late', 14],
+    ['render', 15]
+  ])
+})
+
+test('jobs that share a directory keep it until the last one is due', async (t) => {
+  const { node, retention, addJob, collect, uncollected } = await deputy(t)
+  const first = addJob('first', 60_000)
+  await collect(first)
+  node.now += 10 * DAY_MS
+  addJob('second', 0, { output: first.output })
+  await t.throwsAsync(retention().admit(project(30_000)), { code: 'ERR_DEPUTY_FULL' })
+  node.now += 10 * DAY_MS
+  t.deepEqual(await uncollected(), [['second', 24]])
+  t.true(existsSync(first.output))
+})
+
+test('a full quota deletes the oldest collected results, and then refuses the upload', async (t) => {
+  const { node, retention, addJob, addMap, collect } = await deputy(t)
+  const kept = [addJob('precious', 30_000), addMap('resumable', 20_000, 'stopped')]
+  const older = addJob('older', 20_000)
+  node.now += 1000
+  const newer = addMap('newer', 20_000, 'completed')
+  for (const work of [kept[1]!, newer, older]) await collect(work)
+  const existing = (): boolean[] => [...kept, older, newer].map(({ output }) => existsSync(output))
+  await t.throwsAsync(retention().admit(project(60_000)), { code: 'ERR_DEPUTY_FULL', message: /may store only/ })
+  await retention().admit(project(5000))
+  t.deepEqual(existing(), [true, true, true, true])
+  await retention().admit(project(10_000))
+  t.deepEqual(existing(), [true, true, false, true])
+  await t.throwsAsync(retention().admit(project(30_000)), {
+    code: 'ERR_DEPUTY_FULL',
+    message: /collect its results with `swarm job result j-precious`, or/
+  })
+  t.deepEqual(existing(), [true, true, false, false])
+  await t.throwsAsync(retention().checkRequest('POST', '/v1/jobs/j-older/result', '{}'), {
+    code: 'ERR_DEPUTY_DELETED',
+    message: /after you had downloaded it/
+  })
+})
+
+test('a result stays while a job may read it', async (t) => {
+  const { node, retention, addJob, collect, uncollected } = await deputy(t)
+  const [collected, other] = [addJob('prepare', 80_000), addJob('other', 10)]
+  await collect(collected)
+  const reader = addJob('train', 0, { phase: 'waiting' })
+  for (const { name } of [collected, other])
+    await retention().checkRequest('POST', '/v1/jobs', reading(name, reader.output))
+  await t.throwsAsync(retention().admit(project(20_000)), { code: 'ERR_DEPUTY_FULL' })
+  node.now += 20 * DAY_MS
+  t.deepEqual(await uncollected(), [['other', 21]])
+  t.true(existsSync(collected.output))
+  Object.assign(reader, { phase: 'ended', endedAt: node.now })
+  t.deepEqual(await uncollected(), [['other', 14]])
+  t.false(existsSync(collected.output))
+})
+
+test('a downloaded copy collects its job, and makes room too', async (t) => {
+  const { retention, write, addJob, collect, uncollected } = await deputy(t)
+  const job = addJob('train', 40_000)
+  const copy = write('copy', 40_000)
+  await t.throwsAsync(retention().admit(project(45_000)), { code: 'ERR_DEPUTY_FULL' })
+  await collect({ ...job, output: copy })
+  t.deepEqual(await uncollected(), [])
+  await retention().admit(project(45_000))
+  t.false(existsSync(copy))
+})
+
+test('the uploads of ended work make room, and those of waiting work do not', async (t) => {
+  const { root, node, retention, addJob } = await deputy(t)
+  const job = addJob('train', 0, { phase: 'waiting' })
+  const store = new SnapshotStore(root)
+  await store.open()
+  for (const file of await store.begin(project(45_000))) await store.receive(file, Readable.from(Buffer.alloc(45_000)))
+  await store.submit(async () => ({ owner: '/v1/jobs/j-train' }))
+  node.now = Date.now()
+  await retention().admit(project(45_000))
+  await t.throwsAsync(retention().admit(project(40_000)), { code: 'ERR_DEPUTY_FULL' })
+  job.phase = 'ended'
+  await retention().admit(project(40_000))
+  t.deepEqual(globSync(join(root, 'cache/*')), [])
+})

@@ -1,0 +1,144 @@
+/** Describes all kinds of work on a node alike, as far as retention needs it. */
+import type { Uncollected } from '../../deputies/report.ts'
+import { JobPhase, type ListedJob } from '../../jobs/job.ts'
+import { hasFailed, mapRow, pipelineRow, studyRow, type WorkloadRow } from '../../workloads/list/rows.ts'
+import { type ApiClient, NodeAnswerError, responseJson } from '../http/client.ts'
+import type { OwnerState } from '../remote/snapshot-store.ts'
+
+export type WorkId = Pick<Uncollected, 'kind' | 'id'>
+
+export interface Work extends WorkId {
+  name: string
+  output: string
+  /** Undefined while it waits or runs. */
+  endedAt: number | undefined
+  /** A workload that ended early, and can continue from its results. */
+  isResumable: boolean
+  /** A job whose offline provider may still deliver files. */
+  mayGetFiles: boolean
+}
+
+/** Each kind's segment in API paths. */
+export const ROUTES: Readonly<Record<WorkId['kind'], string>> = {
+  job: 'jobs',
+  map: 'maps',
+  study: 'studies',
+  pipeline: 'steps'
+}
+
+/** The work that an API path such as `/v1/maps/NAME/wait` is about. */
+export function workAt(path: string): WorkId | undefined {
+  const [, , route, id] = path.split('/')
+  const kind = (Object.keys(ROUTES) as Array<WorkId['kind']>).find((each) => ROUTES[each] === route)
+  return kind === undefined || id === undefined ? undefined : { kind, id }
+}
+
+export function keyOf({ kind, id }: WorkId): string {
+  return `${kind}/${id}`
+}
+
+export class NodeWork {
+  readonly #client: ApiClient
+
+  constructor(client: ApiClient) {
+    this.#client = client
+  }
+
+  /** What the user submitted. The jobs and maps of a workload are part of it. */
+  async list(): Promise<Work[]> {
+    const { maps } = await responseJson(this.#client.maps.$get())
+    const { studies } = await responseJson(this.#client.studies.$get())
+    const { steps: pipelines } = await responseJson(this.#client.steps.$get())
+    const steps = pipelines.flatMap((pipeline) => pipeline.steps)
+    const ownMaps = maps.filter(
+      ({ name, output }) => !steps.some((step) => step.map === name && step.output === output)
+    )
+    return [
+      ...(await this.#jobs()).filter(({ parent, dryRun }) => parent === undefined && dryRun !== true).map(jobWork),
+      ...ownMaps.map((view) => workloadWork('map', mapRow(view), view.output)),
+      ...studies.map((view) => workloadWork('study', studyRow(view), view.output)),
+      ...pipelines.map((view) => workloadWork('pipeline', pipelineRow(view), view.output))
+    ]
+  }
+
+  /** What needs the node, although it may belong to no running work. */
+  async pending(): Promise<{ hasJobs: boolean; hasDeletions: boolean }> {
+    const { activeJobs, pendingDeletions = 0 } = await responseJson(this.#client.status.$get())
+    return { hasJobs: activeJobs.length > 0, hasDeletions: pendingDeletions > 0 }
+  }
+
+  /** The work that `--after REFERENCE` or `job:REFERENCE` means. */
+  async named(reference: string, isId: boolean): Promise<WorkId | undefined> {
+    const query = {
+      ...(isId ? { id: reference } : { name: reference.normalize() }),
+      plans: 'false',
+      limit: '1'
+    } as const
+    const [job] = (await responseJson(this.#client.jobs.$get({ query }))).jobs
+    if (job === undefined || job.parent?.kind === 'service') return undefined
+    return job.parent === undefined ? { kind: 'job', id: job.job } : { kind: job.parent.kind, id: job.parent.name }
+  }
+
+  /** Removes a workload that has ended. Jobs stay in the history. */
+  async remove({ kind, id }: WorkId): Promise<void> {
+    if (kind === 'map') await responseJson(this.#client.maps[':map'].$delete({ param: { map: id } }))
+    if (kind === 'study') await responseJson(this.#client.studies[':study'].$delete({ param: { study: id } }))
+    if (kind === 'pipeline') await responseJson(this.#client.steps[':steps'].$delete({ param: { steps: id } }))
+  }
+
+  async stateOf({ kind, id }: WorkId): Promise<OwnerState> {
+    try {
+      if (kind === 'job') {
+        const { phase } = await responseJson(this.#client.jobs[':job'].$get({ param: { job: id } }))
+        return phase === JobPhase.ended ? 'gone' : 'running'
+      }
+      const { state } = await this.#workload(kind, id)
+      return state === 'running' ? 'running' : 'idle'
+    } catch (error) {
+      if (!(error instanceof NodeAnswerError)) throw error
+      return error.status === 404 ? 'gone' : 'running'
+    }
+  }
+
+  async #workload(kind: 'map' | 'study' | 'pipeline', name: string): Promise<{ state: string }> {
+    if (kind === 'map') return await responseJson(this.#client.maps[':map'].$get({ param: { map: name } }))
+    if (kind === 'study') return await responseJson(this.#client.studies[':study'].$get({ param: { study: name } }))
+    return await responseJson(this.#client.steps[':steps'].$get({ param: { steps: name } }))
+  }
+
+  async #jobs(): Promise<ListedJob[]> {
+    const jobs: ListedJob[] = []
+    let before: string | undefined
+    do {
+      const page = await responseJson(this.#client.jobs.$get({ query: { group: 'true', ...(before && { before }) } }))
+      jobs.push(...page.jobs)
+      before = page.next
+    } while (before !== undefined)
+    return jobs
+  }
+}
+
+function jobWork({ job, name, output, phase, submittedAt, endedAt = submittedAt, mayGetFiles }: ListedJob): Work {
+  return {
+    kind: 'job',
+    id: job,
+    name,
+    output,
+    endedAt: phase === JobPhase.ended ? endedAt : undefined,
+    isResumable: false,
+    mayGetFiles: mayGetFiles === true
+  }
+}
+
+function workloadWork(kind: Work['kind'], row: WorkloadRow, output: string): Work {
+  const { name, state, submittedAt, endedAt = submittedAt } = row
+  return {
+    kind,
+    id: name,
+    name,
+    output,
+    endedAt: state === 'running' ? undefined : endedAt,
+    isResumable: state !== 'completed' || hasFailed(row),
+    mayGetFiles: false
+  }
+}
