@@ -10,6 +10,7 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
+import { DEPUTY } from '../remote/commands.ts'
 
 /** A short job, such as an evaluation, must not hide the training before it. */
 const MAX_RECENT_JOBS = 5
@@ -72,7 +73,7 @@ export function recentRecords(project: string): JobRecord[] {
 }
 
 export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): string {
-  return `swarm ${host === '' ? '' : `--on ${host} `}job apply ${job}`
+  return `swarm ${host === '' || host === DEPUTY ? '' : `--on ${host} `}job apply ${job}`
 }
 
 function recentJobs(dataDir: string, project: string): string[] {

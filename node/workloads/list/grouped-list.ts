@@ -10,18 +10,16 @@ import type { Services } from '../serving/services.ts'
 import type { Studies } from '../studies/studies.ts'
 import { type GroupedPage, isWorkload, positionOf, type Row, rowsOf } from './page.ts'
 import {
-  isActive,
   mapRow,
-  matchesNameAndText,
   pipelineRow,
   removedRow,
   rowMatches,
   serviceRow,
   studyRow,
   withTotal,
-  WORKLOAD_STATES,
   type WorkloadRow
 } from './rows.ts'
+import { searchesAmongUnmatched } from './unmatched.ts'
 
 const DEFAULT_LIMIT = 1000
 
@@ -74,20 +72,14 @@ export class GroupedList {
     const isActiveOnly = query.states?.every((state) => state === 'active') === true
     const { rows, unlisted } = await this.#workloads(isActiveOnly)
     const isOnPage = (row: Row): boolean => before === undefined || newestFirst(before, positionOf(row)) < 0
-    const findJobs = async (within: string[], states = query.states): Promise<ListedJob[]> => {
-      if (within.length === 0 || states?.length === 0) return []
+    const findJobs = async (within: string[], states: JobQuery['states']): Promise<ListedJob[]> => {
+      if (states?.length === 0) return []
       const jobQuery = { ...query, states, within, before: undefined, olderThan: before, limit: count }
       return (await this.#parts.node.listJobs(jobQuery)).jobs
     }
-    // If a workload does not match the query, those of its jobs that match on their own are shown individually.
-    const unmatchedRows = rows.filter((row) => !rowMatches(row, query))
-    const jobStates = query.states?.filter((state) => !WORKLOAD_STATES.has(state)) ?? []
-    const liveStates = query.states?.filter((state) => state === 'active' || state === 'running') ?? []
     const found = await Promise.all([
-      findJobs([NO_PARENT, ...unlisted, ...unmatchedRows.filter((row) => shouldSearchJobs(row, query)).map(parentKey)]),
-      findJobs(unmatchedRows.map(parentKey), jobStates),
-      // A job that outlives its workload may still cost money.
-      findJobs(unmatchedRows.filter((row) => !isActive(row)).map(parentKey), liveStates)
+      findJobs([NO_PARENT, ...unlisted], query.states),
+      ...searchesAmongUnmatched(rows, query).map(({ within, states }) => findJobs(within, states))
     ])
     return rowsOf([{ jobs: found.flat(), workloads: rows.filter((row) => rowMatches(row, query) && isOnPage(row)) }])
   }
@@ -141,15 +133,6 @@ export class GroupedList {
     ]
     return { rows: new Map(rows.map((row) => [parentKey(row), row])), unknown }
   }
-}
-
-/**
- * Whether the query may match only the workload's jobs: it has a job ID, or text that may be specific to a trial or
- * step.
- */
-function shouldSearchJobs(workload: WorkloadRow, query: JobQuery): boolean {
-  const hasJobSpecificText = workload.kind === 'study' || workload.kind === 'pipeline'
-  return query.id !== undefined || (hasJobSpecificText && !matchesNameAndText(workload, query))
 }
 
 function cursorOf({ submittedAt, job }: Position): string {

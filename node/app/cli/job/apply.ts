@@ -10,8 +10,9 @@ import { isJobId } from '../../connection/resolve-job.ts'
 import { responseJson } from '../../http/client.ts'
 import { hasRun, outcomeText } from '../../job-text/outcome.ts'
 import { missingOutputs, printLeftBehind, printMissingOutputs } from '../../job-text/summary.ts'
+import { DEPUTY } from '../../remote/commands.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
-import { printJson, warn } from '../../terminal/output.ts'
+import { isOnHost, printJson, warn } from '../../terminal/output.ts'
 import { EndCause } from '../../../../protocol/messages/messages.ts'
 import { applyAndReport, printWait } from '../apply/apply.ts'
 import { printChanges, printDone, printKept } from '../apply/text.ts'
@@ -36,6 +37,11 @@ export async function applyJob(invocation: Invocation<ApplyFlags>): Promise<numb
       `copy its files yourself: \`swarm job result ${job}\` shows where they are`
     )
   if (flags.undo === true) return await undo(invocation, dataDir, record)
+  if (record.host === DEPUTY && !isOnHost())
+    throw new UsageError(
+      `${job} was submitted through a deputy`,
+      `if you have removed it, the files that you downloaded are in ${record.output}`
+    )
   if (record.host !== '' && (env['SWARM_ON'] ?? '') === '')
     throw new UsageError(`${job} was submitted through ${record.host}`, `run: ${applyCommand(record)}`)
   const { client } = await connectToOneJob({ ...invocation, args: [job] })

@@ -1,4 +1,4 @@
-/** `swarm job list`: prints this node's jobs and workloads, newest first. */
+/** `swarm job list`: prints the jobs and workloads of this node and of the user's deputy, newest first. */
 import { commaList } from '../../../core/text/comma-list.ts'
 import { othersWaitingText } from '../../../core/text/others-waiting.ts'
 import { responseJson, type ApiClient } from '../../http/client.ts'
@@ -7,16 +7,16 @@ import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
 import { isJobId } from '../../connection/resolve-job.ts'
-import { UsageError } from '../../command/errors.ts'
+import { internalError, UsageError } from '../../command/errors.ts'
 import { type ColumnOf, printTable } from '../../format/table.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
-import { printJson, type Sink } from '../../terminal/output.ts'
+import { type Output, printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
 import { costColumn, costText } from '../../format/cost.ts'
 import { causeText } from '../../../core/text/end-cause.ts'
-import { type GroupedPage, isWorkload, type Row, rowsOf } from '../../../workloads/list/page.ts'
+import { type GroupedPage, isWorkload, positionOf, type Row, rowsOf } from '../../../workloads/list/page.ts'
 import { hasFailed, isActive, type WorkloadRow } from '../../../workloads/list/rows.ts'
 import {
   commandOf,
@@ -28,16 +28,29 @@ import {
   workerEndText
 } from '../../format/job-rows.ts'
 import { nodesText, outageText } from '../../format/members.ts'
+import { omitUndefined } from '../../../core/given.ts'
+import { DeputyErrorCode } from '../../../deputies/errors.ts'
+import { type DeputyMark, placeColumn, placeText } from '../../format/place.ts'
+import type { DeputyWork } from '../places/deputy-work.ts'
+import { findDeputy } from '../places/find-deputy.ts'
 
 const DEFAULT_ROW_LIMIT = 20
 /** The number of jobs per API request. */
 const PAGE_SIZE = 500
+/** As many as a node lists if no limit is given. */
+const DEFAULT_PAGE_ROWS = 1000
 /** A map can have hundreds of providers. */
 const MAX_SHOWN_PROVIDERS = 2
 /** The states suggested in the error hint. `--state` also accepts every other phase and end cause. */
 const SUGGESTED_STATES = ['active', 'waiting', 'running', 'ended', 'succeeded', 'failed', 'stopped']
 
 type ListQuery = JobQuery & { isGrouped?: boolean }
+
+interface Page extends GroupedPage {
+  /** Set with a deputy, whose workloads may have the same names as this node's. */
+  rows?: Row[]
+  isIncomplete?: boolean
+}
 
 export interface ListFlags {
   all?: true
@@ -58,17 +71,45 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
   const [parent] = args
   const query = queryOf(flags)
   const limit = limitOf(flags) ?? (output.json ? undefined : DEFAULT_ROW_LIMIT)
+  using deputy = await findDeputy(invocation)
   const client = await connect(invocation)
-  const parentWorkloads = parent === undefined ? [] : await findWorkloads(client, parent)
+  const parentWorkloads = parent === undefined ? [] : await findWorkloads(client, parent, deputy)
   const isGrouped = !output.json && flags.flat !== true && parent === undefined
   const request = { ...query, parent, isGrouped }
-  const page = limit === undefined ? await fetchPage(client, request) : await fetchRows(client, request, limit)
-  if (output.json) return printJson(output, { jobs: page.jobs, next: page.next })
+  const ownPage = limit === undefined ? await fetchPage(client, request) : await fetchRows(client, request, limit)
+  const page: Page = deputy === undefined ? ownPage : await withDeputyPage(deputy, ownPage, request, limit)
   const { out, err } = output
-  for (const workload of parentWorkloads) out.line(headline(out, workload))
-  const rows = rowsOf([page])
-  if (rows.length === 0) return err.line(emptyText(query, parent, isGrouped))
-  printTable(out, rows, columnsOf(out, rows))
+  if (output.json) printJson(output, { jobs: page.jobs, next: page.next })
+  else {
+    for (const workload of parentWorkloads) out.line(headline(out, workload))
+    if (page.jobs.length + (page.workloads ?? []).length === 0) err.line(emptyText(query, parent, isGrouped))
+    else printPage(output, page, deputy !== undefined)
+  }
+  deputy?.printNotes(err, page.isIncomplete !== true)
+}
+
+async function withDeputyPage(deputy: DeputyWork, own: GroupedPage, query: ListQuery, limit?: number): Promise<Page> {
+  const { withDeputyRows } = await import('../places/job-rows.ts')
+  const ownRows = rowsOf([own])
+  const { rows, hasMore, isComplete } = await withDeputyRows(deputy, ownRows, {
+    query,
+    isGrouped: query.isGrouped === true,
+    limit: limit ?? ownRows.length + DEFAULT_PAGE_ROWS,
+    search: omitUndefined(searchOf(query)) as Record<string, string>
+  })
+  const last = rows.at(-1)
+  return {
+    jobs: rows.filter((row): row is ListedJob => !isWorkload(row)),
+    workloads: rows.filter(isWorkload),
+    next: hasMore && last !== undefined ? positionOf(last).job : own.next,
+    rows,
+    isIncomplete: !isComplete
+  }
+}
+
+function printPage({ out, err }: Output, page: Page, hasDeputy: boolean): void {
+  const { rows = rowsOf([page]) } = page
+  printTable(out, rows, columnsOf(out, rows, hasDeputy))
   const jobsByWaitReason = Map.groupBy(page.jobs, ({ waiting }) =>
     poolWaitText(waiting) === '' ? undefined : waiting?.why
   )
@@ -86,7 +127,7 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
 }
 
 /** @throws UsageError if no workload has this name */
-async function findWorkloads(client: ApiClient, parent: string): Promise<WorkloadRow[]> {
+async function findWorkloads(client: ApiClient, parent: string, deputy: DeputyWork | undefined): Promise<WorkloadRow[]> {
   const query = { parent: parent.slice(0, 64), group: 'true', limit: '1' } as const
   const { workloads } = (await responseJson(client.jobs.$get({ query }))) as GroupedPage
   if (workloads === undefined)
@@ -94,18 +135,27 @@ async function findWorkloads(client: ApiClient, parent: string): Promise<Workloa
       'the running node is too old to list the jobs of a workload',
       'restart it with `swarm stop` and `swarm start`'
     )
-  if (workloads.length > 0) return workloads
+  const others = deputy === undefined ? [] : await (await import('../places/job-rows.ts')).deputyWorkloads(deputy, parent)
+  const all = [...workloads, ...(others ?? [])]
+  if (all.length > 0) return all
+  if (others === undefined)
+    throw internalError(
+      DeputyErrorCode.unreachable,
+      `'${plain(parent)}' is not on this machine, and ${deputy?.problem}`,
+      'try again later'
+    )
   const quotedName = shellWord(plain(parent))
   throw new UsageError(
-    `this node has no service, map, study or pipeline '${plain(parent)}'`,
+    `${deputy === undefined ? 'this node has' : 'this node and your deputy have'} no service, map, study or pipeline '${plain(parent)}'`,
     `\`swarm ps\` lists them; for a single job, use \`swarm job show ${quotedName}\``
   )
 }
 
-function headline(out: Sink, workload: WorkloadRow): string {
+function headline(out: Sink, workload: WorkloadRow & DeputyMark): string {
   const { kind, name, note } = workload
   const facts = [workloadState(out, workload), costText(workload)].filter((fact) => fact !== '')
-  return `${kind} ${out.colors.bold(plain(name))}: ${facts.join(', ')}${note === '' ? '' : ` (${oneLine(note)})`}`
+  const place = workload.deputy === undefined ? '' : ` on ${placeText(workload)}`
+  return `${kind} ${out.colors.bold(plain(name))}${place}: ${facts.join(', ')}${note === '' ? '' : ` (${oneLine(note)})`}`
 }
 
 function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boolean): string {
@@ -116,12 +166,13 @@ function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boole
   return 'no jobs yet; run one: swarm run --nodes 2 -- python train.py\njobs that this node runs for others: swarm status'
 }
 
-function columnsOf(out: Sink, rows: readonly Row[]): Array<ColumnOf<Row>> {
+function columnsOf(out: Sink, rows: readonly Row[], hasDeputy: boolean): Array<ColumnOf<Row>> {
   return [
     { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
     // A workload has no ID, so the name column may be dropped for lack of space (`leaveOut`) only if there are no
     // workloads.
     { head: 'NAME', ...(rows.some(isWorkload) ? {} : { leaveOut: 4 }), least: 8, cell: ({ name }) => plain(name) },
+    ...placeColumn(hasDeputy),
     { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
     { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : nodesText(row)) },
     { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
@@ -161,7 +212,7 @@ function jobState(out: Sink, job: JobView): string {
 }
 
 function workloadState({ colors }: Sink, row: WorkloadRow): string {
-  const text = [row.state, progressText(row)].filter((part) => part !== '').join(', ')
+  const text = [plain(row.state), progressText(row)].filter((part) => part !== '').join(', ')
   if (hasFailed(row)) return colors.red(text)
   if (row.state === 'completed') return colors.green(text)
   return isActive(row) ? colors.cyan(text) : text
@@ -182,15 +233,17 @@ function limitOf({ all, limit }: ListFlags): number | undefined {
   return all === true ? Infinity : ifGiven(limit, (value) => readInteger('--limit', value, 1, 999_999_999))
 }
 
+function searchOf({ states, sinceAt, name, text, parent, isGrouped }: ListQuery) {
+  const group = isGrouped === true ? ('true' as const) : undefined
+  return { state: states?.join(','), sinceAt: sinceAt?.toString(), name, text, parent, group }
+}
+
 async function fetchPage(
   client: ApiClient,
-  { isGrouped, ...query }: ListQuery,
+  query: ListQuery,
   page: { limit?: string; before?: string } = {}
 ): Promise<GroupedPage> {
-  const { states, sinceAt, name, text, parent } = query
-  const group = isGrouped === true ? ('true' as const) : undefined
-  const request = { ...page, state: states?.join(','), sinceAt: sinceAt?.toString(), name, text, parent, group }
-  const found = (await responseJson(client.jobs.$get({ query: request }))) as GroupedPage
+  const found = (await responseJson(client.jobs.$get({ query: { ...page, ...searchOf(query) } }))) as GroupedPage
   // Filter again here, because nodes of version 0.1.0 ignore the query and return all jobs.
   return { ...found, jobs: found.jobs.filter((job) => matchesQuery(job, query)) }
 }
@@ -231,6 +284,6 @@ export function coloredJobState({ colors }: Pick<Sink, 'colors'>, view: JobView)
   const { cause, exitCode } = outcome
   if (cause === 'succeeded') return colors.green(cause)
   return colors.red(
-    cause === 'failed' ? `failed (${outcome.signal === '' ? exitCode : outcome.signal})` : causeText(outcome)
+    cause === 'failed' ? `failed (${outcome.signal === '' ? exitCode : plain(outcome.signal)})` : causeText(outcome)
   )
 }

@@ -7,7 +7,10 @@ import type { QueuedView } from '../../../jobs/node-schema.ts'
 import { isDirect } from '../../../network/direct.ts'
 import { EVERYBODY, FRIENDS, LET_FRIENDS_IN, ME, servesFriends } from '../../../core/offering/allowed.ts'
 import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
-import { requestCommand } from '../../connection/connect.ts'
+import type { Invocation } from '../../command/command.ts'
+import { connect, requestCommand } from '../../connection/connect.ts'
+import { responseJson } from '../../http/client.ts'
+import { nodeWithDeputy } from '../places/find-deputy.ts'
 import { coresAndMemory, units } from '../../format/gpus.ts'
 import { LEASE_PHASES, requesterName, requestedResourcesText } from '../../format/hosted.ts'
 import { newerVersion, ownerOf } from '../../format/node.ts'
@@ -27,7 +30,14 @@ import { dataHostsText } from '../../../core/offering/data-hosts.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
 import { chargeText } from '../../../core/offering/price.ts'
 
-export const showStatus = requestCommand((client) => client.status.$get()).telling((status, output) => {
+export async function showStatus(invocation: Invocation<object>): Promise<void> {
+  await showNodeStatus(invocation)
+  if ((await nodeWithDeputy(invocation)) === undefined) return
+  const { deputy } = await responseJson((await connect(invocation)).deputy.$get({ query: {} }))
+  for (const warning of deputy?.warnings ?? []) warn(invocation.output.err, plain(warning))
+}
+
+const showNodeStatus = requestCommand((client) => client.status.$get()).telling((status, output) => {
   printFields(output.out, {
     ...nodeIdentityFields(output.out, status),
     ...nodeOfferFields(output.out, status),

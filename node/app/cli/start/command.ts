@@ -4,8 +4,9 @@
  */
 import { Command, Option } from 'commander'
 import { swarmVersion, versionLine } from '../../../core/installation.ts'
-import { type Action, subcommandAdder, withCommonFlags, wrapActions } from '../../command/command.ts'
+import { type Action, type Invocation, subcommandAdder, withCommonFlags, wrapActions } from '../../command/command.ts'
 import { COMMON_GROUP, GLOBAL_GROUP } from '../../command/help.ts'
+import { HERE, type Naming, namingOf } from '../places/commands.ts'
 
 /** Creates the root `swarm` command, without subcommands. */
 export function swarm(argv: readonly string[]): Command {
@@ -31,11 +32,27 @@ function withHostFlag(action: Action<object>, path: string): Action<{ on?: strin
   return async (invocation) => {
     const { on, ...flags } = invocation.flags
     const host = on ?? (invocation.env['SWARM_ON'] || undefined)
-    if (host === undefined) return await action(invocation)
+    const command = path.replace('swarm ', '')
+    const naming = namingOf(command, invocation)
+    if (host === undefined) return await (naming ? runInEitherPlace(naming, action, invocation) : action(invocation))
+    if (on === HERE && naming !== undefined) {
+      const { SWARM_ON: _, ...env } = invocation.env
+      return await action({ ...invocation, flags, env })
+    }
     const { runsOnHost } = await import('../../remote/commands.ts')
-    if (!runsOnHost(path.replace('swarm ', ''), host, on !== undefined)) return await action(invocation)
+    if (!runsOnHost(command, host, on !== undefined)) return await action(invocation)
     return await (await import('../../remote/on-host.ts')).runOnHost(host, action, { ...invocation, flags })
   }
+}
+
+async function runInEitherPlace(
+  naming: Naming,
+  action: Action<object>,
+  invocation: Invocation<object>
+): Promise<number | void> {
+  const node = await (await import('../places/find-deputy.ts')).nodeWithDeputy(invocation)
+  if (node === undefined) return await action(invocation)
+  return await (await import('../places/route.ts')).runInPlaceOf(naming, node, action, invocation)
 }
 
 export async function addStartCommand(program: Command, argv: readonly string[]): Promise<void> {

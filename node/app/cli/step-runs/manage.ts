@@ -9,16 +9,22 @@ import { plain } from '../../format/text.ts'
 import { ago } from '../../format/units.ts'
 import { summary } from './text.ts'
 import { costColumn } from '../../format/cost.ts'
+import { placeColumn } from '../../format/place.ts'
+import { type ApiClient, responseJson } from '../../http/client.ts'
+import { workloadListCommand } from '../places/workload-list.ts'
 import { partPriceLines } from '../../job-text/prices.ts'
 import { warn } from '../../terminal/output.ts'
 
-export const listSteps = requestCommand((client) => client.steps.$get()).telling((list, output) => {
+const fetchList = async (client: ApiClient) => await responseJson(client.steps.$get())
+
+export const listSteps = workloadListCommand('steps', fetchList, (list, output, hasDeputy) => {
   const { steps, damaged = [] } = list
   for (const { message } of damaged) warn(output.err, plain(message))
   if (steps.length + damaged.length === 0) return output.err.line('no pipelines yet; start one: swarm run steps.yaml')
   if (steps.length === 0) return
   printTable(output.out, steps, [
     { head: 'STEPS', least: 8, cell: ({ name }) => plain(name) },
+    ...placeColumn(hasDeputy),
     { head: 'STATE', cell: ({ state }) => state },
     {
       head: 'DONE',

@@ -16,14 +16,19 @@ import {
 } from '../../job-text/summary.ts'
 import { studySummary } from './table.ts'
 import { costColumn } from '../../format/cost.ts'
+import { placeColumn } from '../../format/place.ts'
+import { workloadListCommand } from '../places/workload-list.ts'
 
-export const listStudies = requestCommand((client) => client.studies.$get()).telling((list, output) => {
+const fetchList = async (client: ApiClient) => await responseJson(client.studies.$get())
+
+export const listStudies = workloadListCommand('studies', fetchList, (list, output, hasDeputy) => {
   const { studies, damaged = [] } = list
   for (const { message } of damaged) warn(output.err, plain(message))
   if (studies.length + damaged.length === 0) return output.err.line('no studies yet; start one: swarm tune study.yaml')
   if (studies.length === 0) return
   printTable(output.out, studies, [
     { head: 'STUDY', least: 8, cell: ({ name }) => plain(name) },
+    ...placeColumn(hasDeputy),
     { head: 'STATE', cell: ({ state }) => state },
     { head: 'TRIALS', leaveOut: 2, right: true, cell: ({ trials, wanted }) => `${trials.length}/${wanted}` },
     { head: 'BEST', least: 10, right: true, cell: bestText },
