@@ -30,7 +30,8 @@ export type HostRequest = z.infer<typeof RequestSchema>
 
 export const TermsSchema = z.object({
   memoryMib: Count.describe('the memory that a deputy may use'),
-  quotaBytes: Count.describe('the disk space for its uploads, results and backups')
+  quotaBytes: Count.describe('the disk space for its uploads, results and backups'),
+  dataHosts: z.array(z.string()).optional().describe("the host's setting `dataHosts`, as it applies to this user")
 })
 export type Terms = z.infer<typeof TermsSchema>
 

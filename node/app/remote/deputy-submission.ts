@@ -8,7 +8,7 @@ import { plain } from '../format/text.ts'
 import { type ApiClient, apiClient, responseJson } from '../http/client.ts'
 import { DEPUTY } from './commands.ts'
 import { openDeputyLink } from './deputy-link.ts'
-import { findObstacle } from './local-rules.ts'
+import { DeputyObstacleError, findObstacle } from './local-rules.ts'
 import { locate } from './locate.ts'
 import type { HostProxy } from './proxy.ts'
 import { serveProxy } from './proxy-socket.ts'
@@ -80,6 +80,7 @@ export async function submitToDeputy<T>(
     if (ties.deputy !== undefined) throw cause
     // If the work itself is at fault, the submission on this machine fails too, and says why.
     const { failure = cause } = proxy ?? {}
+    if (failure instanceof DeputyObstacleError) return { reason: failure.reason }
     if (failure instanceof UnsupportedOnHostError) return { reason: `a deputy cannot use ${failure.what}` }
     return { reason: `your deputy cannot take it: ${(cause as Error).message}` }
   }

@@ -3,6 +3,7 @@
  * see.
  */
 import { isWithin, stricterOf } from '../../core/text/only.ts'
+import { needsThisMachine } from '../../deputies/own/webhooks.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
@@ -11,9 +12,21 @@ import type { NodeLocation } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { HandoverJob } from '../schema/deputy.ts'
+import { warn } from '../terminal/output.ts'
 import { type Job, partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
+
+/** The work may not go to the user's deputy. */
+export class DeputyObstacleError extends UsageError {
+  /** A clause that follows "because". */
+  readonly reason: string
+
+  constructor(reason: string) {
+    super(`your deputy cannot take this work, because ${plain(reason)}`, 'submit it on this machine')
+    this.reason = reason
+  }
+}
 
 export class LocalRules {
   readonly #nodeLocation: NodeLocation
@@ -43,12 +56,20 @@ export class LocalRules {
     return await responseJson(node.privacy.$put({ json: { only } }))
   }
 
-  /** @throws UsageError if the work goes to the user's deputy, and may not */
+  /** Gives a deputy's job the webhooks of the `notify` setting, and warns of the targets that it cannot reach. */
+  applyNotifySetting(job: Job): void {
+    const { notify } = this.#nodeLocation.config
+    if (!this.#isDeputy || job.notify !== undefined || notify.length === 0) return
+    job.notify = notify.filter((target) => !needsThisMachine(target))
+    if (job.notify.length < notify.length)
+      warn(this.#invocation.output.err, 'of the targets in your setting `notify`, a deputy reaches only https webhooks')
+  }
+
+  /** @throws DeputyObstacleError */
   async checkHost(body: Submission): Promise<void> {
     const node = this.#isDeputy ? await this.#node() : undefined
     const reason = node && (await findObstacle(node, body, true))
-    if (reason !== undefined)
-      throw new UsageError(`your deputy cannot take this work, because ${plain(reason)}`, 'submit it on this machine')
+    if (reason !== undefined) throw new DeputyObstacleError(reason)
   }
 
   /**

@@ -161,6 +161,8 @@ export class HostProxy {
   async #upload(body: Submission, signal: AbortSignal): Promise<Upload> {
     const { link, rules, note } = this.#options
     this.followCommand = undefined
+    // The jobs of maps, studies and pipelines notify nobody.
+    if ('source' in body) rules.applyNotifySetting(body)
     await rules.checkHost(body)
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {

@@ -35,6 +35,7 @@ export interface Job {
   /** Limits the providers that may run the job. */
   only?: string
   strict?: boolean
+  notify?: string[]
   image?: string
   repository?: Repository
   requirements?: string

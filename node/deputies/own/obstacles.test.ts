@@ -2,7 +2,10 @@ import test from 'ava'
 import { needsOf } from '../../../protocol/requester/_script.ts'
 import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
 
-const HOST = { peer: 'tower', name: 'tower' }
+const DEPUTY = {
+  host: { peer: 'tower', name: 'tower' },
+  terms: { memoryMib: 1, quotaBytes: 1, dataHosts: ['example.org'] }
+}
 const CONTACTS = { mine: ['self'], friends: { tower: 'anna', desk: 'ben', joined: 'token-1' }, banned: [] }
 const GPU = { gpus: { ...needsOf().gpus, count: 1 }, nodes: 1 }
 const USD = { currency: 'USD', lowestMicro: 5, highestMicro: 5 }
@@ -50,10 +53,11 @@ for (const [name, job, node, expected] of [
   ['a volume', { volume: ['cache'] }, {}, /volumes/],
   ['a desktop notification', { notify: ['desktop'] }, {}, /notify/],
   ['a program to notify', { notify: ['say done'] }, {}, /notify/],
-  ['a webhook', { notify: ['https://example.org/hook'] }, {}, undefined]
+  ['a webhook', { notify: ['https://example.org/hook'] }, {}, undefined],
+  ['a webhook outside the data hosts', { notify: ['https://example.com/hook'] }, {}, /webhook on example.com$/]
 ] as const)
   test(`whether a job may go to the deputy: ${name}`, (t) => {
-    const reason = findRefusal(nodeWith(node), HOST, jobWith(job))
+    const reason = findRefusal(nodeWith(node), DEPUTY, jobWith(job))
     if (expected === undefined) t.is(reason, undefined)
     else t.regex(reason ?? '', expected)
   })

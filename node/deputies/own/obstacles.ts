@@ -3,11 +3,11 @@ import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { CREDITS } from '../../../protocol/payment/money.ts'
 import { isInAudience } from '../../../protocol/requester/audience.ts'
-import { parseTarget } from '../../core/notify/target.ts'
 import { ANYONE } from '../../core/text/only.ts'
 import type { ProviderListing, SwarmNode } from '../../jobs/node.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
-import type { Host } from './schema.ts'
+import type { DeputyView } from './schema.ts'
+import { findBlockedWebhook, needsThisMachine } from './webhooks.ts'
 
 export interface CheckedJob {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>
@@ -21,7 +21,13 @@ export interface CheckedJob {
 type Node = Pick<SwarmNode, 'people' | 'providers' | 'provider' | 'tokens' | 'limit' | 'quote'>
 
 /** What a deputy may never do, or would do wrongly. Returns a clause that follows "because". */
-export function findRefusal({ people }: Node, host: Host, job: CheckedJob): string | undefined {
+export function findRefusal(
+  { people }: Node,
+  deputy: Pick<DeputyView, 'host' | 'terms'>,
+  job: CheckedJob
+): string | undefined {
+  const { host, terms } = deputy
+  const { notify = [] } = job
   const setting = parseRule(people.only || ANYONE, `the setting only=${people.only}`)
   const excluding = [parseRule(job.only ?? ANYONE), setting].find(
     (rule) => rule !== undefined && !isInAudience(people.contacts, [rule], host.peer)
@@ -30,8 +36,9 @@ export function findRefusal({ people }: Node, host: Host, job: CheckedJob): stri
   if (!isInAudience(people.contacts, [], host.peer)) return `you have banned ${host.name}`
   // Providers keep a volume for one requester, so the deputy's would be empty.
   if ((job.volume ?? []).length > 0) return 'its volumes belong to this machine'
-  if ((job.notify ?? []).some(needsThisMachine)) return 'a deputy can notify only https webhooks'
-  return undefined
+  if (notify.some(needsThisMachine)) return 'a deputy can notify only https webhooks'
+  const blocked = findBlockedWebhook(notify, terms?.dataHosts ?? [])
+  return blocked && `${host.name} does not let deputies reach the webhook on ${blocked}`
 }
 
 /** Whether the job would lose the providers that it needs, or a start at once. Returns a clause like `findRefusal`. */
@@ -52,11 +59,6 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
     if (self !== undefined) return 'it needs this machine as a provider'
   }
   return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined
-}
-
-function needsThisMachine(text: string): boolean {
-  const target = parseTarget(text)
-  return target?.type === 'webhook' ? !target.url.startsWith('https:') : target?.type !== 'none'
 }
 
 function hasFreeGpus({ provider }: Node, count: number): boolean {

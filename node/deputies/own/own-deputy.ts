@@ -96,8 +96,8 @@ export class OwnDeputy {
    * @throws DeputyError
    */
   async findObstacle(jobs: readonly CheckedJob[], isChosen: boolean): Promise<string | undefined> {
-    const { host } = this.#chosen()
-    const refusal = jobs.map((job) => findRefusal(this.#node, host, job)).find(Boolean)
+    const deputy = this.#chosen()
+    const refusal = jobs.map((job) => findRefusal(this.#node, deputy, job)).find(Boolean)
     if (refusal !== undefined || isChosen) return refusal
     return (await Promise.all(jobs.map(async (job) => await findDrawback(this.#node, job)))).find(Boolean)
   }
