@@ -9,6 +9,7 @@ import { noteSleep } from '../connection/background-work.ts'
 import type { NodeLocation } from '../connection/connect.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
+import { warn } from '../terminal/output.ts'
 import type { NewWork } from './deputy-submission.ts'
 import type { Submission } from './upload.ts'
 
@@ -48,11 +49,12 @@ export class Handover implements AsyncDisposable {
    * @throws UsageError if the work depends on the deputy's, but cannot go there
    */
   async submit<T>(kind: NewWork['kind'], body: Body, send: (client: ApiClient) => Promise<T>): Promise<T> {
-    const { flags, env } = this.#invocation
+    const { flags, env, output } = this.#invocation
     if (env['SWARM_ON']) return await send(this.client)
     if (!existsSync(join(this.#node.dataDir, 'deputy.json'))) return await this.#submitWithoutDeputy(kind, body, send)
     const { deputy } = await responseJson(this.client.deputy.$get({ query: {} }))
     if (deputy === undefined) return await this.#submitWithoutDeputy(kind, body, send)
+    for (const warning of deputy.warnings) warn(output.err, plain(warning))
     const { submitToDeputy } = await import('./deputy-submission.ts')
     const context = { invocation: this.#invocation, node: this.#node, client: this.client, cleanup: this.#cleanup }
     const work = { kind, name: body.name, after: body.after, body: body as Body & Submission }
