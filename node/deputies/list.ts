@@ -10,13 +10,16 @@ import { StepsSchema } from '../workloads/pipelines/schema.ts'
 import { StudySchema } from '../workloads/studies/schema.ts'
 import type { DeputyReport } from './report.ts'
 
+/** How long a list waits for the host. It leaves one of three seconds for the command itself. */
+export const REPORT_WAIT_MS = 2000
+
 /** IDs end up in paths and in suggested commands. */
 const ListedJobSchema = JobSchema.extend({
   job: z.string().regex(/^j-[0-9a-f]{16}$/),
   parent: ParentSchema.optional()
 })
 
-const ROW_SCHEMAS = {
+export const ROW_SCHEMAS = {
   /** As in `swarm ps`: single jobs, and one row for each workload. */
   rows: z.union([ListedJobSchema, WorkloadRowSchema]),
   /** Also those of workloads. */

@@ -1,11 +1,12 @@
-/** Applies the filters of the job list to a deputy's report. The dashboard uses this module too, so it does no IO. */
+/** Applies the filters of the job list to a deputy's report. */
 import { matchesQuery } from '../jobs/history/query.ts'
 import type { JobQuery } from '../jobs/job.ts'
 import { parentKey } from '../jobs/parent.ts'
 import { searchesAmongUnmatched } from '../workloads/list/unmatched.ts'
 import { isWorkload, newestRowFirst, positionOf, type Row } from '../workloads/list/page.ts'
 import { rowMatches } from '../workloads/list/rows.ts'
-import type { DeputyList, Section } from './list.ts'
+import { type Section, sectionOf } from './list.ts'
+import type { DeputyReport } from './report.ts'
 
 export interface MatchingRows {
   /** Newest first. */
@@ -15,11 +16,8 @@ export interface MatchingRows {
 }
 
 /** Gives the rows that the deputy's node would list. */
-export function reportedRows(
-  list: Pick<DeputyList, 'rows' | 'jobs'>,
-  query: JobQuery,
-  isGrouped: boolean
-): MatchingRows {
+export function reportedRows(report: DeputyReport | undefined, query: JobQuery, isGrouped: boolean): MatchingRows {
+  const list = { rows: sectionOf(report, 'rows'), jobs: sectionOf(report, 'jobs') }
   const jobs = list.jobs.rows
   if (!isGrouped) return { rows: jobs.filter((job) => matchesQuery(job, query)), knownSinceAt: knownSinceAt(list.jobs) }
   const rows: Row[] = list.rows.rows

@@ -1,4 +1,5 @@
 /** The page of a made-up node, in a real browser: for tests of its looks, for pictures and for measurements. */
+import type { DeputyView } from '../../deputies/own/schema.ts'
 import type { ServiceView } from '../../workloads/serving/setup.ts'
 import type { MapView } from '../../workloads/maps/setup.ts'
 import type { StudyView } from '../../workloads/studies/view.ts'
@@ -143,7 +144,8 @@ let files: ReturnType<typeof readDashboardFiles> | undefined
 /** Returns an address that works once, and what closes the page. */
 export async function showPage(
   node: NodeDouble,
-  isEmpty = false
+  isEmpty = false,
+  deputy?: DeputyView
 ): Promise<{ newUrl: () => Promise<string>; close: () => Promise<void> }> {
   const absent = undefined as never
   const damage = new DamageList()
@@ -166,7 +168,7 @@ export async function showPage(
     notebooks: absent,
     explain: absent,
     uploads: absent,
-    deputy: { view: async () => undefined } as unknown as ApiContext['deputy'],
+    deputy: { view: async () => deputy } as unknown as ApiContext['deputy'],
     maps: { damage, list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
     steps: { damage } as unknown as ApiContext['steps'],
     settings: [],

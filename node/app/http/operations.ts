@@ -51,7 +51,7 @@ import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
 import * as deputy from '../../deputies/own/schema.ts'
-import { ObstacleSchema } from '../schema/deputy.ts'
+import { DeputyRowsSchema, ObstacleSchema } from '../schema/deputy.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -333,6 +333,7 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       "Revoke the deputy's key, and delete it with its work and results",
       deputy.DeputyRemovedSchema
     ],
+    'GET /v1/deputy/jobs': ["List the jobs and workloads in the deputy's report", DeputyRowsSchema],
     'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema],
     'POST /v1/deputy/check': ['Ask whether jobs may go to the deputy', ObstacleSchema]
   },

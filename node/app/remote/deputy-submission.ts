@@ -51,7 +51,7 @@ export async function submitToDeputy<T>(
 ): Promise<Outcome<T>> {
   const { flags } = context.invocation
   const host = plain(deputy.host.name)
-  const ties = await findTies(context.client, work, flags.noDeputy !== true)
+  const ties = await findTies(context, work, flags.noDeputy !== true)
   const tieError = (hint: string): UsageError =>
     new UsageError(`this work ${plain(ties.deputy ?? '')}, which your deputy on ${host} manages`, hint)
   if (flags.detach !== true || flags.dryRun === true || flags.noDeputy === true) {
@@ -87,7 +87,7 @@ export async function submitToDeputy<T>(
 }
 
 /** @param mayResume whether a workload continues an earlier one of its name in either place */
-async function findTies(client: ApiClient, work: NewWork, mayResume: boolean): Promise<Ties> {
+async function findTies({ client, invocation }: Context, work: NewWork, mayResume: boolean): Promise<Ties> {
   const { kind } = work
   const earlier = earlierNames(work)
   const resumes = mayResume && kind !== 'job'
@@ -95,11 +95,12 @@ async function findTies(client: ApiClient, work: NewWork, mayResume: boolean): P
   const { deputy } = await responseJson(client.deputy.$get({ query: { waitMs: String(REPORT_WAIT_MS) } }))
   if (deputy === undefined) return {}
   const ties: Ties = {}
+  const note = (text: string): void => invocation.output.err.line(text)
   for (const name of earlier) {
-    const place = (await locate(client, deputy, 'job', name)) ?? (await locate(client, deputy, 'map', name))
+    const place = (await locate(client, deputy, 'job', name, note)) ?? (await locate(client, deputy, 'map', name, note))
     if (place !== undefined) ties[place] ??= `needs ${name}`
   }
-  const place = resumes ? await locate(client, deputy, kind, work.name) : undefined
+  const place = resumes ? await locate(client, deputy, kind, work.name, note) : undefined
   if (place !== undefined) ties[place] ??= `continues the ${kind} ${work.name}`
   return ties
 }

@@ -5,6 +5,8 @@ import { isDryRun } from '../../jobs/history/query.ts'
 import type { ListedJob } from '../../jobs/job.ts'
 import type { Parent } from '../../jobs/parent.ts'
 import { isJobId } from '../connection/resolve-job.ts'
+import { plain } from '../format/text.ts'
+import { ago } from '../format/units.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
 
 export type WorkKind = 'job' | Parent['kind']
@@ -33,15 +35,27 @@ const MAX_JOBS = '100'
 /**
  * A name that exists in both places means the latest. The deputy is not asked, so undefined means only that neither
  * this node nor the report has it.
+ * @param note is told which was chosen
  */
 export async function locate(
   client: ApiClient,
   deputy: DeputyView,
   kind: 'job' | 'map' | 'study' | 'pipeline',
-  idOrName: string
+  idOrName: string,
+  note: (text: string) => void = () => {}
 ): Promise<Place | undefined> {
   const { work } = await findAtDeputy(async (name) => sectionOf(deputy.report, name), [kind], idOrName)
-  return placeOfLatest(await findHere(client, [kind], idOrName), work)
+  const here = await findHere(client, [kind], idOrName)
+  if (here !== undefined && work !== undefined) note(choiceText(idOrName, here, work, deputy.host.name))
+  return placeOfLatest(here, work)
+}
+
+/** Says what a name means that exists in both places. */
+export function choiceText(name: string, here: Work, atDeputy: Work, host: string): string {
+  const isHere = placeOfLatest(here, atDeputy) === 'here'
+  const { kind, id, submittedAt } = isHere ? here : atDeputy
+  const work = `the ${kind}${kind === 'job' ? ` ${id}` : ''} on ${isHere ? 'this machine' : host}`
+  return plain(`'${name}' means ${work}, submitted ${ago(submittedAt, Date.now())}`)
 }
 
 export function placeOfLatest(here: Work | undefined, atDeputy: Work | undefined): Place | undefined {

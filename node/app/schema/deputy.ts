@@ -1,6 +1,19 @@
-/** Schemas of the question whether work may go to the user's deputy. */
+/** Schemas of the deputy's rows, and of the question whether work may go to it. */
 import * as z from 'zod'
+import { ROW_SCHEMAS } from '../../deputies/list.ts'
+import { DeputySchema } from '../../deputies/own/schema.ts'
+import type { Row } from '../../workloads/list/page.ts'
 import { Needs } from './common.ts'
+import { JobsQuery } from './jobs.ts'
+
+export const DeputyRowsQuery = JobsQuery.pick({ state: true, text: true, plans: true })
+
+export const DeputyRowsSchema = z.object({
+  deputy: DeputySchema.omit({ report: true }).optional().describe('absent if the user has none'),
+  rows: z.array(ROW_SCHEMAS.rows).describe('its jobs and workloads, newest first'),
+  isComplete: z.boolean().describe('false if its report lacks rows that may match')
+})
+export type DeputyRowsJson = Omit<z.infer<typeof DeputyRowsSchema>, 'rows'> & { rows: Row[] }
 
 export const HandoverSchema = z.object({
   jobs: z.array(

@@ -4,6 +4,7 @@ import { coverageText, deletionText, DELETION_DISCLAIMER, untilText } from '../.
 import { relationText } from '../../format/relation.ts'
 import { dateTime, shortPeer } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
+import { useDeputyRows } from '../jobs/deputy.tsx'
 import { ConfirmButton } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice, LocalOnly, Table, UntrustedText } from '../parts/layout.tsx'
 import type { DatasetTrailJson } from '../../../jobs/audit/schema.ts'
@@ -14,10 +15,17 @@ const REFRESH_MS = 5000
 export function Data({ rest }: { rest: string }): JSX.Element {
   const { data, failure } = useLive<{ datasets: Array<{ name: string }> }>('audit/names', REFRESH_MS)
   const selectedName = rest || data?.datasets[0]?.name
+  const { deputy } = useDeputyRows({ state: 'active' })
   return (
     <>
       <h1>Data</h1>
       <ErrorNotice failure={failure} />
+      {deputy !== undefined && (
+        <p class="notice warn">
+          This page leaves out your deputy on <UntrustedText>{deputy.host.name}</UntrustedText> and its jobs. To include
+          them, run <code>swarm data where NAME</code> or <code>swarm data forget NAME</code>.
+        </p>
+      )}
       {data?.datasets.length === 0 && (
         <Empty>
           No datasets yet. Add one with <code>swarm data add corpus ./corpus</code>

@@ -3,12 +3,14 @@ import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import type { JobView } from '../../../jobs/job.ts'
 import { scalarsText } from '../../format/scalars.ts'
-import { plain } from '../../format/text.ts'
+import { placeText } from '../../format/place.ts'
+import { plain, shellWord } from '../../format/text.ts'
 import { ago, metricsText } from '../../format/units.ts'
 import { outcomeText } from '../../job-text/outcome.ts'
 import { JobState } from '../parts/job-state.tsx'
 import { State, Table, UntrustedText } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
+import type { PlacedRow } from './deputy.tsx'
 import { rateText, spentText } from '../../format/cost.ts'
 import { isWorkload, positionOf, type Row } from '../../../workloads/list/page.ts'
 import { hasFailed, type WorkloadRow } from '../../../workloads/list/rows.ts'
@@ -24,20 +26,34 @@ import {
 const MAX_SHOWN_PROVIDERS = 2
 const MAX_SHOWN_SCALARS = 3
 
-export function JobTable({ label, jobs }: { label: string; jobs: readonly Row[] }): JSX.Element {
+export function JobTable({ label, jobs }: { label: string; jobs: readonly PlacedRow[] }): JSX.Element {
   const hasCost = jobs.some(({ cost }) => cost !== undefined)
+  const hasDeputy = jobs.some(({ deputy }) => deputy !== undefined)
   return (
     <Table
       label={label}
-      heads={['Job', 'State', 'Providers', 'Duration', ...(hasCost ? ['Cost'] : []), 'Submitted']}
+      heads={[
+        'Job',
+        ...(hasDeputy ? ['Where'] : []),
+        'State',
+        'Providers',
+        'Duration',
+        ...(hasCost ? ['Cost'] : []),
+        'Submitted'
+      ]}
       rows={jobs.map((row) => [
         <>
-          <a href={`#/jobs/${positionOf(row).job}`}>
+          {row.deputy === undefined ? (
+            <a href={`#/jobs/${positionOf(row).job}`}>
+              <UntrustedText>{row.name}</UntrustedText>
+            </a>
+          ) : (
             <UntrustedText>{row.name}</UntrustedText>
-          </a>
+          )}
           {isWorkload(row) && <span class="muted"> {row.kind}</span>}
           <Excerpt text={commandPlaceholder(row) ?? commandText(commandOf(row))} isCode />
         </>,
+        ...(hasDeputy ? [<Place of={row} />] : []),
         isWorkload(row) ? (
           <>
             <WorkloadState of={row} />
@@ -67,6 +83,17 @@ export function WorkloadState({ of }: { of: WorkloadRow }): JSX.Element {
   return (
     <>
       {hasFailed(of) ? <span class="state bad">{of.state}</span> : <State of={of.state} />} {progressText(of)}
+    </>
+  )
+}
+
+/** The dashboard has no view of the deputy's work, so its row names the command that shows it. */
+function Place({ of }: { of: PlacedRow }): JSX.Element {
+  const command = isWorkload(of) ? `swarm ps ${shellWord(plain(of.name))}` : `swarm job show ${of.job}`
+  return (
+    <>
+      <UntrustedText>{placeText(of)}</UntrustedText>
+      {of.deputy !== undefined && <Excerpt text={command} isCode />}
     </>
   )
 }

@@ -1,10 +1,11 @@
-/** Lists this node's jobs and workloads, or the jobs of one workload, newest first. */
+/** Lists the jobs and workloads of this node and the deputy, or the jobs of one workload, newest first. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
 import { apiRequest, useLive } from '../api.tsx'
 import { Button } from '../parts/controls.tsx'
 import { Card, Empty, ErrorNotice } from '../parts/layout.tsx'
+import { DeputyNotes, mergeRows, useDeputyRows } from './deputy.tsx'
 import { Job } from './job.tsx'
 import { JobTable } from './job-table.tsx'
 import { Workload } from './workload.tsx'
@@ -22,15 +23,16 @@ export function Jobs({ rest }: { rest: string }): JSX.Element {
 function JobList({ parent }: { parent?: string }): JSX.Element {
   const [state, setState] = useState('')
   const [text, setText] = useState('')
+  const filter = { ...(state && { state }), ...(text && { text }) }
   const query = new URLSearchParams({
     limit: String(PAGE_SIZE),
     plans: 'false',
     group: 'true',
     ...(parent && { parent }),
-    ...(state && { state }),
-    ...(text && { text })
+    ...filter
   }).toString()
   const { data, failure } = useLive<GroupedPage>(`jobs?${query}`, POLL_INTERVAL_MS)
+  const deputyRows = useDeputyRows(parent === undefined ? filter : undefined)
   const [older, setOlder] = useState<{ query: string; pages: GroupedPage[] }>({ query, pages: [] })
   const pages = older.query === query ? older.pages : []
   const nextCursor = (pages.at(-1) ?? data)?.next
@@ -39,7 +41,8 @@ function JobList({ parent }: { parent?: string }): JSX.Element {
     setOlder({ query, pages: [...pages, page] })
   }
   const loaded = data === undefined ? [] : [data, ...pages]
-  const jobs = rowsOf(parent === undefined ? loaded : loaded.map((page) => ({ jobs: page.jobs })))
+  const own = rowsOf(parent === undefined ? loaded : loaded.map((page) => ({ jobs: page.jobs })))
+  const jobs = mergeRows(own, deputyRows, nextCursor !== undefined)
   const emptyText = parent === undefined ? 'No jobs yet. Start one under Run.' : 'No jobs.'
   const isFiltered = state !== '' || text !== ''
   return (
@@ -69,6 +72,7 @@ function JobList({ parent }: { parent?: string }): JSX.Element {
         }
       >
         <ErrorNotice failure={failure} />
+        <DeputyNotes of={deputyRows} />
         {data !== undefined && jobs.length === 0 && <Empty>{isFiltered ? 'No jobs match.' : emptyText}</Empty>}
         <JobTable label="Jobs" jobs={jobs} />
         {nextCursor !== undefined && <Button onClick={loadOlder}>Older jobs</Button>}

@@ -2,8 +2,11 @@
 import type { JSX } from 'preact'
 import type { MapView } from '../../../workloads/maps/setup.ts'
 import type { StudyView, TrialView } from '../../../workloads/studies/view.ts'
+import { isWorkload } from '../../../workloads/list/page.ts'
 import { count } from '../../format/units.ts'
 import { apiRequest, useLive } from '../api.tsx'
+import { DeputyNotes, mergeRows, useDeputyRows } from '../jobs/deputy.tsx'
+import { JobTable } from '../jobs/job-table.tsx'
 import { Button, ConfirmButton } from '../parts/controls.tsx'
 import { Chart, type Curve } from '../parts/chart.tsx'
 import { Card, Empty, ErrorNotice, State, Table, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
@@ -19,16 +22,24 @@ export function Studies(): JSX.Element {
   const { data: mapList, failure: mapFailure } = useLive<{ maps: MapView[] }>('maps', POLL_INTERVAL_MS)
   const studies = data?.studies ?? []
   const maps = mapList?.maps ?? []
+  const deputyRows = useDeputyRows({})
+  const atDeputy = mergeRows([], deputyRows).filter((row) => isWorkload(row) && row.kind !== 'pipeline')
   return (
     <>
       <h1>Studies and maps</h1>
       <ErrorNotice failure={failure ?? mapFailure} />
-      {data !== undefined && mapList !== undefined && studies.length + maps.length === 0 && (
+      {data !== undefined && mapList !== undefined && studies.length + maps.length + atDeputy.length === 0 && (
         <Card title="Your studies and maps">
           <Empty>
             None yet. <code>swarm tune study.yaml</code> runs a hyperparameter search, and <code>swarm map</code> runs a
             program over many inputs.
           </Empty>
+        </Card>
+      )}
+      {atDeputy.length > 0 && (
+        <Card title="Managed by your deputy">
+          <DeputyNotes of={deputyRows} />
+          <JobTable label="Studies and maps of your deputy" jobs={atDeputy} />
         </Card>
       )}
       {maps.map((map) => (

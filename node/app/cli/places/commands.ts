@@ -5,7 +5,7 @@ import type { WorkKind } from '../../remote/locate.ts'
 /** The value of `--on` for this machine's node, if the deputy has later work of the same name. */
 export const HERE = '@here'
 
-export type NamingInvocation = Invocation<{ resume?: string; all?: true; undo?: true; deputy?: boolean; quiet?: true }>
+export type NamingInvocation = Invocation<{ resume?: string; all?: true; undo?: true; noDeputy?: true; quiet?: true }>
 
 export interface Naming {
   /** Such as `job show`. */
@@ -34,7 +34,12 @@ export function namingOf(command: string, { args, flags }: NamingInvocation): Na
   if (command === 'finetune' && flags.resume !== undefined) return { command, kinds: ['job'], names: [flags.resume] }
   if (LOCAL_ONLY.test(command)) return { command, kinds: ['job'], names, isLocalOnly: true }
   if (command === 'job copy')
-    return { command, kinds: ['job'], names: args.flatMap((path) => /^[^/:]+(?=:)/.exec(path) ?? []), isLocalOnly: true }
+    return {
+      command,
+      kinds: ['job'],
+      names: args.flatMap((path) => /^[^/:]+(?=:)/.exec(path) ?? []),
+      isLocalOnly: true
+    }
   const parent = WORKLOAD.exec(command)?.[1] as keyof typeof WORKLOAD_KINDS | undefined
   return parent && { command, kinds: [WORKLOAD_KINDS[parent]], names }
 }

@@ -1,20 +1,24 @@
 /** What one command knows about the deputy's work: the report, and what the deputy says if that is not enough. */
-import { checkSection, type RowOf, type Section, type SectionName, sectionOf } from '../../../deputies/list.ts'
+import {
+  checkSection,
+  REPORT_WAIT_MS,
+  type RowOf,
+  type Section,
+  type SectionName,
+  sectionOf
+} from '../../../deputies/list.ts'
 import type { DeputyView } from '../../../deputies/own/schema.ts'
 import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode } from '../../connection/background.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
-import type { DeputyMark } from '../../format/place.ts'
+import { type DeputyMark, hostProblem, isReachable, listNotes, markOf } from '../../format/place.ts'
 import { plain } from '../../format/text.ts'
-import { ago } from '../../format/units.ts'
 import { type ApiClient, responseJson } from '../../http/client.ts'
 import { openDeputyLink } from '../../remote/deputy-link.ts'
 import type { HostLink } from '../../remote/host-link.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 
-/** Leaves the rest of three seconds for the command itself. */
-const REPORT_WAIT_MS = 2500
 const REQUEST_TIMEOUT_MS = 30_000
 
 export async function openDeputyWork(
@@ -45,18 +49,28 @@ export class DeputyWork implements Disposable {
 
   /** If not, the report is old, and the deputy cannot be asked. */
   get isReachable(): boolean {
-    return this.view.state === 'running' || this.view.state === 'idle'
+    return isReachable(this.view)
+  }
+
+  /** Whether nothing can have changed since the report. A host that refuses may have deleted the deputy. */
+  get isReportCurrent(): boolean {
+    const { state, report } = this.view
+    return state === 'idle' || (state === 'refused' && report === undefined)
+  }
+
+  /** Whether it has deleted the uncollected results of this workload. */
+  hasDeleted(name: string): boolean {
+    return this.view.report?.uncollected.some(({ id }) => id === name) === true
   }
 
   /** `gpubox, the host of your deputy, does not respond` */
   get problem(): string {
-    const { state, why = '' } = this.view
-    return `${this.host}, the host of your deputy, ${state === 'refused' ? plain(why) : 'does not respond'}`
+    return hostProblem(this.view)
   }
 
   /** What its rows gain. */
   get mark(): DeputyMark {
-    return { deputy: { host: this.view.host.name, ...(!this.isReachable && { seenAt: this.view.seenAt }) } }
+    return markOf(this.view)
   }
 
   reported<Name extends SectionName>(name: Name): Section<RowOf<Name>> {
@@ -89,8 +103,10 @@ export class DeputyWork implements Disposable {
 
   /** Follows each list, also with `--json`. */
   printNotes(err: Sink, isComplete: boolean): void {
-    if (!this.isReachable) warn(err, `${this.problem}; its rows are from ${ago(this.view.seenAt, Date.now())}`)
-    if (!isComplete) warn(err, `rows of your deputy on ${this.host} may be missing`)
+    for (const note of listNotes(this.view, isComplete)) warn(err, note)
+  }
+
+  printWarnings(err: Sink): void {
     for (const warning of this.view.warnings) warn(err, plain(warning))
   }
 

@@ -26,12 +26,15 @@ export interface MergedRows {
 }
 
 /** The deputy is asked only if a row that the report lacks could be among the newest `limit`. */
-export async function withDeputyRows(deputy: DeputyWork, own: readonly Row[], request: RowsRequest): Promise<MergedRows> {
+export async function withDeputyRows(
+  deputy: DeputyWork,
+  own: readonly Row[],
+  request: RowsRequest
+): Promise<MergedRows> {
   const { query, isGrouped, limit } = request
   const merge = (rows: readonly Row[]): Row[] =>
     [...own, ...rows.map((row) => ({ ...row, ...deputy.mark }))].sort(newestRowFirst)
-  const list = { rows: deputy.reported('rows'), jobs: deputy.reported('jobs') }
-  const { rows, knownSinceAt } = reportedRows(list, query, isGrouped)
+  const { rows, knownSinceAt } = reportedRows(deputy.view.report, query, isGrouped)
   const merged = merge(rows)
   const last = merged[limit - 1]
   // A workload is listed while it is active, however old it is.

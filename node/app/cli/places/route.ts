@@ -48,9 +48,11 @@ export async function runInPlaceOf(
   // Undoing needs only the job's ID.
   if (flags.undo === true && first?.place === 'deputy' && first.atDeputy?.kind === 'job')
     return await action({ ...invocation, args: [first.atDeputy.id] })
-  // A deputy that has never run has no work.
-  const mayHaveWork = deputy.view.report !== undefined || deputy.view.state === 'silent'
-  const places = Map.groupBy(named, ({ place }): Place => place ?? (mayHaveWork ? 'deputy' : 'here'))
+  const places = Map.groupBy(named, ({ name, place, isSure }): Place => {
+    // Only the deputy can say why a deleted workload is gone. A typo does not have to start it.
+    return place ?? (isSure && !deputy.hasDeleted(name) ? 'here' : 'deputy')
+  })
+  if (named.some(({ place, isSure }) => place === undefined && isSure)) deputy.printWarnings(output.err)
   if (places.size > 1) return await stopInBoth(route, places)
   return places.has('deputy') ? await runOnDeputy(route, named) : await action(invocation)
 }
@@ -75,7 +77,7 @@ function localOnlyError({ host }: DeputyWork, { command }: Naming, { name, atDep
 async function runOnDeputy({ action, invocation, deputy }: Route, named: readonly Named[]): Promise<number | void> {
   const { apiSocket, ...flags } = invocation.flags
   const unknown = named.flatMap(({ name, place }) => (place === undefined ? `'${plain(name)}'` : []))
-  if (flags.deputy === false && unknown.length === 0)
+  if (flags.noDeputy === true && unknown.length === 0)
     throw new UsageError(
       `only your deputy on ${deputy.host} has the files and settings of that job`,
       'remove --no-deputy, or submit the original command with it'
@@ -99,17 +101,23 @@ async function stopEverywhere(route: Route, named: readonly Named[]): Promise<nu
   const { deputy, action, invocation } = route
   const here = named.filter((each) => each.here !== undefined)
   const atDeputy = named.filter((each) => each.atDeputy !== undefined || each.here === undefined || !each.isSure)
-  const isIdle = deputy.view.state !== 'silent' && deputy.view.report?.isBusy !== true
+  const isIdle = deputy.isReportCurrent && deputy.view.report?.isBusy !== true
   if (named.length === 0 ? isIdle : atDeputy.length === 0) return await action(invocation)
   if (named.length > 0 && here.length === 0) return await runOnDeputy(route, named)
-  return await stopInBoth(route, new Map([['here', here], ['deputy', atDeputy]]))
+  return await stopInBoth(
+    route,
+    new Map([
+      ['here', here],
+      ['deputy', atDeputy]
+    ])
+  )
 }
 
 /** Runs `swarm cancel` once in each place, and joins what `--json` prints. */
 async function stopInBoth(route: Route, places: ReadonlyMap<Place, readonly Named[]>): Promise<number> {
   const { action, invocation, deputy } = route
   const { output } = invocation
-  // A typo must stop nothing, and only the deputy can tell. Otherwise a silent host must not keep local jobs running.
+  // A typo must stop nothing, so its place goes first. Otherwise a silent host must not keep local jobs running.
   const hasUnknown = places.get('deputy')?.some(({ place }) => place === undefined) === true
   const joined: Record<string, unknown[]> = { jobs: [] }
   let exitCode: number = ExitCode.ok

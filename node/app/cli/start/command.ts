@@ -33,7 +33,7 @@ function withHostFlag(action: Action<object>, path: string): Action<{ on?: strin
     const { on, ...flags } = invocation.flags
     const host = on ?? (invocation.env['SWARM_ON'] || undefined)
     const command = path.replace('swarm ', '')
-    const naming = namingOf(command, invocation)
+    const naming = namingOf(command, { ...invocation, flags })
     if (host === undefined) return await (naming ? runInEitherPlace(naming, action, invocation) : action(invocation))
     if (on === HERE && naming !== undefined) {
       const { SWARM_ON: _, ...env } = invocation.env

@@ -1,7 +1,9 @@
 /** Routes under `/v1/deputy`: the node that manages this user's detached work on another machine. */
 import { Hono } from 'hono'
+import { REPORT_WAIT_MS } from '../../../deputies/list.ts'
 import { DeputyQuery, HostsQuery, UseDeputySchema } from '../../../deputies/own/schema.ts'
-import { HandoverSchema } from '../../schema/deputy.ts'
+import { reportedRows } from '../../../deputies/reported-rows.ts'
+import { DeputyRowsQuery, HandoverSchema } from '../../schema/deputy.ts'
 import type { ApiContext } from '../context.ts'
 import { accept } from '../validate.ts'
 
@@ -15,6 +17,12 @@ export function deputyRoutes({ deputy }: ApiContext) {
       return c.json({ deputy: await deputy.view() })
     })
     .delete('/', async (c) => c.json(await deputy.remove()))
+    .get('/jobs', accept('query', DeputyRowsQuery), async (c) => {
+      const { state: states, ...filters } = c.req.valid('query')
+      const view = await deputy.view(REPORT_WAIT_MS)
+      const { rows, knownSinceAt } = reportedRows(view?.report, { ...filters, states }, true)
+      return c.json({ deputy: view && { ...view, report: undefined }, rows, isComplete: knownSinceAt === 0 })
+    })
     .get('/hosts', accept('query', HostsQuery), async (c) =>
       c.json({ hosts: await deputy.offers(c.req.valid('query')) })
     )
