@@ -4,6 +4,6 @@ import type { DatasetRules } from './dataset-rules.ts'
 export const NO_DATASET_RULES: DatasetRules = {
   settingFor: () => '',
   check: async () => ({ restrictedBy: [] }),
-  admit: async () => {},
+  admit: async () => [],
   apply: async () => []
 }

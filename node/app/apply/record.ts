@@ -10,7 +10,6 @@ import { makeFolder } from '../../core/disk/folder.ts'
 import { dataDirs } from '../../core/disk/node-written.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { readJsonSync } from '../../core/text/json.ts'
-import { DEPUTY } from '../remote/commands.ts'
 
 /** A short job, such as an evaluation, must not hide the training before it. */
 const MAX_RECENT_JOBS = 5
@@ -73,7 +72,8 @@ export function recentRecords(project: string): JobRecord[] {
 }
 
 export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): string {
-  return `swarm ${host === '' || host === DEPUTY ? '' : `--on ${host} `}job apply ${job}`
+  // The command finds the work of `@deputy` by itself, and no ssh host begins with `@`.
+  return `swarm ${host === '' || host.startsWith('@') ? '' : `--on ${host} `}job apply ${job}`
 }
 
 function recentJobs(dataDir: string, project: string): string[] {

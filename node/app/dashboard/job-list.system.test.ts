@@ -1,5 +1,6 @@
-/** Workloads in the dashboard's lists of jobs, in a real browser. */
+/** Workloads and the deputy's rows in the dashboard's lists of jobs, in a real browser. */
 import { chromium } from 'playwright-core'
+import { deputyViewOf, mapRowOf } from '../../deputies/_views.ts'
 import type { ListedJob } from '../../jobs/job.ts'
 import { createNodeDouble } from '../http/_node-double.ts'
 import { jobOf } from '../http/_samples.ts'
@@ -44,4 +45,40 @@ for (const width of [1300, 390])
     await page.goBack()
     await page.getByRole('link', { name: 'thumbnails' }).click()
     await t.notThrowsAsync(rowsOf('Jobs').filter({ hasText: '(map worker)' }).waitFor())
+  })
+
+for (const width of [1300, 390])
+  test(`${NEEDS_BROWSER} at ${width} px, the rows of a silent deputy show their place and age`, async (t) => {
+    const node = createNodeDouble()
+    const ago = (hours: number): number => Date.now() - hours * 3_600_000
+    node.state.jobs.set('j-0000000000000001', jobOf({ job: 'j-0000000000000001', name: 'train', submittedAt: ago(9) }))
+    const job = jobOf({ job: 'j-0000000000000002', name: 'train', phase: 'running', submittedAt: ago(10) })
+    const deputy = deputyViewOf(
+      [job],
+      { state: 'silent', seenAt: ago(8), warnings: ['gpubox deletes the results of <b>old</b>'] },
+      { rows: { rows: [job, mapRowOf('render', ago(11))], lacks: 'none' } }
+    )
+    const browser = await chromium.launch(LAUNCH)
+    const shown = await showPage(node, true, deputy)
+    t.teardown(async () => {
+      await browser.close()
+      await shown.close()
+    })
+    const page = await browser.newPage({ viewport: { width, height: 900 } })
+    page.on('pageerror', ({ message }) => t.fail(message))
+    const rowsOf = (label: string) => page.getByRole('region', { name: label, exact: true }).locator('tbody tr')
+
+    await page.goto(await shown.newUrl())
+    await rowsOf('Your active jobs').filter({ hasText: 'render' }).waitFor()
+
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click()
+    await rowsOf('Jobs').filter({ hasText: 'render' }).waitFor()
+    const places = await rowsOf('Jobs').locator('[data-head=Where] bdi').allTextContents()
+    t.deepEqual(places, ['here', 'gpubox (8 h ago)', 'gpubox (8 h ago)'])
+    t.is(await rowsOf('Jobs').getByRole('link').count(), 1)
+    t.regex(String(await page.locator('.notice').allTextContents()), /does not respond.*<b>old<\/b>/)
+    t.true(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth))
+
+    await page.getByRole('link', { name: 'Studies' }).click()
+    await t.notThrowsAsync(rowsOf('Studies and maps of your deputy').filter({ hasText: '3/8 pieces' }).waitFor())
   })

@@ -17,7 +17,7 @@ export function coverageText({ sinceAt, gaps = [] }: { sinceAt: number; gaps?: T
 }
 
 /** The result may contain untrusted text from a provider. */
-export function deletionText({ deletion, reason, remaining = [] }: HolderView): string {
+export function deletionText({ deletion, reason, remaining = [] }: Omit<HolderView, 'role'>): string {
   const kinds = new Set(remaining.map(({ kind }) => (kind === 'data' ? 'data' : 'a Python environment')))
   const texts: Record<DeletionState, string> = {
     'not-requested': 'not requested',
@@ -31,6 +31,6 @@ export function deletionText({ deletion, reason, remaining = [] }: HolderView): 
 }
 
 /** Until when a provider may have held the data: `now`, unless it has confirmed the deletion. */
-export function untilText({ confirmedAt, remaining = [] }: HolderView): string {
+export function untilText({ confirmedAt, remaining = [] }: Omit<HolderView, 'role'>): string {
   return confirmedAt === undefined || remaining.some(({ kind }) => kind === 'data') ? 'now' : dateTime(confirmedAt)
 }

@@ -390,7 +390,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [
       'Check files against the rules of datasets before you send them into a running job or to another node',
-      z.object({ admitted: z.boolean(), paths: z.int().optional() })
+      z.object({
+        admitted: z.boolean(),
+        paths: z.int().optional(),
+        datasets: z.array(z.string()).optional().describe('the named datasets that the files belong to or derive from')
+      })
     ],
     'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', acknowledgement('removed')],
     'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],

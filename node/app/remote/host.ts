@@ -18,9 +18,11 @@ import { nodeRequest } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
+import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
+  type DatasetSnapshot,
   ELSEWHERE,
   type FileEntry,
   GREETING,
@@ -96,6 +98,16 @@ async function handle(context: RequestContext): Promise<void> {
       return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
     case 'DELETE /snapshots':
       return respond(stream, await store.sweep(async (owner) => await fetchOwnerState(socket, owner)))
+    case 'PUT /copies':
+      return respond(
+        stream,
+        await new DatasetUploads(store).record(JSON.parse(await bodyOf(stream)) as DatasetSnapshot[])
+      )
+    // With POST, the dataset is deleted.
+    case 'GET /copies':
+    case 'POST /copies':
+      await store.sweep(async (owner) => await fetchOwnerState(socket, owner))
+      return respond(stream, await new DatasetUploads(store).review(argument as string, method === 'POST'))
     case 'PUT /file':
       return respond(stream, await store.receive(argument as FileEntry, stream))
     case 'GET /entries':

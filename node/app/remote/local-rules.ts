@@ -88,10 +88,15 @@ export class LocalRules {
           : 'its rule would be lost; run without --on'
       throw new UnsupportedOnHostError(`this machine's named dataset ${name}`, hint)
     }
-    if (sets.every(({ only }) => only === undefined)) return
+    if (!sets.some(({ only }) => this.#isDeputy || only !== undefined)) return
+    const names = jobs.flatMap(({ data = [] }) => data.map(({ name }) => name))
     for (let offset = 0; offset < files.length; offset += PATHS_PER_REQUEST) {
       const [path = '', ...morePaths] = files.slice(offset, offset + PATHS_PER_REQUEST)
-      await responseJson(node.data.admit.$post({ json: { path, morePaths } }))
+      const { datasets = [] } = await responseJson(node.data.admit.$post({ json: { path, morePaths } }))
+      // The deputy's audit trail knows only the names of `--data`, so `swarm data where` would miss this work.
+      const unnamed = this.#isDeputy ? datasets.find((name) => !names.includes(name)) : undefined
+      if (unnamed !== undefined)
+        throw new DeputyObstacleError(`it has files from the named dataset ${unnamed}, which only this machine tracks`)
     }
   }
 

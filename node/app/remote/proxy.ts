@@ -177,6 +177,7 @@ export class HostProxy {
     await rules.checkDatasets(jobs, [...upload.files])
     const claim = async () => await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
     const missing = await claim()
+    if (link.isDeputy && upload.datasets.length > 0) await link.call('PUT', '/copies', JSON.stringify(upload.datasets))
     const size = bytes(missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
     const sendFile: SendFile = async (file, content) => await link.call('PUT', withArgument('/file', file), content)

@@ -6,7 +6,7 @@
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { chmod, link, lstat, lutimes, mkdir, readdir, rename, rm, stat, symlink } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -33,21 +33,21 @@ interface Claim {
 export type OwnerState = 'running' | 'idle' | 'gone'
 
 export class SnapshotStore {
-  readonly #root: string
+  readonly root: string
   #pending: { file: string; claim: Claim; snapshots: Snapshots } | undefined
 
   constructor(root: string) {
-    this.#root = root
+    this.root = root
   }
 
   async open(): Promise<void> {
     for (const name of [SNAPSHOTS_FOLDER, 'cache', 'claims', 'partial'])
-      await mkdir(join(this.#root, name), { recursive: true, mode: 0o700 })
+      await mkdir(join(this.root, name), { recursive: true, mode: 0o700 })
   }
 
   /** Claims the snapshots for the next submission, and returns the files that must be uploaded. */
   async begin(snapshots: Snapshots): Promise<FileEntry[]> {
-    const file = join(this.#root, 'claims', `${randomUUID()}.json`)
+    const file = join(this.root, 'claims', `${randomUUID()}.json`)
     const claim = { snapshots: Object.keys(snapshots), claimedAt: Date.now() }
     await replaceFile(file, JSON.stringify(claim))
     await this.close()
@@ -69,6 +69,17 @@ export class SnapshotStore {
       totalBytes: copyBytes + sizeOf([...this.#byCachePath(snapshots).values()]),
       addedBytes: copyBytes + sizeOf(this.#missingFiles(snapshots))
     }
+  }
+
+  /** The cached files of a snapshot that `begin` has claimed, relative to the root. */
+  pendingFilesOf(id: string): string[] {
+    const entries = this.#pending?.snapshots[id]
+    if (entries === undefined) throw new Error(`the snapshot ${id} is not being uploaded`)
+    return [...this.#byCachePath({ [id]: entries }).keys()].map((path) => relative(this.root, path))
+  }
+
+  claimsOf(id: string): Array<Pick<Claim, 'owner'>> {
+    return this.#readClaims().filter(({ snapshots }) => snapshots.includes(id))
   }
 
   #missingFiles(snapshots: Snapshots): FileEntry[] {
@@ -119,7 +130,7 @@ export class SnapshotStore {
 
   async #build(snapshots: Snapshots): Promise<void> {
     for (const [id, entries] of Object.entries(snapshots)) {
-      const snapshot = join(this.#root, SNAPSHOTS_FOLDER, id)
+      const snapshot = join(this.root, SNAPSHOTS_FOLDER, id)
       if (existsSync(snapshot)) continue
       const partial = this.#newPartialPath()
       try {
@@ -140,7 +151,7 @@ export class SnapshotStore {
   async #setTimes(snapshots: Snapshots): Promise<void> {
     for (const [id, entries] of Object.entries(snapshots))
       await transferAll(entries, async ({ path, mtimeMs }) => {
-        const target = bytesOf(join(this.#root, SNAPSHOTS_FOLDER, id, path))
+        const target = bytesOf(join(this.root, SNAPSHOTS_FOLDER, id, path))
         // Setting a time changes the ctime, after which the node hashes the file again.
         if (mtimeMs === undefined || Math.abs((await lstat(target)).mtimeMs - mtimeMs) < TIME_PRECISION_MS) return
         await lutimes(target, new Date(), Math.max(0, mtimeMs) / 1000)
@@ -161,21 +172,21 @@ export class SnapshotStore {
       for (const { file, claimedAt } of claims)
         if (state === 'gone' || claimedAt < cutoffAt) await rm(file, { force: true })
     }
-    for (const id of await readdir(join(this.#root, SNAPSHOTS_FOLDER))) {
+    for (const id of await readdir(join(this.root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
-      if (this.#readClaims().some(({ snapshots }) => snapshots.includes(id))) continue
+      if (this.claimsOf(id).length > 0) continue
       // Rename first, so that no other command sees a half-deleted snapshot.
       const trashPath = this.#newPartialPath()
-      renameSync(join(this.#root, SNAPSHOTS_FOLDER, id), trashPath)
+      renameSync(join(this.root, SNAPSHOTS_FOLDER, id), trashPath)
       await rm(trashPath, { recursive: true })
     }
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
-    if (unsubmitted.some((id) => !existsSync(join(this.#root, SNAPSHOTS_FOLDER, id)))) return
+    if (unsubmitted.some((id) => !existsSync(join(this.root, SNAPSHOTS_FOLDER, id)))) return
     const wanted = roomFor && this.#byCachePath(roomFor)
     for (const folder of ['cache', 'partial'])
-      for (const name of await readdir(join(this.#root, folder))) {
-        const path = join(this.#root, folder, name)
+      for (const name of await readdir(join(this.root, folder))) {
+        const path = join(this.root, folder, name)
         const { nlink, ctimeMs } = await stat(path)
         const isDue = folder === 'cache' && wanted !== undefined ? !wanted.has(path) : now - ctimeMs > UNUSED_TTL_MS
         if ((folder === 'partial' || nlink === 1) && isDue) await rm(path, { recursive: true })
@@ -183,7 +194,7 @@ export class SnapshotStore {
   }
 
   #readClaims(): Array<Claim & { file: string }> {
-    const folder = join(this.#root, 'claims')
+    const folder = join(this.root, 'claims')
     return readdirSync(folder)
       .filter((name) => name.endsWith('.json'))
       .map((name) => join(folder, name))
@@ -198,11 +209,11 @@ export class SnapshotStore {
 
   /** Hard links share their mode, so it is part of the cache key. */
   #cachePath({ path, sha256, mode }: FileEntry): string {
-    return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
+    return join(this.root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
   }
 
   #newPartialPath(): string {
-    return join(this.#root, 'partial', randomUUID())
+    return join(this.root, 'partial', randomUUID())
   }
 }
 

@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
-import { isAbsolute, join, relative } from 'node:path'
+import { basename, isAbsolute, join, relative } from 'node:path'
 import { type Included, includedOf, type Placement } from '../../files/archive/include/included.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
@@ -27,7 +27,7 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow } from './entries.ts'
 import { LocalFiles, type SendFile } from './local-files.ts'
-import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
+import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
 export interface Job {
@@ -95,6 +95,7 @@ export class UnsupportedOnHostError extends UsageError {
 
 export class Upload {
   readonly snapshots: Snapshots = {}
+  readonly datasets: DatasetSnapshot[] = []
   /** All files whose content would leave this machine. */
   readonly files = new Set<string>()
   /** Notes about files that were excluded from the upload. */
@@ -221,7 +222,9 @@ export class Upload {
       delete dataset.convertedFrom
       const found = await scan(root, false, false, dataset.except)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
-      dataset.path = join(await this.#snapshot([], files), root)
+      const snapshot = await this.#snapshot([], files)
+      this.datasets.push({ name: dataset.name, snapshot: basename(snapshot) })
+      dataset.path = join(snapshot, root)
       for (const note of await leftOutOfSet(root, isMounted(dataset.name, command), dataset.except))
         this.leftOut.add(`of the dataset ${dataset.name} (${root}): ${note}`)
       if (dataset.except !== undefined) dataset.except = []

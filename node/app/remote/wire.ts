@@ -27,6 +27,12 @@ export type FileEntry = Extract<Entry, { type: 'file' }>
 /** Snapshot entries, keyed by snapshot ID. Paths are absolute paths on the user's machine. */
 export type Snapshots = Record<string, Entry[]>
 
+/** Tells a deputy which snapshot holds a dataset. */
+export interface DatasetSnapshot {
+  name: string
+  snapshot: string
+}
+
 /** Tells a deputy that a download is complete. */
 export interface Collected {
   /** The API path of the job or workload, such as `/v1/maps/NAME`. */

@@ -28,14 +28,16 @@ export function mergeRows(own: readonly Row[], { deputy, rows }: DeputyRowsJson,
 }
 
 /** Says if the deputy's rows are old or incomplete, and which results it will delete. */
-export function DeputyNotes({ of: { deputy, isComplete } }: { of: DeputyRowsJson }): JSX.Element {
+export function DeputyNotes({ of: { deputy, isComplete } }: { of: DeputyRowsJson }): JSX.Element | null {
+  const notes = deputy === undefined ? [] : listNotes(deputy, isComplete)
+  if (notes.length === 0) return null
   return (
-    <>
-      {(deputy === undefined ? [] : listNotes(deputy, isComplete)).map((note) => (
-        <p class="notice warn">
+    <div class="notice warn">
+      {notes.map((note) => (
+        <p>
           <UntrustedText>{note}</UntrustedText>
         </p>
       ))}
-    </>
+    </div>
   )
 }

@@ -1,4 +1,5 @@
 /** Tells whether the user has a deputy. Without one, a command loads nothing else and sends no request. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { readJsonSync } from '../../../core/text/json.ts'
 import type { Invocation } from '../../command/command.ts'
@@ -9,6 +10,11 @@ import type { DeputyWork } from './deputy-work.ts'
 export async function nodeWithDeputy({ flags, env }: Invocation<object>): Promise<NodeLocation | undefined> {
   const node = await findNode(flags, env)
   return readJsonSync<{ deputy?: object }>(join(node.dataDir, 'deputy.json'))?.deputy === undefined ? undefined : node
+}
+
+/** The file stays when she removes her deputy. */
+export async function hadDeputy({ flags, env }: Invocation<object>): Promise<boolean> {
+  return existsSync(join((await findNode(flags, env)).dataDir, 'deputy.json'))
 }
 
 /**

@@ -39,8 +39,8 @@ export function dataRoutes({ node }: ApiContext) {
       // undone.
       if (job !== undefined) memberAt(await node.findJob(job), rank)
       for (const filePath of [path, ...morePaths]) checkGranted(filePath)
-      await node.datasetRules.admit(job, [path, ...morePaths])
-      return c.json({ admitted: true, paths: 1 + morePaths.length })
+      const datasets = await node.datasetRules.admit(job, [path, ...morePaths])
+      return c.json({ admitted: true, paths: 1 + morePaths.length, datasets })
     })
     .put('/hub-token', accept('json', HubTokenSchema), async (c) => {
       const { token, hub } = c.req.valid('json')

@@ -86,18 +86,19 @@ export class DatasetGuard implements DatasetRules {
 
   /**
    * Call this before sending files into a running job. Throws if the job may use a provider that the files' datasets
-   * exclude. Otherwise adds those datasets to the job.
+   * exclude. Otherwise adds those datasets to the job, and returns their names.
    */
-  async admit(job: JobId | undefined, paths: readonly string[]): Promise<void> {
+  async admit(job: JobId | undefined, paths: readonly string[]): Promise<string[]> {
     if (paths.length > 0 && isStoreUnconfirmed(this.#options.parts.config.dataDir))
       throw new PeopleError(
         PeopleErrorCode.badRule,
         `the rules of datasets may be incomplete, so nothing was sent: check \`swarm data list\`, then run: ${CONFIRM_COMMAND}`
       )
     const datasets = await this.#options.lineage.datasetsOf({ origin: { paths: [...paths] } })
+    const names = datasets.map(({ name }) => name)
     if (job === undefined) {
       const restricted = datasets.find(({ only }) => only !== undefined)
-      if (restricted === undefined) return
+      if (restricted === undefined) return names
       throw new PeopleError(
         PeopleErrorCode.badRule,
         `the dataset ${restricted.name} (only ${restricted.only}) restricts ${restricted.via}, and another node would not know that rule, so nothing was sent: leave the file out, or run without --on`
@@ -110,6 +111,7 @@ export class DatasetGuard implements DatasetRules {
         `the dataset ${violated.name} (only ${violated.only}) restricts ${violated.via}, but ${job} allows other providers, so it was not sent: start the job or service with --only ${violated.only}`
       )
     await this.#addDatasetsToJob(job, datasets, paths)
+    return names
   }
 
   /**

@@ -9,7 +9,7 @@ const CONFIRMATION_TIMEOUT_MS = 10_000
 const POLL_MS = 250
 
 /** Polls until no deletion request is pending, or the timeout passes. The node keeps retrying afterwards. */
-export async function waitForDeletions<T extends { holders: HolderView[] }>(
+export async function waitForDeletions<T extends { holders: Array<Pick<HolderView, 'deletion'>> }>(
   read: () => Promise<T>,
   signal?: AbortSignal
 ): Promise<T> {
