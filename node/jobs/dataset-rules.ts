@@ -39,7 +39,7 @@ export interface DatasetRules {
    * the rules of the files' datasets.
    * @throws PeopleError with the code `badRule` if the job may run on a provider that one of these datasets excludes
    */
-  admit(job: JobId | undefined, paths: readonly string[]): Promise<void>
+  admit(job: JobId | undefined, paths: readonly string[]): Promise<string[]>
   /** Applies a newly added dataset's rule to the jobs that have not ended. */
   apply(name: string): Promise<WiderJob[]>
 }
