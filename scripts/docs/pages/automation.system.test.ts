@@ -18,3 +18,25 @@ page('docs/guides/ci.md', {
     t.teardown(async () => await at('runner').run('swarm stop --force'))
   }
 })
+
+const TRAIN = 'open("model.txt", "w").write("trained")'
+const STEPS = 'steps: {prepare: {command: echo one}, train: {command: echo two, after: prepare}}'
+const TRIAL = 'from swarm import trial\ntrial.report(1, loss=trial.params()["rate"])'
+const STUDY = `name: search
+job: {command: python trial.py, ray: none}
+space: {rate: {type: log, min: 0.1, max: 1}}
+searcher: random
+metric: loss
+trials: 2
+`
+
+page('docs/guides/deputy.md', { prepare: ({ at }) => at().save('train.py', TRAIN) })
+page('docs/start/overnight.md', {
+  prepare: ({ at }) => {
+    const files = { 'train.py': TRAIN, 'steps.yaml': STEPS, 'trial.py': TRIAL, 'study.yaml': STUDY }
+    for (const [name, text] of Object.entries(files)) at().save(name, text)
+  },
+  before: { 'swarm ps': async ({ at }) => await at().run('for seed in 1 2 3; do swarm job wait seed-$seed; done') },
+  after: async ({ at, t }) =>
+    t.is((await at().type('cat swarm-results/seed-*/*/model.txt')).output.trim(), 'trained'.repeat(3))
+})
