@@ -14,6 +14,8 @@ export interface Contacts {
   attested?: Readonly<Record<PeerId, string>>
   /** Set to this peer while the lists may be outdated. Jobs then go nowhere else. */
   confinedTo?: PeerId
+  /** On a deputy, its user's machine, which will be offline. It gets only the jobs whose rules have its peer ID. */
+  onlyIfNamed?: PeerId
   /** Set in a private network, where every other peer is a member unless `members` lacks it. */
   isPrivate?: true
 }

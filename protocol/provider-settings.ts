@@ -28,6 +28,8 @@ export interface ProviderSettings extends ChargeSettings {
   friendNames?: Readonly<Record<PeerId, string>>
   /** In a managed network, the person of each machine and project runner. She has one share. Default: none. */
   memberNames?: Readonly<Record<PeerId, string>>
+  /** The user's machine for each deputy. A deputy uses her share, and cannot be charged money. Default: none. */
+  deputyUsers?: Readonly<Record<PeerId, PeerId>>
   /** The owner's other machines, which never pay a price in a currency. Default: none. */
   owners?: PeerId[]
   /** Peers whose jobs never run here, whatever else allows them. Default: none. */

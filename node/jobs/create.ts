@@ -29,6 +29,8 @@ import { People } from './people/people.ts'
 import { shownNameIn } from '../core/networks/networks.ts'
 import { MemberNames, unrestrictedJobs } from './people/member-names.ts'
 import { PeopleNode } from './people/people-node.ts'
+import { openAdoptedMandate } from './projects/adopted.ts'
+import { NodeMandates } from './projects/mandates.ts'
 import { Guests } from './projects/guests.ts'
 import { OwnProjects } from './projects/own-projects.ts'
 import { ProjectNode } from './projects/project-node.ts'
@@ -102,15 +104,18 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   )
   const context = { ...foundation, ...connection, ...records, version, wallet }
   const isOwnOrFriend = (peer: string): boolean =>
-    [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(peer) &&
+    [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(guests.actsFor(peer)) &&
     !people.banned.includes(peer)
   const exchange = openExchange({ ...context, isOwnOrFriend }, link, () => hosting.work, cleanup)
   const base = { ...context, ...exchange }
   const hosting = await openHosting(base, link, overrides.work, cleanup)
   const now = (): number => base.clock.wallMs()
   // Set later. A lease from before a restart can end while the node is still being assembled.
-  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined } = {}
-  const onPeopleChange = (): void => lateBound.provider?.refreshPeople()
+  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined; mandates?: NodeMandates } = {}
+  const onPeopleChange = (): void => {
+    lateBound.provider?.refreshPeople()
+    lateBound.mandates?.refresh()
+  }
   const peopleStore = new People({
     file: join(base.config.dataDir, 'people.json'),
     now,
@@ -153,8 +158,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     self: base.self,
     network: base.config.network,
     now,
-    isFriend: (owner) => peopleStore.friendly.includes(owner) && !peopleStore.banned.includes(owner)
+    isFriend: (owner) => peopleStore.friendly.includes(owner) && !peopleStore.banned.includes(owner),
+    isKnown: (owner) => people.knows(owner, stateOf().provider.live.settings?.allow ?? [])
   })
+  const adopted = openAdoptedMandate(base)
   const projects = new ProjectNode({
     ...base,
     guests,
@@ -163,33 +170,37 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     secret: base.closedNetwork?.secret,
     stateOf,
     own: new OwnProjects(join(base.config.dataDir, 'projects.json'), now),
-    key: base.projectKey,
+    key: adopted === undefined ? base.projectKey : undefined,
     takeCheck: overrides.takeProjectCheck,
     onChange: onPeopleChange,
     endJobs: (requesters) => void lateBound.provider?.endJobs({ requesters })
   })
   cleanup.defer(() => projects.stop())
   cleanup.defer(base.events.subscribe((event) => projects.onEvent(event)))
-  const name = (): string => stateOf().provider.live.settings?.name ?? base.config.name
+  const name = (): string => adopted?.current?.name ?? stateOf().provider.live.settings?.name ?? base.config.name
+  const shownName = (): string | undefined =>
+    adopted?.current?.shownName ?? (base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork))
   const members = new MemberNames({
     section: base.store.hosted,
     self: base.self,
     isPrivate: base.closedNetwork !== undefined,
     ownName: name,
-    shownName: () => base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork),
+    shownName,
     unrestrictedJobs: () => unrestrictedJobs(stateOf().requester),
     client: base.client
   })
   await members.open()
   cleanup.defer(async () => await members.close())
   cleanup.defer(base.events.subscribe((event) => members.onEvent(event)))
-  const people = new PeopleNode({
+  const people: PeopleNode = new PeopleNode({
     people: peopleStore,
     config: base.config,
     guests,
     ownerLink,
     ownTokens,
     hosts: () => projects.machines,
+    mandate: adopted,
+    onOnlyChange: () => lateBound.mandates?.refresh(),
     network: base.config.network,
     isPrivate: base.closedNetwork !== undefined,
     secret: base.closedNetwork?.secret,
@@ -200,10 +211,31 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     p2p: base.p2p,
     client: base.client
   })
+  const mandates = new NodeMandates({
+    ...base,
+    adopted,
+    store: peopleStore,
+    people,
+    projects,
+    name,
+    shownName,
+    stateOf
+  })
+  lateBound.mandates = mandates
+  cleanup.defer(() => mandates.stop())
   const pool = (action: PoolAction): void => lateBound.poolRole?.act?.(action)
-  const roles = { ...base, isOwnOrFriend, isGuest: (peer: string) => guests.peers.includes(peer) }
+  const isGuest = (peer: string): boolean => guests.peers.includes(peer) || guests.actsFor(peer) !== peer
+  const roles = { ...base, isOwnOrFriend, isGuest }
   const running = runProtocol(
-    { ...base, hosting, people, members, pool, mayReceive: (message) => mayReceive(roles, message) },
+    {
+      ...base,
+      hosting,
+      people,
+      members,
+      pool,
+      deputyPass: mandates.pass,
+      mayReceive: (message) => mayReceive(roles, message)
+    },
     state,
     link,
     overrides.failure,
@@ -267,15 +299,6 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     now
   })
   const peerServices = new PeerServices(client)
-  let deputyKey: string | undefined
-  const mandates = {
-    issue: () => ({
-      key: (deputyKey ??= projects.add({ name: `deputy-${now() % 1e6}`, unitMs: 1e12, endsAt: now() + 1e9 }))
-    }),
-    revoke: async () => {},
-    onChange: () => () => {},
-    adopt: async () => {}
-  }
   // Handles streams from other nodes. For a `service` request, each component's `admit` is tried in turn until one
   // accepts the key. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
@@ -405,6 +428,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   hosting.keepReady()
   teardown.defer(watchClocks(interpreter, p2p))
   await projects.start()
+  mandates.start()
   tokens.start()
   teardown.defer(() => tokens.stop())
   teardown.defer(async () => await ownerLink.stop())

@@ -2,6 +2,7 @@
 import { type Mismatch, mismatch } from '../fit/mismatch.ts'
 import { currencyMismatch, type Price, priceMismatch } from '../fit/price.ts'
 import { type MessageOf, type PeerId, RefusalCode, type Requirements } from '../messages/messages.ts'
+import { ownValue } from '../own-value.ts'
 import type { Channel } from '../payment/channel.ts'
 import { CREDITS, TEST_CURRENCY } from '../payment/money.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../payment/policy.ts'
@@ -48,7 +49,9 @@ export function chargeProblem(transition: Transition, requester: PeerId, needs: 
   const price = priceFor(transition, requester, needs)
   if (price.payment === undefined) return undefined
   const { currency, chain } = price.payment
-  const { pays } = needs
+  // A deputy's host holds its key, and could otherwise run up a bill in its user's name.
+  const isDeputy = ownValue(transition.state.live.settings?.deputyUsers, requester) !== undefined
+  const pays = isDeputy ? undefined : needs.pays
   if (pays?.currency !== currency) return currencyMismatch(pays?.currency, currency)
   // Do not use the `price` refusal code here: released versions of the requester would advise a higher --max-price.
   if (chain !== undefined && transition.state.live.wallet?.isChainUnreadable === true)

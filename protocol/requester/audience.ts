@@ -55,11 +55,17 @@ export function audienceOf(contacts: Contacts, rules: readonly AudienceRule[] = 
   const lists = rules.map((rule) => peersOf(contacts, rule))
   if (contacts.confinedTo !== undefined) lists.push(new Set([contacts.confinedTo]))
   const [first] = lists
-  return first && [...first].filter((peer) => lists.every((list) => list.has(peer)) && !contacts.banned.includes(peer))
+  return (
+    first && [...first].filter((peer) => lists.every((list) => list.has(peer)) && !isExcluded(contacts, rules, peer))
+  )
 }
 
 export function isInAudience(contacts: Contacts, rules: readonly AudienceRule[] | undefined, peer: PeerId): boolean {
-  return audienceOf(contacts, rules)?.includes(peer) ?? !contacts.banned.includes(peer)
+  return audienceOf(contacts, rules)?.includes(peer) ?? !isExcluded(contacts, rules ?? [], peer)
+}
+
+function isExcluded({ banned, onlyIfNamed }: Contacts, rules: readonly AudienceRule[], peer: PeerId): boolean {
+  return banned.includes(peer) || (peer === onlyIfNamed && !rules.some(({ peers }) => peers.includes(peer)))
 }
 
 /**

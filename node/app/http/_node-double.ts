@@ -20,6 +20,7 @@ import type { HistoryPage, HistoryQuery } from '../../jobs/history/pages.ts'
 import { groupKey, ParentIndex } from '../../jobs/history/parent-index.ts'
 import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
 import { Parties } from '../../jobs/people/parties.ts'
+import { EMPTY_MANDATE } from '../../jobs/projects/_mandate.ts'
 import type { PeopleView } from '../../jobs/people/people.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { HostedView, NodeStatus, ProviderQueryResult, SwarmNode } from '../../jobs/node.ts'
@@ -331,7 +332,7 @@ export function createNodeDouble(): NodeDouble {
       revoke: async (id) => ({ token: { id, mine: false, createdAt: 1, expiresAt: 2, machines: [] }, untold: [] })
     },
     ownerLink: { refused: new Promise(() => {}), view: undefined, whyNoAdmission: undefined },
-    mandates: { issue: () => ({ key: '' }), revoke: async () => {}, onChange: () => () => {}, adopt: async () => {} },
+    mandates: { issue: () => EMPTY_MANDATE, revoke: async () => {}, onChange: () => () => {}, adopt: async () => {} },
     peerServices: { open: async () => await Promise.reject(new Error('no peers')), serve: () => () => {} },
     projects: {
       view: [],

@@ -53,6 +53,7 @@ export const STATE: readonly StateRow[] = [
   rows('tokens.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.tokens }),
   rows('guests.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.guests }),
   rows('projects.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.projects }),
+  rows('deputy-key.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.deputyKey }),
   rows('deputy.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.deputy }),
   rows('trust.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.trust }),
   rows('attestation.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.attestation }),
@@ -68,6 +69,7 @@ export const STATE: readonly StateRow[] = [
   rows('pause.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.pause, replacement: {} }),
   // A backup would bring back a yes that the user has withdrawn.
   rows('consent.json', 'reset', ['private', 'early'], { schema: SCHEMAS.consent }),
+  rows('mandate.json', 'reset', ['private'], { schema: SCHEMAS.mandate }),
   rows('hub-tokens.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.hubTokens }),
   rows('bucket-logins.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.bucketLogins }),
   rows('machines.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.machines }),

@@ -42,6 +42,12 @@ export const SCHEMAS = {
       })
     }),
   projects: () => z.object({ projects: list({ ...project(), machines: machines() }) }),
+  deputyKey: () =>
+    z.object({
+      key: z.object({ seed: z.base64url(), tickets: z.record(z.string(), z.string()) }).optional(),
+      revoked: list({ id: z.string(), told: peers() })
+    }),
+  mandate: () => z.object({ key: z.string() }),
   deputy: () =>
     z.object({
       deputy: z.object({ host: z.object({ peer: z.string(), name: z.string() }), seenAt: z.number() }).optional(),

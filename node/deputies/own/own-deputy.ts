@@ -61,6 +61,8 @@ export class OwnDeputy {
   start(): void {
     const unsubscribe = this.#node.mandates.onChange(() => void this.#syncAgain())
     this.#closing.signal.addEventListener('abort', unsubscribe)
+    // The node may have stopped in the middle of `use` or `remove`.
+    if (this.#saved.deputy === undefined) void this.#node.mandates.revoke().catch(() => {})
     void this.#sync()
   }
 
@@ -113,14 +115,30 @@ export class OwnDeputy {
       )
     // The former deputy has a revoked key.
     if (untold.includes(host.peer)) await this.#ask(host, { type: 'remove' })
-    const { response } = await this.#ask(host, { type: 'use', mandate: this.#node.mandates.issue() })
-    checkAccepted(host, response)
+    const response = await this.#create(host)
     this.#save({
       deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined },
       untold: untold.filter((peer) => peer !== host.peer)
     })
     this.#record(host, response)
     this.#schedule()
+  }
+
+  /** A host that did not become hers has seen the key, so the next one gets another. */
+  async #create(host: Host): Promise<HostResponse> {
+    const { mandates } = this.#node
+    let response: HostResponse | undefined
+    try {
+      response = (await this.#ask(host, { type: 'use', mandate: mandates.issue() })).response
+      checkAccepted(host, response)
+      return response
+    } catch (error) {
+      if (this.#saved.deputy !== undefined) throw error
+      // Without a response, the host may have created the deputy.
+      if (response === undefined) this.#save({ untold: [...new Set([...this.#saved.untold, host.peer])] })
+      await mandates.revoke()
+      throw error
+    }
   }
 
   /**

@@ -22,6 +22,9 @@ export interface KnownNames {
   signed?: Readonly<Record<PeerId, string>> | undefined
   /** The self-reported names of a private network's members. */
   claimed: ReadonlyMap<PeerId, string>
+  /** A deputy belongs to the party of its user. */
+  deputies?: ReadonlyArray<{ peer: PeerId; user: PeerId }>
+  self?: PeerId
 }
 
 const SHOWN_ID_CHARS = 8
@@ -31,7 +34,7 @@ export class Parties {
   /** Keyed by the normalized name, without its `(removed, …)` or `(unverified, …)` suffix. */
   readonly #byName = new Map<string, Party[]>()
 
-  constructor({ friends, removed, signed = {}, claimed }: KnownNames) {
+  constructor({ friends, removed, signed = {}, claimed, deputies = [], self }: KnownNames) {
     for (const [name, peers] of Map.groupBy(Object.keys(friends), (peer) => friends[peer] ?? ''))
       this.#add(name, { name, peers })
     const friendNames = new Set(this.#byName.keys())
@@ -56,9 +59,23 @@ export class Parties {
     const assignedNames = new Set(this.#byName.keys())
 
     // An unverified name is quoted, so that it is recognizable even if a narrow column cuts off its suffix.
-    for (const [peer, name] of claimed)
-      if (!this.#byPeer.has(peer) && !assignedNames.has(nameKey(name)))
+    const users = new Map(deputies.map(({ peer, user }) => [peer, user]))
+    for (const [claimant, name] of claimed) {
+      // A deputy reports its user's name, and her own machine may never have been here.
+      const peer = users.get(claimant) ?? claimant
+      const isSuperseded = peer !== claimant && (claimed.has(peer) || peer === self)
+      if (!isSuperseded && !this.#byPeer.has(peer) && !assignedNames.has(nameKey(name)))
         this.#add(nameKey(name), { name: withSuffix(`"${name}"`, 'unverified', peer), peers: [peer] })
+    }
+
+    const own: Party = { name: 'you', peers: [] }
+    for (const [peer, user] of users) {
+      if (this.#byPeer.has(peer)) continue
+      if (user !== self && !this.#byPeer.has(user)) this.#add(user, { name: user, peers: [user] })
+      const party = user === self ? own : this.of(user)
+      party.peers.push(peer)
+      this.#byPeer.set(peer, party)
+    }
   }
 
   /** The party of a machine. An unnamed machine uses its peer ID as its name. */
@@ -69,7 +86,7 @@ export class Parties {
   /** Returns `{ knownAs: name }` for a machine, or `{}` if it has no name. */
   knownAs(peer: PeerId): { knownAs?: string } {
     const party = this.#byPeer.get(peer)
-    return party === undefined ? {} : { knownAs: party.name }
+    return party === undefined || party.name === peer ? {} : { knownAs: party.name }
   }
 
   /**
@@ -82,7 +99,7 @@ export class Parties {
   find(who: string, others: readonly PeerId[] = []): Party {
     if (PEER_ID.test(who)) {
       const party = this.of(who)
-      return party.peers.length === 1 ? party : { name: who, peers: [who] }
+      return party.peers.length === 1 || party.name === who ? party : { name: who, peers: [who] }
     }
     const named =
       this.#byName.get(nameKey(who)) ?? [...new Set(this.#byPeer.values())].filter(({ name }) => name === who)

@@ -46,6 +46,8 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
     client: { service },
     guests: {
       peers: [],
+      deputies: [],
+      userOf: () => undefined,
       peersOf: (owners: string[]) => (owners.includes(ANNA) ? ['her ci'] : []),
       projectOf: (peer: string) => projects[peer]
     },

@@ -9,6 +9,7 @@ import type { AudienceRule } from '../../../protocol/job-spec.ts'
 import { relationOf } from '../../../protocol/requester/audience.ts'
 import type { Config } from '../../core/config/index.ts'
 import type { Roster } from '../../core/config/membership.ts'
+import { omitUndefined } from '../../core/given.ts'
 import { isSameNetwork } from '../../core/networks/networks.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
 import { isMemberEntry, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
@@ -58,12 +59,18 @@ export interface PeopleNodeOptions {
   attested: () => ReadonlyArray<{ peer: PeerId; image: string }>
   /** Machines that run this node's jobs because this node uses a project key. */
   hosts: () => Array<{ peer: PeerId; name: string }>
+  /** Set on a deputy's node. */
+  mandate?: { readonly contacts: Pick<Contacts, 'members' | 'onlyIfNamed' | 'confinedTo'> } | undefined
+  /** Called when `only` changes. */
+  onOnlyChange?: () => void
 }
 
 /** See `node/jobs/projects/guests.ts`. */
 interface Guests {
   /** The guests whose jobs may run here. */
   readonly peers: PeerId[]
+  readonly deputies: Array<{ peer: PeerId; user: PeerId; isRevoked: boolean }>
+  userOf: (peer: PeerId) => PeerId | undefined
   peersOf: (owners: readonly PeerId[]) => PeerId[]
   projectOf: (peer: PeerId) => { name: string; owner: PeerId } | undefined
 }
@@ -76,14 +83,23 @@ interface Greeting {
 
 export class PeopleNode {
   readonly #options: PeopleNodeOptions
-  /**
-   * The default `--only` value, which limits the providers that may see a job. Empty until the owner has chosen one.
-   */
-  only: string
+  #only: string
 
   constructor(options: PeopleNodeOptions) {
     this.#options = options
-    this.only = options.config.only
+    this.#only = options.config.only
+  }
+
+  /**
+   * The default `--only` value, which limits the providers that may see a job. Empty until the owner has chosen one.
+   */
+  get only(): string {
+    return this.#only
+  }
+
+  set only(only: string) {
+    this.#only = only
+    this.#options.onOnlyChange?.()
   }
 
   /**
@@ -216,8 +232,10 @@ export class PeopleNode {
 
   /** Bans a user. The result also lists the nodes that use that user's project keys and tickets. */
   ban(who: string): Ban {
-    const { people, p2p } = this.#options
-    const ban = people.ban(who, p2p.self)
+    const { people, guests, p2p } = this.#options
+    // Her next deputy would have another peer ID.
+    const user = guests.userOf(who) ?? who
+    const ban = people.ban(user === p2p.self ? who : user, p2p.self)
     return { ...ban, peers: [...new Set([...ban.peers, ...this.#dependentsOf(ban.peers)])] }
   }
 
@@ -266,10 +284,13 @@ export class PeopleNode {
    */
   get contacts(): Contacts {
     const { people, p2p, hosts, config, ownTokens, isPrivate } = this.#options
-    const members = people.signedNames?.current
+    const mandated = this.#options.mandate?.contacts
+    const signed = people.signedNames?.current
+    const members = signed && { ...mandated?.members, ...signed }
     const joined = ownTokens.machines.map(({ peer, token }) => ({ peer, name: token }))
     const attested = this.#options.attested().filter((verdict) => joined.some(({ peer }) => peer === verdict.peer))
     return {
+      ...mandated,
       mine: [p2p.self, ...this.#ownPeers()],
       friends: Object.fromEntries(
         [...hosts(), ...joined, ...this.#friendMachines()].map(({ peer, name }) => [peer, nameKey(name)])
@@ -286,7 +307,13 @@ export class PeopleNode {
   get parties(): Parties {
     const { people, members, p2p } = this.#options
     const { [p2p.self]: _, ...signed } = people.signedNames?.all ?? {}
-    return new Parties({ friends: this.contacts.friends, removed: people.removed, signed, claimed: members.all })
+    const names = { friends: this.contacts.friends, removed: people.removed, signed, claimed: members.all }
+    return new Parties({ ...names, deputies: this.deputies, self: p2p.self })
+  }
+
+  /** The deputies that have shown their pass here. */
+  get deputies(): Guests['deputies'] {
+    return this.#options.guests.deputies
   }
 
   /** The member whose share each requester uses. A project's runners use that of its owner. */
@@ -342,6 +369,9 @@ export class PeopleNode {
   /** Returns `{ friend: name }` with the name of the friend who owns this machine, or `{}` for a stranger. */
   friendWith(peer: PeerId): { friend?: string } {
     const { people, guests, p2p } = this.#options
+    const user = people.nameOf(peer) === undefined ? guests.userOf(peer) : undefined
+    if (user === p2p.self) return { friend: 'you' }
+    if (user !== undefined) return omitUndefined({ friend: people.nameOf(user) ?? this.#nameByToken(user) })
     const project = guests.projectOf(peer)
     const owner = project && (people.nameOf(project.owner) ?? (project.owner === p2p.self ? 'you' : undefined))
     const friend =
@@ -385,6 +415,13 @@ export class PeopleNode {
   /** The machines that the owner has manually marked as their own. */
   get marked(): PeerId[] {
     return this.#options.people.own
+  }
+
+  /** Whether this machine tells a peer from a stranger: by any of its lists, or as a member of its network. */
+  knows(peer: PeerId, allow: readonly string[]): boolean {
+    const { isPrivate, tickets } = this.#options
+    if (isPrivate && !tickets.isNonMember(peer)) return true
+    return [allow, this.owners, this.#ownPeers(), this.friendly, this.banned].some((list) => list.includes(peer))
   }
 
   /** Machines whose jobs may not run here. */

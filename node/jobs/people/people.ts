@@ -145,6 +145,21 @@ export class People {
     })
   }
 
+  get memberNetworks(): NameBindings {
+    return this.#stored.memberNetworks ?? {}
+  }
+
+  /** On a deputy's node, replaces the lists by its user's. Her mandate is stored elsewhere. */
+  adopt({
+    friends,
+    bans,
+    own,
+    memberNetworks
+  }: Required<Pick<PeopleFile, 'friends' | 'bans' | 'own' | 'memberNetworks'>>): void {
+    this.#stored = { friends, bans, own, memberNetworks, invitations: [] }
+    this.#options.onChange()
+  }
+
   get removed(): Party[] {
     return this.#stored.removed ?? []
   }

@@ -6,6 +6,12 @@
 import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { ProjectKey } from '../../core/config/project-key.ts'
+import { createIdentity } from '../../network/p2p/identity.ts'
+
+export const MAX_MACHINES = 64
+/** More addresses make the key longer. The best addresses come first. */
+export const MAX_ADDRS = 3
 
 const GrantSchema = z.object({
   /** The project's key, as a peer id. */
@@ -14,10 +20,12 @@ const GrantSchema = z.object({
   name: z.string().max(32),
   network: z.string().max(64),
   /** The only machines that accept the project's jobs. This bounds its total usage to what the owner intends. */
-  machines: z.array(z.string().max(128)).max(64),
+  machines: z.array(z.string().max(128)).max(MAX_MACHINES),
   /** The project's GPU time limit on each of these machines, in GPU-milliseconds. */
   unitMs: z.number().int().positive(),
-  endsAt: z.number().int()
+  endsAt: z.number().int(),
+  /** The key's nodes count as the owner, on every machine. Older releases apply the other fields instead. */
+  isDeputy: z.boolean().optional()
 })
 export type Grant = z.infer<typeof GrantSchema>
 
@@ -42,6 +50,13 @@ export function signGrant(grant: Grant, sign: Sign): Omit<Pass, 'pass'> {
 /** @param sign signs with the project's key */
 export function signPass(id: PeerId, peer: PeerId, sign: Sign): string {
   return Buffer.from(sign(passBytes(id, peer))).toString('base64url')
+}
+
+/** The credentials that a node with this key presents. Undefined if the key is damaged. */
+export function passOf({ seed, grant, signature }: ProjectKey, peer: PeerId): Pass | undefined {
+  const id = readGrant(grant)?.id
+  if (id === undefined) return undefined
+  return { grant, signature, pass: signPass(id, peer, createIdentity(Buffer.from(seed, 'base64url')).sign) }
 }
 
 /** Returns the grant if both signatures are valid and the pass is for this peer. */

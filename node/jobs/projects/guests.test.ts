@@ -13,7 +13,8 @@ function household(t: ExecutionContext) {
   t.teardown(() => rmSync(dir, { recursive: true, force: true }))
   let nowAt = 1000
   const options = { file: join(dir, 'guests.json'), self: self?.peer ?? '', network: 'swarm', now: () => nowAt }
-  const open = () => new Guests({ ...options, isFriend: (owner) => owner === olga?.peer || owner === other?.peer })
+  const open = () =>
+    new Guests({ ...options, isKnown: () => false, isFriend: (owner) => owner === olga?.peer || owner === other?.peer })
   const grant: Grant = {
     id: project?.peer ?? '',
     owner: olga?.peer ?? '',

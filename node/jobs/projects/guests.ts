@@ -18,11 +18,18 @@ const MAX_PROJECTS = 1000
  */
 const MAX_PEERS = 1000
 
-interface Project extends Pick<Grant, 'id' | 'owner' | 'name' | 'unitMs' | 'endsAt'> {
+interface Project extends Pick<Grant, 'id' | 'owner' | 'name' | 'unitMs' | 'endsAt' | 'isDeputy'> {
   isWithdrawn: boolean
   usedMs: number
   /** The expiry time of each guest, by peer ID. */
   peers: Record<PeerId, number>
+}
+
+export interface Deputy {
+  peer: PeerId
+  /** The machine that issued its mandate. */
+  user: PeerId
+  isRevoked: boolean
 }
 
 export interface GuestsOptions {
@@ -31,6 +38,8 @@ export interface GuestsOptions {
   network: string
   /** Whether the owner of a project may use this machine. */
   isFriend: (owner: PeerId) => boolean
+  /** Whether this machine treats a peer differently from a stranger, and so must recognize her deputy. */
+  isKnown: (owner: PeerId) => boolean
   /** Wall clock, ms. */
   now: () => number
 }
@@ -44,11 +53,30 @@ export class Guests {
     this.#projects = readState<{ projects: Project[] }>(options.file, 'guests.json')?.projects ?? []
   }
 
-  /** Nodes whose jobs may run here. */
+  /** Nodes whose jobs may run here because of a project's grant. A deputy has its user's access instead. */
   get peers(): PeerId[] {
     return this.#projects
-      .filter((project) => this.#isActive(project))
+      .filter((project) => project.isDeputy !== true && this.#isActive(project))
       .flatMap(({ peers }) => this.#unexpiredPeers(peers))
+  }
+
+  /** Includes revoked ones, whose receipts keep their user's name. */
+  get deputies(): Deputy[] {
+    return this.#projects
+      .filter(({ isDeputy }) => isDeputy === true)
+      .flatMap(({ peers, owner, isWithdrawn }) =>
+        Object.keys(peers).map((peer) => ({ peer, user: owner, isRevoked: isWithdrawn }))
+      )
+  }
+
+  /** Undefined unless the peer is a deputy, or was one. */
+  userOf(peer: PeerId): PeerId | undefined {
+    return this.#projects.find(({ isDeputy, peers }) => isDeputy === true && Object.hasOwn(peers, peer))?.owner
+  }
+
+  /** The peer whose access this one has: a deputy's user while its key is valid, and otherwise the peer itself. */
+  actsFor(peer: PeerId): PeerId {
+    return this.deputies.find((deputy) => deputy.peer === peer && !deputy.isRevoked)?.user ?? peer
   }
 
   /** The project of a node, even if it may no longer run jobs here. */
@@ -67,6 +95,7 @@ export class Guests {
    * @returns the reason for a refusal, or undefined
    */
   admit(grant: Grant, peer: PeerId): string | undefined {
+    if (grant.isDeputy === true) return this.#admitDeputy(grant, peer)
     const { self, network, now, isFriend } = this.#options
     const { id, owner, name, unitMs, endsAt, machines } = grant
     const existing = this.#find(id, owner)
@@ -86,6 +115,31 @@ export class Guests {
     return undefined
   }
 
+  /** A deputy stays registered however long it is absent, because its work may wait that long. */
+  #admitDeputy({ id, owner, name, network, unitMs, endsAt }: Grant, peer: PeerId): string | undefined {
+    if (network !== this.#options.network || peer === this.#options.self)
+      return 'the project key is not valid for this machine'
+    if (!this.#isKnown(owner)) return 'the project owner is not a friend of this machine'
+    const previous = this.#find(id, owner) ?? { usedMs: 0, isWithdrawn: false, peers: {} }
+    if (!Object.hasOwn(previous.peers, peer) || this.userOf(peer) === undefined) {
+      if (Object.keys(previous.peers).length >= MAX_PEERS) return 'too many machines have joined with the project key'
+      for (const { peers } of this.#projects) delete peers[peer]
+      const peers = { ...previous.peers, [peer]: endsAt }
+      this.#replace({ ...previous, id, owner, name, unitMs, endsAt, peers, isDeputy: true })
+    }
+    return previous.isWithdrawn ? 'the project owner has revoked the project key' : undefined
+  }
+
+  /** A guest cannot pass its access on. */
+  #isKnown(owner: PeerId): boolean {
+    const { self, isFriend, isKnown } = this.#options
+    return owner === self || isFriend(owner) || (isKnown(owner) && this.projectOf(owner) === undefined)
+  }
+
+  mayWithdraw(id: PeerId, owner: PeerId): boolean {
+    return this.#isKnown(owner) || this.#find(id, owner) !== undefined
+  }
+
   /** Stops accepting a project's jobs, because its owner revoked the key. @returns its nodes */
   withdraw(id: PeerId, owner: PeerId, endsAt: number): PeerId[] {
     const project = this.#find(id, owner) ?? { id, owner, name: '', unitMs: 1, endsAt, usedMs: 0, peers: {} }
@@ -101,12 +155,13 @@ export class Guests {
 
   /**
    * Returns the nodes whose jobs must end: their project's key has expired, or its hours are used up, counting the
-   * running leases.
+   * running leases. A deputy's key ends only by revocation.
    * @param running the GPU time of each running lease so far
    */
   overLimit(running: ReadonlyArray<{ peer: PeerId; unitMs: number }>): PeerId[] {
-    return this.#projects.flatMap(({ peers, usedMs, unitMs, endsAt }) => {
+    return this.#projects.flatMap(({ peers, usedMs, unitMs, endsAt, isDeputy, isWithdrawn }) => {
       const projectLeases = running.filter(({ peer }) => Object.hasOwn(peers, peer))
+      if (isDeputy === true) return isWithdrawn ? projectLeases.map(({ peer }) => peer) : []
       // Renew a guest while its job runs, or its usage would not be counted.
       for (const { peer } of projectLeases) peers[peer] = this.#options.now() + GUEST_TTL_MS
       const sum = projectLeases.reduce((total, lease) => total + lease.unitMs, usedMs)
@@ -137,7 +192,14 @@ export class Guests {
     const others = this.#projects.filter(
       (each) => each !== existing && each.endsAt + GUEST_TTL_MS > this.#options.now()
     )
-    this.#projects = [...others, project].slice(-MAX_PROJECTS)
+    this.#projects = withinLimit([...others, project])
     writeState(this.#options.file, { projects: this.#projects })
   }
+}
+
+/** Evicts the oldest project of the owner who has the most, so that nobody can push out another's revocation. */
+function withinLimit(projects: Project[]): Project[] {
+  if (projects.length <= MAX_PROJECTS) return projects
+  const [most] = [...Map.groupBy(projects, ({ owner }) => owner).values()].sort((a, b) => b.length - a.length)
+  return projects.filter((project) => project !== most?.[0])
 }

@@ -13,7 +13,6 @@ import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import { type ProjectKey, PROJECT_REJECTED_WARNING, writeProjectKey } from '../../core/config/project-key.ts'
 import type { Clock } from '../../core/clock.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { keyOfSeed } from '../../network/members/keys.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
@@ -23,23 +22,19 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
 import { encodeJsonLine, readOneLine } from '../people/one-line.ts'
 import type { Machine, People } from '../people/people.ts'
-import { verifyPass, type Pass, readGrant, signGrant, signPass } from './grant.ts'
+import { MAX_ADDRS, MAX_MACHINES, type Pass, passOf, readGrant, signGrant, verifyPass } from './grant.ts'
 import type { Guests } from './guests.ts'
 import type { OwnProject, OwnProjects } from './own-projects.ts'
+import {
+  CHECK_INTERVAL_MS,
+  isPassDue,
+  type PassResponse,
+  REQUEST_TIMEOUT_MS,
+  type Revocation,
+  SERVICE_KEY,
+  sendRequest
+} from './request.ts'
 
-/** Selects this protocol in a `service` request between nodes. Versions without projects refuse it. */
-const SERVICE_KEY = 'project'
-const REQUEST_TIMEOUT_MS = 10_000
-/** The interval of the periodic check, which enforces the projects' hours and retries pending messages. */
-const CHECK_INTERVAL_MS = 10_000
-/**
- * How often the pass is presented again, so that a machine that restarted or was offline accepts the project's jobs
- * again.
- */
-const PASS_RENEWAL_MS = 5 * 60_000
-/** More addresses make the key longer. The best addresses come first. */
-const MAX_ADDRS = 3
-const MAX_MACHINES = 64
 /** Why a managed network does not let a project's node connect at all. */
 const TICKET_REFUSALS: Partial<Record<Refusal, string>> = {
   revoked: 'the project owner has revoked the project key',
@@ -52,7 +47,7 @@ export interface ProjectNodeOptions {
   /** The private network's secret. */
   secret?: Uint8Array | undefined
   managed: Tickets
-  /** The project key that this node uses, if any. */
+  /** The project key that this node uses, if any. A deputy presents its key with `DeputyPass` instead. */
   key?: ProjectKey | undefined
   /** The project keys that this node's owner has created. */
   own: OwnProjects
@@ -70,12 +65,6 @@ export interface ProjectNodeOptions {
   endJobs: (requesters: PeerId[]) => void
   /** For tests: receives the periodic check, which then runs only when called. */
   takeCheck?: ((check: () => Promise<void>) => void) | undefined
-}
-
-/** A machine's response to this node's pass. `why` is the reason if it refused. */
-interface PassResponse {
-  at: number
-  why?: string
 }
 
 export class ProjectNode {
@@ -174,6 +163,12 @@ export class ProjectNode {
     return { project, untold: this.#options.own.withdrawn.find(({ id }) => id === project.id)?.untold ?? [] }
   }
 
+  /** Tells a machine, which may be this one. @returns the reason for a refusal or failure */
+  async sendRevocation(machine: Machine, revocation: Revocation): Promise<string | undefined> {
+    if (machine.peer === this.#options.p2p.self) return this.#handleRequest(revocation, machine.peer).why
+    return await sendRequest(this.#options, machine, revocation)
+  }
+
   /** Returns the handler for a node that presents a pass or revokes a key. Returns undefined for other requests. */
   admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
     if (key !== SERVICE_KEY) return undefined
@@ -191,12 +186,10 @@ export class ProjectNode {
     { grant, signature, pass, withdraw, endsAt }: Partial<Pass & Revocation>,
     from: PeerId
   ): { why?: string } {
-    const { guests, verify, onChange, people, p2p } = this.#options
+    const { guests, verify, onChange } = this.#options
     if (typeof withdraw === 'string' && Number.isSafeInteger(endsAt)) {
-      // Accept revocations only from friends, or strangers could fill the disk with them.
-      const isKnown =
-        from === p2p.self || people.view.friends.some(({ machines }) => machines.some(({ peer }) => peer === from))
-      if (!isKnown) return { why: 'you are not a friend of this machine' }
+      // Strangers could fill the disk with revocations.
+      if (!guests.mayWithdraw(withdraw, from)) return { why: 'you are not a friend of this machine' }
       const peers = guests.withdraw(withdraw, from, Number(endsAt))
       onChange()
       this.#endGuestJobs(peers)
@@ -207,9 +200,9 @@ export class ProjectNode {
     const verifiedGrant = verifyPass({ grant, signature, pass }, from, verify)
     if (verifiedGrant === undefined) return { why: 'the project key is damaged' }
     const why = guests.admit(verifiedGrant, from)
-    if (why !== undefined) return { why }
-    onChange()
-    return {}
+    // A revoked deputy is recorded too, so that it is refused even where everyone is allowed.
+    if (why === undefined || guests.userOf(from) !== undefined) onChange()
+    return why === undefined ? {} : { why }
   }
 
   /** Counts the GPU time that projects' nodes use here. */
@@ -239,75 +232,41 @@ export class ProjectNode {
     await Promise.all([this.#sendRevocations(), this.#presentPass()])
   }
 
-  /** Ends the jobs of those nodes whose only access here is through a project. */
+  /** Ends the jobs of deputies, and of those nodes whose only access here is through a project. */
   #endGuestJobs(peers: readonly PeerId[]): void {
-    const { stateOf, endJobs, managed } = this.#options
+    const { stateOf, endJobs, managed, guests } = this.#options
     const { allow = [] } = stateOf().provider.live.settings ?? {}
-    const guests = peers.filter((peer) => managed.isNonMember(peer) || !(allow.includes('*') || allow.includes(peer)))
-    if (guests.length > 0) endJobs(guests)
+    const hasOwnAccess = (peer: PeerId): boolean =>
+      guests.userOf(peer) === undefined && !managed.isNonMember(peer) && (allow.includes('*') || allow.includes(peer))
+    const requesters = peers.filter((peer) => !hasOwnAccess(peer))
+    if (requesters.length > 0) endJobs(requesters)
   }
 
   async #presentPass(): Promise<void> {
     const { key, p2p, clock } = this.#options
     const grant = key && readGrant(key.grant)
-    if (key === undefined || grant === undefined) return
-    const { sign } = createIdentity(Buffer.from(key.seed, 'base64url'))
-    const pass = { grant: key.grant, signature: key.signature, pass: signPass(grant.id, p2p.self, sign) }
-    const isDue = ({ peer }: Machine): boolean => {
-      const { at = -Infinity, why } = this.#passResponses.get(peer) ?? {}
-      return (
-        grant.machines.includes(peer) && clock.monoMs() > at + (why === undefined ? PASS_RENEWAL_MS : CHECK_INTERVAL_MS)
-      )
-    }
+    const pass = key && passOf(key, p2p.self)
+    if (key === undefined || grant === undefined || pass === undefined) return
+    const isDue = ({ peer }: Machine): boolean =>
+      grant.machines.includes(peer) && isPassDue(this.#passResponses.get(peer), clock.monoMs())
     await Promise.all(
       key.machines.filter(isDue).map(async (machine) => {
-        const why = await this.#send(machine, pass)
+        const why = await sendRequest(this.#options, machine, pass)
         this.#passResponses.set(machine.peer, { at: clock.monoMs(), ...(why === undefined ? {} : { why }) })
       })
     )
   }
 
   async #sendRevocations(): Promise<void> {
-    const { own, p2p } = this.#options
+    const { own } = this.#options
     for (const { id, endsAt, machines, untold = [] } of own.withdrawn)
       await Promise.all(
         machines
           .filter(({ peer }) => untold.includes(peer))
           .map(async (machine) => {
-            const revocation: Revocation = { withdraw: id, endsAt }
-            const why =
-              machine.peer === p2p.self
-                ? this.#handleRequest(revocation, p2p.self).why
-                : await this.#send(machine, revocation)
+            const why = await this.sendRevocation(machine, { withdraw: id, endsAt })
             if (why === undefined) own.markNotified(id, machine.peer)
           })
       )
   }
-
-  /** Sends a pass or a revocation. @returns the reason for a refusal or failure, or undefined on success */
-  async #send({ peer, addrs }: Machine, request: Pass | Revocation): Promise<string | undefined> {
-    const { p2p, client } = this.#options
-    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-    if (addrs.length > 0) p2p.learn(peer, addrs)
-    try {
-      const connection = await client.service(peer, SERVICE_KEY, signal)
-      connection.on('error', () => {})
-      connection.write(encodeJsonLine(request))
-      const { why } = (await readOneLine(connection, signal)) as { why?: unknown }
-      connection.end()
-      return typeof why === 'string' ? why.slice(0, 200) : undefined
-    } catch (error) {
-      const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
-      return isUnsupported ? 'a machine has an older version of Swarm' : 'a machine cannot be reached'
-    }
-  }
-}
-
-/**
- * The message with which a project's owner revokes its key. `withdraw` is the project's ID. The connection
- * authenticates the sender.
- */
-interface Revocation {
-  withdraw: PeerId
-  endsAt: number
 }

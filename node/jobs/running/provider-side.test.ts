@@ -16,6 +16,7 @@ test('a new advert follows when the way in which this node is reached changes, a
     people: {
       owners: [],
       marked: [],
+      deputies: [],
       friendly: [],
       banned: [],
       contacts: { mine: [] },

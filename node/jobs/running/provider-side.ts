@@ -27,7 +27,8 @@ import { queueViews } from '../hosted/queue-view.ts'
 import { leaseViews } from './views.ts'
 import { type NotOfferedReason, whyNotOffered } from './why-not-offered.ts'
 import { isOwnerOnly } from '../../core/state/recoveries.ts'
-import { narrowAudience } from '../../core/offering/sandbox.ts'
+import { withDeputies } from '../projects/deputy-access.ts'
+import { narrowAudience, sandboxAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
 import { checkChargeable } from '../hosted/charging.ts'
 import { type Reclaimed, reclaimFor } from '../hosted/reclaim.ts'
@@ -265,9 +266,15 @@ export class ProviderSide implements Provider {
     }
     const { config, self } = this.#parts
     this.#isOwnerOnly = isOwnerOnly(config.dataDir)
-    const effectiveSettings = this.#isOwnerOnly
+    const ownSettings = this.#isOwnerOnly
       ? { ...this.#settings, allow: [self], friends: [] }
       : { ...this.#settings, ...this.#audience() }
+    const isOwnerOnlyAccess = this.#isOwnerOnly || sandboxAudience(this.#isolation) === 'owner'
+    const effectiveSettings = withDeputies(ownSettings, {
+      self,
+      deputies: people.deputies,
+      isOwnerOnly: isOwnerOnlyAccess
+    })
     const { contacts } = people
     const names = { friendNames: contacts.friends, ...(contacts.members && { memberNames: people.memberShares }) }
     const sharesWithAnyone = config.sharedDirs === 'anyone'

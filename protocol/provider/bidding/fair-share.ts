@@ -36,11 +36,17 @@ export function isTrusted({ state, options }: QueueView, { requester }: Pick<Wai
 }
 
 /** The user that a requester belongs to. All machines of a member or a friend have one share. */
-export function userOf({ settings }: ProviderLive, requester: PeerId): string {
-  const member = ownValue(settings?.memberNames, requester)
+export function userOf(live: ProviderLive, requester: PeerId): string {
+  const machine = machineOf(live, requester)
+  const member = ownValue(live.settings?.memberNames, machine)
   if (member !== undefined) return member
-  const name = ownValue(settings?.friendNames, requester)
-  return name === undefined ? requester : `friend ${name}`
+  const name = ownValue(live.settings?.friendNames, machine)
+  return name === undefined ? machine : `friend ${name}`
+}
+
+/** A deputy counts as the machine of its user. */
+function machineOf({ settings }: ProviderLive, requester: PeerId): PeerId {
+  return ownValue(settings?.deputyUsers, requester) ?? requester
 }
 
 /** The jobs of the owner, friends and members, in the order in which they are served if nothing else changes. */
@@ -138,12 +144,15 @@ export function heldBy(view: QueueView, entry: Waiting, offers = latestOffers(vi
   return here + elsewhere + heldByOtherMachines(live, entry.requester, offers)
 }
 
-/** What a member's other machines hold at other providers. Each machine states only its own leases. */
+/** What a member's other machines, or a user's deputy, hold at other providers. Each states only its own leases. */
 function heldByOtherMachines(live: ProviderLive, requester: PeerId, offers: ReadonlyMap<PeerId, Waiting>): number {
-  const member = ownValue(live.settings?.memberNames, requester)
-  if (member === undefined) return 0
+  const machine = machineOf(live, requester)
+  const member = ownValue(live.settings?.memberNames, machine)
+  if (member === undefined && live.settings?.deputyUsers === undefined) return 0
+  const isSameUser = (peer: PeerId): boolean =>
+    member === undefined ? machineOf(live, peer) === machine : userOf(live, peer) === member
   return [...offers.values()]
-    .filter((offer) => offer.requester !== requester && userOf(live, offer.requester) === member)
+    .filter((offer) => offer.requester !== requester && isSameUser(offer.requester))
     .reduce((sum, { heldElsewhere = 0 }) => sum + heldElsewhere, 0)
 }
 

@@ -11,6 +11,7 @@ import { isOfSharedAttempt } from '../../../../protocol/shared-attempt.ts'
 import { PeerClocks } from '../../../network/clocks.ts'
 import { Interpreter } from '../../../network/interpreter/interpreter.ts'
 import type { MemberNames } from '../../people/member-names.ts'
+import type { DeputyPass } from '../../projects/deputy-pass.ts'
 import type { PeopleNode } from '../../people/people-node.ts'
 import type { Hosting } from '../host/hosting.ts'
 import type { Connection } from './connection.ts'
@@ -37,6 +38,7 @@ export function runProtocol(
       members: MemberNames
       /** False for a message that its signer's role in a managed network does not allow. */
       mayReceive: (message: Signed<Message>) => boolean
+      deputyPass: DeputyPass | undefined
       wallet: Wallet
       pool: (action: PoolAction) => void
     },
@@ -91,7 +93,7 @@ export function runProtocol(
     verify,
     onOthersAnswer: (from) => twins.recordUnsolicitedReply(from),
     journal: parts.trail.guard(journalOf(store), link.stateOf),
-    network: p2p,
+    network: parts.deputyPass?.precede(p2p) ?? p2p,
     work: { handle: (effect) => hosting.work.handle(effect) },
     transfer: { handle: (effect) => dispatchTransferEffect(effect, parts) },
     pool: parts.pool,
