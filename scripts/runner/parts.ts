@@ -105,7 +105,7 @@ export const PARTS = {
   clusters: [
     'testnet/clusters',
     ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
-    ...systemFiles('testnet/local', 'released-older', 'released-restarts')
+    ...systemFiles('testnet/local', 'released-older', 'released-restarts', 'released-mandates')
   ],
   /** Fine-tuning, serving, `--sync` and GPUs. */
   models: [

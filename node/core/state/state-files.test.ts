@@ -20,6 +20,7 @@ const SAMPLES: Record<string, object> = {
   'people.json': { friends: [{ name: 'anna', machines }], bans: [{ name: 'x', peers: ['x'] }], invitations: [] },
   'tokens.json': { tokens: [{ id: 'i', mine: false, digest: 'd', expiresAt: 1, machines }] },
   'guests.json': { projects: [{ ...project, owner: 'o', isWithdrawn: true, usedMs: 0, peers: {} }] },
+  'deputy.json': { untold: ['p'] },
   'deputy-key.json': { key: { seed: 'seed', tickets: {} }, revoked: [{ id: 'i', told: ['p'] }] },
   'mandate.json': { key: 'k' },
   'projects.json': { projects: [{ ...project, machines }] },

@@ -106,3 +106,12 @@ test('a removal revokes the key at once, and reaches an offline host before it g
   await restart().use('tower')
   t.deepEqual(world.log, ['use', 'revoke', 'remove', 'use'])
 })
+
+test('a host that did not confirm the deputy loses its key, and is told to delete it', async (t) => {
+  const { world, deputy } = setUp(t)
+  world.isOnline = false
+  await t.throwsAsync(deputy.use('tower'), { message: 'tower does not respond' })
+  world.isOnline = true
+  await deputy.use('tower')
+  t.deepEqual(world.log, ['revoke', 'remove', 'use'])
+})

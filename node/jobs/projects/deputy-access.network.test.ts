@@ -1,6 +1,7 @@
 import test from 'ava'
 import { until } from '../../network/p2p/_net.ts'
 import { DAY_MS } from '../members/_lab.ts'
+import type { SwarmNode } from '../node.ts'
 import { type NetworkKind, Scene } from './_deputies.ts'
 
 const allow =
@@ -68,14 +69,15 @@ test.serial('a removed member takes her deputy with her', async (t) => {
   t.true(anna.managed.isRemoved(deputy.peer))
 })
 
-test.serial("an owner's deputy gets neither the machine's full report nor the rights of a friend", async (t) => {
+test.serial("an owner's deputy does not get the machine's full report", async (t) => {
   const scene = await Scene.create(t, 'private')
   const { anna, olga } = scene
   anna.people.setOwn(olga.peer, true)
   const deputy = await scene.startDeputy()
   t.is(await scene.run(deputy), 'succeeded')
-  const { owners, marked, friendly, contacts } = anna.people
-  t.false([...owners, ...marked, ...friendly, ...contacts.mine].includes(deputy.peer))
+  const reportTo = async (node: SwarmNode) => (await node.machines.list()).find(({ peer }) => peer === anna.peer)
+  t.not((await reportTo(olga))?.details, undefined)
+  t.like(await reportTo(deputy), { name: 'anna', details: undefined })
 })
 
 for (const kind of ['open', 'managed'] as const)

@@ -58,6 +58,29 @@ test("what a member's machines hold elsewhere counts together", (t) => {
   t.deepEqual(order(bench), ['b', 'a1', 'a2'])
 })
 
+const USERS: Array<[string, Partial<ProviderSettings>]> = [
+  ['a friend', { friends: ['a1', 'deputy', 'b'], friendNames: { a1: 'anna', b: 'ben' } }],
+  ['a member of a private network', {}],
+  ['a member of a managed network', { memberNames: MEMBERS }]
+]
+
+for (const [who, settings] of USERS)
+  test(`${who} and her deputy have one share, with what they hold elsewhere`, (t) => {
+    const open = (): Bench =>
+      busy({ ...SETTINGS, ...settings, deputyUsers: { deputy: 'a1' } }).report({
+        type: 'paymentPolicy',
+        monthlyLimit: undefined,
+        isPrivate: true
+      })
+    t.deepEqual(order(queue(open(), ['a1', 'deputy', 'b', 'b'])), ['a1', 'b', 'deputy', 'b'])
+    const bench = open()
+    for (const [peer, inUse] of Object.entries({ a1: 2, deputy: 2, b: 3 })) {
+      const turn = { queuedAt: bench.mono, sinceAt: bench.mono, inUse }
+      bench.hear(peer, { ...offerOf(peer, 0), turn }).wait(1)
+    }
+    t.deepEqual(order(bench), ['b', 'a1', 'deputy'])
+  })
+
 test('a friend learns her place, and a stranger only the length of the queue', (t) => {
   const bench = queue(busy(), ['anna', 'anna', 'anna'])
   t.deepEqual(bench.hear('eve', offerOf('eve', 0)).sent('refusal')[0]?.body.queue, { jobs: 4 })

@@ -15,6 +15,7 @@ function answerOf(bench: Bench, needs: Requirements): string {
 
 const friends = [REQUESTER]
 const charged = { friends, chargeFriends: true }
+const deputyUsers = { [REQUESTER]: 'her laptop' }
 const noWallet = { ...NEEDS, pays: { currency: 'USD' } }
 const limited = (most: number): Requirements => ({ ...PAYING, limitUnit: 'USD', maxPriceMicroPerGpuHour: most })
 
@@ -35,6 +36,9 @@ const CASES: Array<[string, Partial<ProviderSettings>, Requirements, string]> = 
   ['a charged friend', charged, PAYING, '3.6 USD'],
   ["a charged friend's old node", charged, NEEDS, 'refused: currency'],
   ["the owner's other machine", { ...charged, owners: friends }, PAYING, '0'],
+  ["a friend's deputy", { friends, deputyUsers }, NEEDS, '0'],
+  ["a charged friend's deputy that offers money", { ...charged, deputyUsers }, PAYING, 'refused: currency'],
+  ["a stranger's deputy with a wallet", { deputyUsers }, PAYING, 'refused: currency'],
   ['a peer that is allowed by name', { allow: friends }, noWallet, '3.6 USD'],
   [
     'test tokens without a channel',
@@ -98,6 +102,11 @@ test('an Award cannot change how or how much it pays', (t) => {
   t.is(refused({ ...PAID_AWARD, payment: { currency: 'USD' } }), 'chain')
   t.is(refused({ needs: PAYING, payment: PAYMENT }), 'chain')
   t.is(refused({ ...PAID_AWARD, priceMicroPerGpuHour: 1 }), 'priceMicroPerGpuHour')
+})
+
+test("a deputy's Award cannot pay either", (t) => {
+  const bench = new PaidBench({ deputyUsers }).hear(REQUESTER, awardOf(PAID_AWARD))
+  t.like(bench.sent('refusal'), [{ body: { field: 'currency' } }])
 })
 
 test('a valid bid in credits does not lower a new price in dollars', (t) => {

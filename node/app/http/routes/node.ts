@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { webStream } from '../../../core/web-stream.ts'
+import { withDeputyJobs } from '../../../deputies/own/queue-rows.ts'
 import type { ApiContext } from '../context.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { ApiError } from '../../schema/errors.ts'
@@ -13,6 +14,9 @@ import { EventsQuery } from '../../schema/jobs.ts'
 import { DrainSchema, PackedFileSchema, DashboardListenSchema, ShutdownSchema } from '../../schema/status.ts'
 import { accept } from '../validate.ts'
 import { streamedEvents } from './streamed.ts'
+
+/** The deputy's last report lacks the jobs that its workloads have started since. */
+const DEPUTY_WAIT_MS = 1000
 
 export function nodeRoutes(context: ApiContext) {
   const { node, page, settings, shutdown, onFault } = context
@@ -37,7 +41,10 @@ export function nodeRoutes(context: ApiContext) {
     )
     .get('/settings', (c) => c.json({ settings: [...settings] }))
     .get('/peers', (c) => c.json({ peers: node.peers() }))
-    .get('/queue', async (c) => c.json(await node.machines.queue()))
+    .get('/queue', async (c) => {
+      const [queue, deputy] = await Promise.all([node.machines.queue(), context.deputy.view(DEPUTY_WAIT_MS)])
+      return c.json(withDeputyJobs(queue, deputy?.report))
+    })
     .get('/machines', async (c) => {
       const machines = await node.machines.list()
       const { members = {} } = node.people.contacts
