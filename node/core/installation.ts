@@ -24,6 +24,13 @@ export const COPY = readManifest(ROOT)
 /** The clone, or the folder of the package. */
 export const INSTALLED_IN = COPY?.root ?? ROOT
 
+/** What a sandbox must see to run this code. A clone may also hold its owner's files, such as `.env`. */
+export function codePaths(): string[] {
+  if (COPY !== undefined) return [process.execPath, dirname(dirname(ROOT))]
+  const names = ['package.json', 'node_modules', 'dist', 'bundle', 'node', 'protocol', 'proto', 'scripts']
+  return [process.execPath, ...names.map((name) => join(ROOT, name)).filter((path) => existsSync(path))]
+}
+
 /** The folder with the commands `swarm` and `swarm-testnet`. */
 export const COMMANDS_FOLDER = join(INSTALLED_IN, 'scripts')
 

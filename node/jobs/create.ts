@@ -396,6 +396,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     projects,
     mandates,
     peerServices,
+    facilities: { config, host: () => hosting.host, p2p, isOwnOrFriend, isGuest: roles.isGuest },
     promises,
     proofs,
     measured,

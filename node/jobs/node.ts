@@ -26,6 +26,7 @@ import type { ServiceInvitations } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
 import type { OwnerLink } from './tokens/owner-link.ts'
 import type { TokenNode } from './tokens/token-node.ts'
+import type { Facilities } from './facilities.ts'
 import type { PeerServices } from './peer-services.ts'
 import type { Mandates } from './projects/mandate.ts'
 import type { ProjectNode } from './projects/project-node.ts'
@@ -108,6 +109,7 @@ export type ProviderPatch = Partial<
   /** When the machine accepts jobs, in the format of the `hours` setting. */
   hours?: string
   dataHosts?: string[]
+  deputies?: Facilities['config']['deputies']
 }
 
 /** A job that ran on this machine. */
@@ -309,6 +311,7 @@ export interface SwarmNode {
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
   /** The key and the contacts with which a deputy works for its user. */
   readonly mandates: Mandates
+  readonly facilities: Facilities
   readonly peerServices: Pick<PeerServices, 'open' | 'serve'>
   /** Join tokens, with which new machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>

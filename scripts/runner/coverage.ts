@@ -241,6 +241,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'testnet/demo.ts': rootless('demo'),
   'testnet/examples': [],
   'testnet/guarantees': [],
+  'testnet/deputies': [],
   'testnet/nemesis': [],
   'testnet/sim': ['testnet/experiment', 'testnet/cli', 'testnet/replay']
 }

@@ -76,6 +76,7 @@ export const PARTS = {
   ],
   /** Promises for every workload, lost providers, payment and NAT. */
   guarantees: [
+    'testnet/deputies',
     'testnet/guarantees',
     'testnet/nemesis',
     'testnet/soak',

@@ -24,20 +24,21 @@ const SHORT_LIVED_FLAGS = new Set(['-d', '--detach', '--dry-run', '-h', '--help'
 /** Global flags that take a value, and may precede the command name. */
 const FLAGS_WITH_VALUE = new Set(['--data-dir', '--api-socket', '--on'])
 /** These commands run for hours and load the most modules, so they are not in the bundle. */
-const UNBUNDLED_COMMANDS = new Set(['start', 'mcp'])
+const UNBUNDLED_COMMANDS = new Set(['start', 'mcp', 'remote-deputy'])
 
 const argv = process.argv.slice(2)
 const command = argv.find((word, at) => !word.startsWith('-') && !FLAGS_WITH_VALUE.has(argv[at - 1] ?? ''))
+const isNode = command === 'start' || command === 'remote-deputy'
 /**
  * Whether Swarm's files may be replaced while this process runs, which is true of a running node and of `swarm update`.
  */
-const needsCopy = (command === 'start' || command === 'update') && !argv.some((word) => SHORT_LIVED_FLAGS.has(word))
+const needsCopy = (isNode || command === 'update') && !argv.some((word) => SHORT_LIVED_FLAGS.has(word))
 // Jobs run as other users, who must be able to read the files that a provider writes for them. systemd gives services
 // the same umask.
 if (needsCopy && process.getuid?.() === 0) process.umask(0o022)
 // Only for a node: changing V8's flags invalidates the code cache of Node's built-in modules, which would slow down
 // every other command.
-if (command === 'start' && needsCopy) await import('../daemon/v8-settings.ts')
+if (isNode && needsCopy) await import('../daemon/v8-settings.ts')
 const codeFolder = join(import.meta.dirname, '../../..')
 // In a user's clone, results and caches go to that user. A node leaves this to the other commands.
 if (command !== 'start' && process.getuid?.() === 0 && statSync(codeFolder).uid !== 0) {

@@ -44,11 +44,16 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
   addNetworkGroup(program.commandsGroup('Friends and networks:'))
   addSetupGroup(program.commandsGroup('Set up and troubleshoot:'))
-  // An internal command for `--on`, hidden from help and completion.
+  // Internal commands for `--on` and for deputies, hidden from help and completion.
   if (argv[0] === 'remote-host')
     subcommandAdder(program)('remote-host', 'serve `swarm --on` over stdio').runs(
       () => import('../remote/host.ts'),
       'serveRemote'
+    )
+  if (argv[0] === 'remote-deputy')
+    subcommandAdder(program)('remote-deputy', "run a deputy's node, and serve its host over stdio").runs(
+      () => import('../deputy/process.ts'),
+      'serveDeputy'
     )
   return program.helpCommand(...HELP_COMMAND)
 }
@@ -260,6 +265,7 @@ function addProviderCommands(program: Command): void {
     )
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
     .option('--no-attach', 'do not allow connections to running jobs')
+    .option('--deputies <WHO>', 'whose detached work this machine manages while they sleep: off, friends or members')
     .optionsGroup('Listing:')
     .option('--price <AMOUNT>', 'price per GPU hour, like 0.40USD; in credits without a currency')
     .option('--charge-friends <on|off>', 'whether friends pay a price in a currency (default: off)')
@@ -288,6 +294,11 @@ function addProviderCommands(program: Command): void {
     () => import('./provider/price.ts'),
     'showPrice'
   )
+  const loadDeputies = () => import('./provider/deputies.ts')
+  const deputies = add('deputies', "list the deputies that manage other people's detached work on this machine")
+  subcommandAdder(deputies.runs(loadDeputies, 'listDeputies'))('remove', 'delete a deputy, with its work and results')
+    .runs(loadDeputies, 'removeDeputies')
+    .argument('<WHO>', "a friend's or member's name, or the peer ID of one machine")
   add('reclaim', "take this machine's GPUs back for your queued job; guests get their grace period")
     .runs(loadPause, 'reclaim')
     .argument('[job]', 'ID or ID prefix of your job, if several are queued')

@@ -181,7 +181,11 @@ export async function ensureNode(
  * Waits until a newly started node sees a provider, because a job without providers fails immediately. Does not wait if
  * the node has no peers and no way to discover any.
  */
-export async function waitForProviders(client: ApiClient, { config }: NodeLocation, err: Sink): Promise<void> {
+export async function waitForProviders(
+  client: ApiClient,
+  { config }: Pick<NodeLocation, 'config'>,
+  err: Sink
+): Promise<void> {
   const { peers } = await responseJson(client.peers.$get())
   const { network, networkMark } = await responseJson(client.status.$get())
   const isPublic = config.publicDht && (network === OPEN_NETWORK || networkMark !== undefined)

@@ -29,6 +29,8 @@ interface DaemonOptions {
   stderr: Sink
   /** For a confined node, where its monitor's stderr goes. */
   stderrIs?: StderrKind
+  /** Called before the API listens and workloads resume. */
+  onCreated?: (node: SwarmNode) => Promise<void>
   /** Called once the API is listening, with the sink of the node's log. */
   onReady: (node: SwarmNode, err: Sink) => Promise<void>
 }
@@ -36,7 +38,7 @@ interface DaemonOptions {
 /** Resolves with the exit code when the node has ended. */
 export async function runDaemon(
   loaded: LoadedConfig,
-  { socket, stderr, onReady, ...outputOptions }: DaemonOptions
+  { socket, stderr, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
@@ -53,6 +55,7 @@ export async function runDaemon(
     config.dataDir,
     createNode({ config, version: swarmVersion(), outside: openOutside(config) })
   )
+  if (onCreated !== undefined) await closeOnFailure(node, onCreated(node))
   const stopController = new AbortController()
   let log = await createNodeLog(err, config.logLevel)
   const nodeLifecycle = lifecycle(

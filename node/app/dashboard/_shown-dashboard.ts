@@ -168,6 +168,7 @@ export async function showPage(
     notebooks: absent,
     explain: absent,
     uploads: absent,
+    deputyHost: {} as ApiContext['deputyHost'],
     deputy: { view: async () => deputy } as unknown as ApiContext['deputy'],
     maps: { damage, list: async () => (isEmpty ? [] : [MAP]) } as unknown as ApiContext['maps'],
     steps: { damage } as unknown as ApiContext['steps'],

@@ -79,6 +79,13 @@ export class NodeWork {
     return job.parent === undefined ? { kind: 'job', id: job.job } : { kind: job.parent.kind, id: job.parent.name }
   }
 
+  async stop({ kind, id }: WorkId): Promise<void> {
+    if (kind === 'job') await responseJson(this.#client.jobs[':job'].stop.$post({ param: { job: id } }))
+    if (kind === 'map') await responseJson(this.#client.maps[':map'].stop.$post({ param: { map: id } }))
+    if (kind === 'study') await responseJson(this.#client.studies[':study'].stop.$post({ param: { study: id } }))
+    if (kind === 'pipeline') await responseJson(this.#client.steps[':steps'].stop.$post({ param: { steps: id } }))
+  }
+
   /** Removes a workload that has ended. Jobs stay in the history. */
   async remove({ kind, id }: WorkId): Promise<void> {
     if (kind === 'map') await responseJson(this.#client.maps[':map'].$delete({ param: { map: id } }))

@@ -1,4 +1,5 @@
 /** A `SwarmNode` for tests of the API and the command line. Tests set its state, push its events, and read the calls it got. */
+import type { Config } from '../../core/config/index.ts'
 import { Duplex } from 'node:stream'
 import type { DataView } from '../../files/data/data-node.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
@@ -333,6 +334,19 @@ export function createNodeDouble(): NodeDouble {
     },
     ownerLink: { refused: new Promise(() => {}), view: undefined, whyNoAdmission: undefined },
     mandates: { issue: () => EMPTY_MANDATE, revoke: async () => {}, onChange: () => () => {}, adopt: async () => {} },
+    facilities: {
+      config: {
+        dataDir: '/nowhere',
+        deputies: 'off',
+        maxDeputies: 8,
+        deputyMemoryMib: 768,
+        deputyDiskMib: 1024
+      } as Config,
+      host: () => ({ privileged: undefined, environment: undefined }),
+      p2p: { self: '', addrs: () => [], dial: async () => await Promise.reject(new Error('no peers')) },
+      isOwnOrFriend: () => false,
+      isGuest: () => false
+    },
     peerServices: { open: async () => await Promise.reject(new Error('no peers')), serve: () => () => {} },
     projects: {
       view: [],

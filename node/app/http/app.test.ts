@@ -9,6 +9,7 @@ import { GPU, JOB, OTHER, SELF, statusOf } from './_samples.ts'
 import { Services } from '../../workloads/serving/services.ts'
 import { Maps } from '../../workloads/maps/maps.ts'
 import { Steps } from '../../workloads/pipelines/steps.ts'
+import { DeputyHost } from '../../deputies/host/deputy-host.ts'
 import { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import { Uploads } from '../../files/uploads.ts'
 import { Studies } from '../../workloads/studies/studies.ts'
@@ -94,6 +95,7 @@ function setUp() {
       explain: async ({ job }) => [`${job} was unlucky`],
       uploads: new Uploads('/nowhere'),
       deputy: new OwnDeputy({ node, dataDir: '/nowhere' }),
+      deputyHost: new DeputyHost({ node, onFault: () => {} }),
       maps,
       steps: new Steps({ node, maps, dataDir: '/nowhere', maxArchiveBytes: () => 1 }),
       studies: new Studies({ node, dataDir: '/nowhere', maxArchiveBytes: () => 1 }),

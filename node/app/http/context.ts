@@ -1,4 +1,5 @@
 /** The parts of the node that the routes use. */
+import type { DeputyHost } from '../../deputies/host/deputy-host.ts'
 import type { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import type { JobView } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -37,6 +38,8 @@ export interface ApiContext {
   services: Pick<Services, 'begin' | 'list' | 'view' | 'wait' | 'change' | 'stop' | 'sharing' | 'damage'>
   /** This user's deputy on another machine. */
   deputy: Pick<OwnDeputy, 'view' | 'offers' | 'findObstacle' | 'use' | 'remove' | 'openSession'>
+  /** The deputies that this machine runs for others. */
+  deputyHost: Pick<DeputyHost, 'list' | 'remove'>
   /** The settings that this node runs with, and where each comes from. */
   settings: readonly ConfigRow[]
   /** Starts a graceful shutdown or restart of the node. Resolves once it has begun. */

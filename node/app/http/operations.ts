@@ -50,6 +50,7 @@ import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.t
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
+import { HostedDeputiesSchema, RemovedDeputiesSchema } from '../../deputies/host/schema.ts'
 import * as deputy from '../../deputies/own/schema.ts'
 import { DeputyRowsSchema, ObstacleSchema } from '../schema/deputy.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
@@ -133,6 +134,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/provider/reclaim': [
       'Stop as many guests on this machine as your queued `job` needs, and start it next',
       z.object({ job: z.string(), ending: z.array(z.string()) })
+    ],
+    'GET /v1/provider/deputies': ['List the deputies that this machine runs for others', HostedDeputiesSchema],
+    'DELETE /v1/provider/deputies/:who': [
+      "Cancel the work of a person's deputies, and delete them",
+      RemovedDeputiesSchema
     ],
     'POST /v1/provider/resume': ['Accept jobs again after a pause or a drain', ProviderSchema],
     'POST /v1/providers/search': [

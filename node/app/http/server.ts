@@ -4,6 +4,7 @@ import { createServer, type Server } from 'node:http'
 import { join } from 'node:path'
 import { GIVEN_COPY } from '../../core/code/copies.ts'
 import { COPY } from '../../core/installation.ts'
+import { DeputyHost } from '../../deputies/host/deputy-host.ts'
 import { OwnDeputy } from '../../deputies/own/own-deputy.ts'
 import { Uploads } from '../../files/uploads.ts'
 import { openAiRoutes } from '../../workloads/openai/routes.ts'
@@ -72,6 +73,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   const page = new NodeDashboard(async (request) => await (await api()).fetch(request))
   const uploads = new Uploads(join(dataDir, 'uploads'))
   const deputy = new OwnDeputy({ node, dataDir })
+  const deputyHost = new DeputyHost({ node, onFault })
   // After a restore from a backup, delays loading the workloads until the owner confirms it.
   const hold = new WorkloadHold(dataDir)
   const damaged = async () => [...(await services.damaged()), ...[studies, maps, steps].flatMap((m) => m.damage.all)]
@@ -79,7 +81,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
   // The API is loaded by the first request, so the node starts faster, and uses less memory if it gets no requests.
   let loadingApi: ReturnType<typeof makeApi> | undefined
   const api = async (): ReturnType<typeof makeApi> =>
-    await (loadingApi ??= makeApi({ ...parts, deputy, hold, damaged }, version))
+    await (loadingApi ??= makeApi({ ...parts, deputy, deputyHost, hold, damaged }, version))
   // Normally the node runs from a private copy of its code, which `COPY` or the variable `GIVEN_COPY` names. Without
   // one, load the API now, since the installed files could be replaced before the first request.
   if ((COPY ?? process.env[GIVEN_COPY]) === undefined) await api()
@@ -116,6 +118,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
       .then(async () => await openAi.open())
       .catch(onFault)
   })
+  deputyHost.start()
   const stopRevoking = revokeRemovedKeys(node, services.sharing, onFault)
   let closing: Promise<void> | undefined
   return {
@@ -125,7 +128,7 @@ export async function serveApi(node: SwarmNode, options: ServeOptions): Promise<
         closeAttachments()
         hold.close()
         stopRevoking()
-        const closable = [page, deputy, uploads, studies, maps, steps, openAi, services]
+        const closable = [page, deputy, deputyHost, uploads, studies, maps, steps, openAi, services]
         await Promise.all([...closable.map((part) => part.close()), dashboards.closeAll(), notebooks.closeAll()])
       }))
   }

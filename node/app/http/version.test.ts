@@ -28,6 +28,7 @@ test('a command notes once that the node has another version', async (t) => {
     explain: absent,
     uploads: absent,
     deputy: absent,
+    deputyHost: absent,
     studies: absent,
     maps: absent,
     steps: absent,

@@ -1,5 +1,4 @@
 /** `swarm remote-host`, which ssh starts for `--on`. Proxies requests to this machine's node, and transfers files. */
-import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
 import { connect } from 'node:net'
@@ -33,8 +32,21 @@ import {
   WINDOW_BYTES
 } from './wire.ts'
 
-interface RequestContext {
+/** A deputy's hooks, since it limits and deletes what it stores. Each may refuse the request by throwing. */
+interface RetentionHooks {
+  admit: (snapshots: Snapshots) => Promise<void>
+  markCollected: (collected: Collected) => Promise<void>
+  checkRequest: (method: string, path: string, body: string) => Promise<void>
+}
+
+export interface SessionOptions {
+  /** Of the node. */
   socket: string
+  greeting: Greeting
+  retention?: RetentionHooks | undefined
+}
+
+interface RequestContext extends Omit<SessionOptions, 'greeting'> {
   store: SnapshotStore
   stream: ServerHttp2Stream
   method: string
@@ -61,23 +73,29 @@ export async function serveRemote(invocation: Invocation<object>): Promise<numbe
   // A snapshot is a copy of the files that the client uploaded for a submission. Snapshots live outside the data
   // directory, because a node refuses to upload files from inside it.
   const root = `${nodeLocation.dataDir}-remote`
-  const store = new SnapshotStore(root)
-  await store.open()
-  process.stdout.write(`${GREETING}${JSON.stringify({ version, root, machine: hostname() } satisfies Greeting)}\n`)
-  // The client reads the greeting as text, so wait for its first bytes before sending any HTTP/2 frames.
-  await once(process.stdin, 'readable')
   // Other commands exit at once on a closed pipe. This one must still record or release its claim, which keeps a
   // submission's snapshots from being deleted.
   process.stdout.removeAllListeners('error').on('error', () => {})
-  const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
+  const connection = Duplex.from({ readable: process.stdin, writable: process.stdout }).on('error', () => {})
+  await serveSession(connection, { socket, greeting: { version, root, machine: hostname() } })
+}
+
+/** Serves one command. Resolves once its connection has ended, and its claims are recorded or released. */
+export async function serveSession(connection: Duplex, { socket, greeting, retention }: SessionOptions): Promise<void> {
+  const store = new SnapshotStore(greeting.root)
+  await store.open()
+  connection.write(`${GREETING}${JSON.stringify(greeting)}\n`)
+  // The client reads the greeting as text, so wait for its first bytes before sending any HTTP/2 frames.
+  await new Promise((resolve) => connection.once('readable', resolve).once('close', resolve))
+  if (connection.destroyed) return await store.close()
   const session = performServerHandshake(connection, SESSION_OPTIONS)
   session.setLocalWindowSize(WINDOW_BYTES)
   session.on('error', () => {})
-  connection.once('end', () => session.destroy())
+  connection.once('end', () => session.destroy()).once('close', () => session.destroy())
   const submissions: Array<Promise<void>> = []
   session.on('stream', (stream: ServerHttp2Stream, { ':method': method = '', ':path': path = '' }) => {
     stream.on('error', () => {})
-    const handled = handle({ socket, store, stream, method, url: new URL(path, 'http://localhost') }).catch(
+    const handled = handle({ socket, store, retention, stream, method, url: new URL(path, 'http://localhost') }).catch(
       (error: Error) => {
         if (stream.headersSent || stream.destroyed || stream.closed) stream.destroy(error)
         else respond(stream, describeFailure(error), 500)
@@ -91,11 +109,16 @@ export async function serveRemote(invocation: Invocation<object>): Promise<numbe
 }
 
 async function handle(context: RequestContext): Promise<void> {
-  const { socket, store, stream, method, url } = context
+  const { socket, store, retention, stream, method, url } = context
   const argument: unknown = JSON.parse(url.searchParams.get('json') ?? 'null')
   switch (`${method} ${url.pathname}`) {
-    case 'POST /snapshots':
-      return respond(stream, await store.begin(JSON.parse(await bodyOf(stream)) as Snapshots))
+    case 'POST /snapshots': {
+      const snapshots = JSON.parse(await bodyOf(stream)) as Snapshots
+      await retention?.admit(snapshots)
+      return respond(stream, await store.begin(snapshots))
+    }
+    case 'POST /collected':
+      return respond(stream, await retention?.markCollected(argument as Collected))
     case 'DELETE /snapshots':
       return respond(stream, await store.sweep(async (owner) => await fetchOwnerState(socket, owner)))
     case 'PUT /copies':
@@ -130,10 +153,11 @@ async function handle(context: RequestContext): Promise<void> {
   }
 }
 
-export async function forwardToNode({ socket, store, stream, method, url }: RequestContext): Promise<void> {
+export async function forwardToNode({ socket, store, retention, stream, method, url }: RequestContext): Promise<void> {
   const disconnected = new AbortController()
   stream.once('close', () => disconnected.abort())
   const body = await bodyOf(stream)
+  await retention?.checkRequest(method, url.pathname, body)
   const isSubmission = SUBMISSION.test(`${method} ${url.pathname}`)
   const content = body === '' ? {} : { body, headers: { 'content-type': 'application/json' } }
   // The node drops a job if the client disconnects, but starts a workload regardless. Workload submissions are

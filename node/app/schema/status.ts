@@ -42,6 +42,7 @@ export const ProviderPatchSchema = z
       .max(100)
       .refine((entries) => parseDataHosts(entries.join(',')) !== undefined, `must be ${DATA_HOSTS}`)
       .transform((entries) => parseDataHosts(entries.join(','))!),
+    deputies: z.enum(['off', 'friends', 'members']).describe('whose deputies this machine runs'),
     hours: z
       .string()
       .max(1000)

@@ -95,7 +95,7 @@ export const STATE: readonly StateRow[] = [
   rows('node.log(.1)? swarm.sock(.token)? failed-start.json dev-sync restoring.lock', 'none', ['private', 'early']),
   // Its paths are this machine's, so a backup leaves it out.
   rows('submissions', 'none', ['private', 'early']),
-  rows('store.pid offered peers volumes work host page slurm', 'none', ['private']),
+  rows('store.pid offered peers volumes deputies work host page slurm', 'none', ['private']),
   rows('converted-data replicas [a-z0-9-]+-exclusions.json', 'none', ['backup']),
   rows('confined uploads image-layers environments peers-[a-z0-9-]+(@[0-9a-f]+)?', 'none', []),
   rows(MARKER_FILE, 'none', ['early'])

@@ -3,7 +3,10 @@ import type { Duplex } from 'node:stream'
 
 const MAX_LINE_CHARS = 8192
 
-/** Reads the line that the other machine sends. @throws Error if it sends no JSON, or nothing until the signal aborts */
+/**
+ * Reads the line that the other machine sends. What follows it stays in the connection.
+ * @throws Error if it sends no JSON, or nothing until the signal aborts
+ */
 export async function readOneLine(
   connection: Duplex,
   signal: AbortSignal,
@@ -12,10 +15,14 @@ export async function readOneLine(
   const abort = (): void => void connection.destroy(new Error('no response'))
   signal.addEventListener('abort', abort, { once: true })
   try {
+    const decoder = new TextDecoder()
     let text = ''
     for await (const chunk of connection.iterator({ destroyOnReturn: false })) {
-      text += String(chunk)
-      if (text.includes('\n') || text.length > maxChars) break
+      const bytes = Buffer.from(chunk as Uint8Array)
+      const end = bytes.indexOf('\n') + 1
+      text += decoder.decode(end === 0 ? bytes : bytes.subarray(0, end), { stream: true })
+      if (end > 0 && end < bytes.length) connection.unshift(bytes.subarray(end))
+      if (end > 0 || text.length > maxChars) break
     }
     return JSON.parse(text.slice(0, maxChars))
   } finally {

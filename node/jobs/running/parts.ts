@@ -13,6 +13,7 @@ import type { MeasuredProviders } from '../measuring/measured-providers.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import type { OwnerLink } from '../tokens/owner-link.ts'
 import type { TokenNode } from '../tokens/token-node.ts'
+import type { Facilities } from '../facilities.ts'
 import type { PeerServices } from '../peer-services.ts'
 import type { Mandates } from '../projects/mandate.ts'
 import type { ProjectNode } from '../projects/project-node.ts'
@@ -57,6 +58,7 @@ export interface NodeParts extends Foundation, Connection, Records, Exchange, Ru
   projects: ProjectNode
   mandates: Mandates
   peerServices: PeerServices
+  facilities: Facilities
   /** Join tokens. */
   tokens: TokenNode
   /** The connection to the node whose join token this provider used. */

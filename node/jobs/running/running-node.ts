@@ -63,6 +63,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   readonly people: PeopleNode
   readonly projects: ProjectNode
   readonly mandates: NodeParts['mandates']
+  readonly facilities: NodeParts['facilities']
   readonly peerServices: NodeParts['peerServices']
   readonly trust: NodeParts['trust']
   readonly tokens: TokenNode
@@ -89,6 +90,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.people = parts.people
     this.projects = parts.projects
     this.mandates = parts.mandates
+    this.facilities = parts.facilities
     this.peerServices = parts.peerServices
     this.trust = parts.trust
     this.tokens = parts.tokens

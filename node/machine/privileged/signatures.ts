@@ -136,7 +136,14 @@ const SIGNATURES: { [Verb in keyof Verbs]: Signature<Parameters<Verbs[Verb]>> } 
   raiseReadahead: [name],
   attachVolume: [name, hostPath, innerPath],
   attachPackages: [name, is.object<Spec.PackagesSpec>({ store: hostPath, layer })],
-  build: [is.object<Spec.BuildSpec>({ ...launchFields, isOffline: is.optional(is.boolean), folder: hostPath })],
+  build: [
+    is.object<Spec.BuildSpec>({
+      ...launchFields,
+      isOffline: is.optional(is.boolean),
+      hasJobEtc: is.optional(is.boolean),
+      folder: hostPath
+    })
+  ],
   nameHosts: [name, is.list(is.object<HostNames>({ address: safeString, names: safeStrings }))],
   oomKills: [name],
   guardMemory: [

@@ -216,6 +216,8 @@ export interface BuildSpec {
   limits: Limits
   /** Whether it has no network at all. Default false. */
   isOffline?: boolean
+  /** Whether it sees only as much of /etc as a job does. Default false. */
+  hasJobEtc?: boolean
   /** Host paths bound read-only at their own path. */
   readOnly: string[]
   /** The host folder that the build may write to, at `/build` inside. It is chowned to the build's user. */

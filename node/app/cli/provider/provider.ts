@@ -31,6 +31,7 @@ export interface ProviderFlags {
   powerLimit?: string
   images?: string
   dataHosts?: string
+  deputies?: string
   sandbox?: string
   maxArchive?: string
   attach?: boolean
@@ -129,6 +130,7 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
     powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
     images: ifGiven(flags.images, (value) => images('--images', value)),
     dataHosts: ifGiven(flags.dataHosts, (value) => dataHosts('--data-hosts', value)),
+    deputies: ifGiven(flags.deputies, (value) => parseSetting('deputies', value, '--deputies')),
     // Scripts rely on a bare number meaning MiB here.
     maxArchiveBytes: ifGiven(
       flags.maxArchive,

@@ -9,7 +9,7 @@ import { ProviderQuerySchema } from '../../schema/providers.ts'
 import { EndJobSchema, HostedQuery, MissedQuery, PauseSchema, ProviderPatchSchema } from '../../schema/status.ts'
 import { accept } from '../validate.ts'
 
-export function providerRoutes({ node, settings }: ApiContext) {
+export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
   return new Hono()
     .post('/providers/search', accept('json', ProviderQuerySchema), async (c) => {
       const { needs, limit, measure } = c.req.valid('json')
@@ -27,6 +27,8 @@ export function providerRoutes({ node, settings }: ApiContext) {
       c.json(await node.provider.missed(c.req.valid('query').days))
     )
     .get('/provider/usage', (c) => c.json({ meters: node.provider.usage() }))
+    .get('/provider/deputies', async (c) => c.json(await deputyHost.list()))
+    .delete('/provider/deputies/:who', async (c) => c.json({ removed: await deputyHost.remove(c.req.param('who')) }))
     .get('/provider', (c) => c.json(node.provider.view()))
     .patch('/provider', accept('json', ProviderPatchSchema), async (c) => {
       const { save, ...patch } = c.req.valid('json')

@@ -268,6 +268,36 @@ export const provider = {
     topic: 'disk',
     description: 'Total size of the volumes that are kept for later jobs; 0 disables volumes and deletes them'
   }),
+  deputies: setting<'off' | 'friends' | 'members'>({
+    kind: kinds.oneOf(['off', 'friends', 'members']),
+    default: 'off',
+    description:
+      "Whose deputies this machine runs, which manage their detached work: off, friends, or members (a private network's members, and friends)"
+  }),
+  maxDeputies: setting<number>({
+    kind: kinds.integer(1, 1000),
+    default: 8,
+    description: 'Maximum number of deputies on this machine'
+  }),
+  deputyMemoryMib: setting<number>({
+    name: 'deputy-memory',
+    kind: quantities.mib(256, 1024 * 1024),
+    default: 768,
+    description: 'Memory limit of each deputy'
+  }),
+  deputyDiskMib: setting<number>({
+    name: 'deputy-disk',
+    kind: quantities.mib(16, 64 * 1024 * 1024),
+    default: 50 * 1024,
+    topic: 'disk',
+    description: "Quota for each deputy's uploads, results and backups"
+  }),
+  deputyIdleMs: setting<number>({
+    name: 'deputy-idle',
+    kind: quantities.duration(1000),
+    default: 10 * MINUTE_MS,
+    description: 'Time after which a deputy without work stops, until its user needs it again'
+  }),
   maxTermMs: setting<number>({
     kind: quantities.duration(MINUTE_MS),
     default: 7 * DAY_MS,

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { errorsWith } from '../../../../protocol/errors.ts'
 import type { Config } from '../../../core/config/index.ts'
 import { defaultDataDir } from '../../../core/config/paths.ts'
+import { codePaths } from '../../../core/installation.ts'
 import { isWithin } from '../../../machine/privileged/host/within.ts'
 import type { PolicyPath, Policy } from '../../../machine/privileged/arguments/policy.ts'
 import { namesIn } from '../../../machine/privileged/host/read.ts'
@@ -41,6 +42,7 @@ export async function policyOf(config: Settings): Promise<Policy> {
       layers: layers.map(resolvePath),
       images: inDataDir('image-layers'),
       volumes: inDataDir('volumes'),
+      deputies: inDataDir('deputies'),
       datasets: inDataDir('blob-cache'),
       pythons: inDataDir('confined/environments')
     },
@@ -59,7 +61,9 @@ export async function policyOf(config: Settings): Promise<Policy> {
         `root runs the Python in ${prefix}, which a confined node could change: set up a Python outside ${writable}`
       )
   }
-  return { ...policy, readOnly: (await readOnlyPaths(config, checkPython)).map(resolvePath) }
+  // A deputy's sandbox runs Swarm itself.
+  const readOnly = [...(await readOnlyPaths(config, checkPython)), ...codePaths()]
+  return { ...policy, readOnly: readOnly.map(resolvePath) }
 }
 
 function checkLayout({ directories, environments }: Policy, stateDir: string): void {

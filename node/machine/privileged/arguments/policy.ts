@@ -15,7 +15,7 @@ export interface PolicyPath {
  * The kinds of directory that the node can write to. `layers` holds cached per-job environments, and `pythons` the
  * Pythons that a confined node installs.
  */
-export type DirectoryKind = 'work' | 'layers' | 'images' | 'volumes' | 'datasets' | 'pythons'
+export type DirectoryKind = 'work' | 'layers' | 'images' | 'volumes' | 'datasets' | 'pythons' | 'deputies'
 
 export interface Policy {
   /**
@@ -30,7 +30,7 @@ export interface Policy {
    * be unable to create, rename or change them, except for their `layers` subdirectory.
    */
   environments: PolicyPath[]
-  /** Other paths that sandboxes may see: Python installations, and the paths in pip's settings. */
+  /** Other paths that sandboxes may see: Python installations, Swarm's code, and the paths in pip's settings. */
   readOnly: PolicyPath[]
   /** The UDP ports of tunnels and relays. */
   ports: { first: number; last: number }

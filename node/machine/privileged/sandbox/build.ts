@@ -14,6 +14,7 @@ import {
   ISOLATION_ARGUMENTS,
   samePathMountArguments,
   bindArguments,
+  etcArguments,
   folderArguments,
   systemArguments
 } from '../system-files.ts'
@@ -41,20 +42,20 @@ export async function startBuild(
   giveToJob(openPaths.directory('build', spec.folder), uid)
   cgroups.create(names.cgroup, spec.limits, [])
   const { argv, env } = spec
-  const args = bwrapArguments({ ...spec, readOnly }, await bwrapSupportsSize(), await openPaths.binder())
+  const etc = spec.hasJobEtc === true ? etcArguments(names, uid) : hostEtcArguments()
+  const args = bwrapArguments({ ...spec, readOnly }, etc, await bwrapSupportsSize(), await openPaths.binder())
   const firstProgram = { argv, env, cwd: BUILD_FOLDER, uid, stdout: 'pipe', stderr: logFile }
   const before = names.userNamespaces === undefined ? [] : [tool('nsenter'), ...nsenterRootArgs(names), '--']
   return (await launch(cgroups, names, { before, args, logFile, bound: openPaths.bound }, firstProgram)).process
 }
 
-function bwrapArguments(spec: BuildSpec, supportsSize: boolean, bind: Bind): string[] {
+function bwrapArguments(spec: BuildSpec, etc: string[], supportsSize: boolean, bind: Bind): string[] {
   return [
     ...ISOLATION_ARGUMENTS,
     ...(spec.isOffline === true ? ['--unshare-net'] : []),
     ...systemArguments(),
-    ...['--ro-bind', '/etc', '/etc'],
     ...folderArguments('/run', '/var', '/tmp'),
-    ...bindArguments('--ro-bind', resolverFiles()),
+    ...etc,
     // /etc is mounted already, and bwrap would follow symlinks in these paths.
     ...samePathMountArguments(
       spec.readOnly.filter((path) => !path.startsWith('/etc/')),
@@ -66,6 +67,10 @@ function bwrapArguments(spec: BuildSpec, supportsSize: boolean, bind: Bind): str
     ...bind('build', spec.folder, BUILD_FOLDER),
     ...['--chdir', '/']
   ]
+}
+
+function hostEtcArguments(): string[] {
+  return ['--ro-bind', '/etc', '/etc', ...bindArguments('--ro-bind', resolverFiles())]
 }
 
 /** The files of `RESOLVER_PATHS` that lie outside of /etc. A build sees /etc anyway. */

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import type { AbortOptions, Transport } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type AbstractMultiaddrConnectionInit, type SendResult } from '@libp2p/utils'
-import { loginRelayIn } from '../../../core/login-relay-url.ts'
+import { GATEWAY_URL, loginRelayIn } from '../../../core/login-relay-url.ts'
 import { addressKind, hostOf } from '../addresses.ts'
 import type { TransportFactory } from '../swarm-libp2p.ts'
 import { proxyFor, type Target, tunnel } from '../websocket/proxy.ts'
@@ -26,9 +26,12 @@ export function withLoginRelay(create: TransportFactory, env: NodeJS.ProcessEnv)
     const log = components.logger.forComponent('swarm:tunnel')
     transport.dial = async (remoteAddr, options) => {
       const target = hostOf(remoteAddr)
-      const relay = target && loginRelayIn(env) && proxyFor(target, env)
+      const url = loginRelayIn(env)
+      const isGateway = url?.href === GATEWAY_URL
+      const relay = isGateway ? url : target && url && proxyFor(target, env)
       if (target === undefined || relay === undefined) return await dialDirect(remoteAddr, options)
-      const directSocket = addressKind(remoteAddr) === 'private' ? await tryDirectConnect(target) : undefined
+      const directSocket =
+        !isGateway && addressKind(remoteAddr) === 'private' ? await tryDirectConnect(target) : undefined
       const socket = directSocket ?? (await tunnel(relay, target, createSecureContext, options.signal))
       const connection = new SocketConnection(socket, { remoteAddr, direction: 'outbound', log })
       return await options.upgrader.upgradeOutbound(coalesceWrites(connection), options).catch((error: Error) => {

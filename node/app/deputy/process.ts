@@ -1,0 +1,129 @@
+/** `swarm remote-deputy`, the only program in a deputy's sandbox. It runs the node, and serves its host. */
+import { mkdir, rm } from 'node:fs/promises'
+import { performServerHandshake, type ServerHttp2Stream } from 'node:http2'
+import { homedir, tmpdir } from 'node:os'
+import { Duplex } from 'node:stream'
+import { json } from 'node:stream/consumers'
+import { loadConfig } from '../../core/config/index.ts'
+import { swarmVersion } from '../../core/installation.ts'
+import {
+  CONNECTION_WINDOW_BYTES,
+  CONTROL_OPTIONS,
+  ControlPath,
+  type Start,
+  type Usage
+} from '../../deputies/control.ts'
+import { diskUsage } from '../../deputies/disk-usage.ts'
+import type { DeputyReport } from '../../deputies/report.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { encodeJsonLine } from '../../jobs/people/one-line.ts'
+import type { Mandate } from '../../jobs/projects/mandate.ts'
+import type { Invocation } from '../command/command.ts'
+import { waitForProviders } from '../connection/background.ts'
+import { configuredSocket } from '../connection/connect.ts'
+import { runDaemon } from '../daemon/daemon.ts'
+import { type ApiClient, apiClient } from '../http/client.ts'
+import { serveSession } from '../remote/host.ts'
+import { GatewayProxy } from './gateway-proxy.ts'
+import { listingOf } from './listing.ts'
+import { Retention } from './retention.ts'
+import { NodeWork } from './work.ts'
+
+interface Deputy {
+  node: SwarmNode
+  client: ApiClient
+  socket: string
+  root: string
+  retention: Retention
+  quotaBytes: number
+  /** Resolves once the node has had its chance to find providers. */
+  joined: Promise<void>
+}
+
+/** Resolves with the node's exit code. */
+export async function serveDeputy(invocation: Invocation<object>): Promise<number> {
+  await rm(tmpdir(), { recursive: true, force: true })
+  await mkdir(tmpdir())
+  const proxy = new GatewayProxy()
+  await proxy.listen()
+  const exit = Promise.withResolvers<number>()
+  const started = Promise.withResolvers<Deputy>()
+  const handle = async (path: string, stream: ServerHttp2Stream): Promise<unknown> => {
+    const argument = await json(stream.iterator({ destroyOnReturn: false }))
+    if (path === ControlPath.start) {
+      const running = runNode(argument as Start, invocation, started.resolve)
+      // Wait a moment, so that the host gets the reason of a failed start.
+      running.then(exit.resolve, (error: unknown) => setTimeout(exit.reject, 500, error))
+      return void (await Promise.race([started.promise, running]))
+    }
+    const deputy = await started.promise
+    if (path === ControlPath.mandate) return await deputy.node.mandates.adopt(argument as Mandate)
+    if (path === ControlPath.report) return await report(deputy, argument as Usage)
+    if (path === ControlPath.cancel) return await cancel(deputy)
+    throw new Error(`${path} is unknown`)
+  }
+  const connection = Duplex.from({ readable: process.stdin, writable: process.stdout })
+  const session = performServerHandshake(connection, CONTROL_OPTIONS).on('error', () => {})
+  session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)
+  // Without its host, the node has no network.
+  connection.once('end', () => process.kill(process.pid, 'SIGTERM'))
+  session.on('stream', (stream: ServerHttp2Stream, { ':path': path = '' }) => {
+    stream.on('error', () => {})
+    if (path === ControlPath.tunnel) return proxy.offer(stream)
+    stream.respond()
+    if (path === ControlPath.session)
+      return void started.promise
+        .then(async (deputy) => await openSession(deputy, stream))
+        .catch(() => {})
+        .finally(() => stream.destroy())
+    void handle(path, stream)
+      .then(
+        (result) => ({ result }),
+        (error: Error) => ({ error: error.message })
+      )
+      .then((response) => stream.end(encodeJsonLine(response)))
+  })
+  return await exit.promise.finally(() => session.destroy())
+}
+
+async function runNode(
+  { mandate, quotaBytes }: Start,
+  { env, output }: Invocation<object>,
+  onReady: (deputy: Deputy) => void
+): Promise<number> {
+  const loaded = loadConfig({}, { ...env, SWARM_PROJECT_KEY: mandate.key })
+  const { config } = loaded
+  const socket = configuredSocket(config)
+  return await runDaemon(loaded, {
+    socket,
+    stderr: output.err,
+    onCreated: async (node) => await node.mandates.adopt(mandate),
+    async onReady(node, err) {
+      const client = apiClient(socket)
+      const root = `${config.dataDir}-remote`
+      const retention = new Retention({ client, root, quotaBytes, usedBytes: async () => await diskUsage(homedir()) })
+      const joined = waitForProviders(client, { config }, err).catch(() => {})
+      onReady({ node, client, socket, root, retention, quotaBytes, joined })
+    }
+  })
+}
+
+async function openSession({ joined, socket, root, retention }: Deputy, connection: Duplex): Promise<void> {
+  await joined
+  await serveSession(connection, { socket, retention, greeting: { version: swarmVersion(), root } })
+}
+
+async function report({ node, client, retention, quotaBytes }: Deputy, { usedBytes }: Usage): Promise<DeputyReport> {
+  // Results that were downloaded make room for those that were not.
+  if (usedBytes > quotaBytes) await retention.admit({}).catch(() => {})
+  const at = Date.now()
+  return { at, peer: node.peer, ...(await retention.review()), list: await listingOf(client) }
+}
+
+async function cancel({ node, client, joined }: Deputy): Promise<void> {
+  await joined
+  const work = new NodeWork(client)
+  const unfinished = (await work.list()).filter(({ endedAt }) => endedAt === undefined)
+  await Promise.allSettled(unfinished.map(async (each) => await work.stop(each)))
+  await Promise.allSettled(node.jobs().map(async ({ job }) => await node.wait(job)))
+}

@@ -1,0 +1,39 @@
+/** What a host and the process in a deputy's sandbox say to each other: HTTP/2 over that process's standard streams. */
+import type { Mandate } from '../jobs/projects/mandate.ts'
+
+/** The hidden command that runs in the sandbox. */
+export const DEPUTY_COMMAND = 'remote-deputy'
+
+/** All are POST requests of the host. */
+export const ControlPath = {
+  /** Has a `Start`. Responds once the node runs. */
+  start: '/start',
+  /** Has a newer mandate. */
+  mandate: '/mandate',
+  /** Has a `Usage`, and responds with a report. */
+  report: '/report',
+  /** Stops all work. Responds once the providers have ended it. */
+  cancel: '/cancel',
+  /** Carries the protocol of `--on`. */
+  session: '/session',
+  /**
+   * Only a client can open streams, so the host keeps one of these open. The deputy responds when it wants a connection,
+   * and names the target in `TARGET_HEADER`. The stream then carries the response to CONNECT, and the connection.
+   */
+  tunnel: '/tunnel'
+} as const
+
+export const TARGET_HEADER = 'swarm-target'
+
+export interface Start {
+  mandate: Mandate
+  quotaBytes: number
+}
+
+export interface Usage {
+  usedBytes: number
+}
+
+/** One slow reader must not stall the other streams, so the connection's window is far larger than a stream's. */
+export const CONNECTION_WINDOW_BYTES = 64 << 20
+export const CONTROL_OPTIONS = { maxSessionMemory: 64, settings: { initialWindowSize: 256 << 10 } }

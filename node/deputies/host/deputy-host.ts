@@ -1,0 +1,269 @@
+/** Runs deputies for friends and members: answers their requests, and applies the owner's settings and decisions. */
+import { join } from 'node:path'
+import { type Duplex, pipeline } from 'node:stream'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { makeFolderSync } from '../../core/disk/folder.ts'
+import { omitUndefined } from '../../core/given.ts'
+import { nameKey } from '../../core/text/only.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { SwarmNode } from '../../jobs/node.ts'
+import { encodeJsonLine, readOneLine } from '../../jobs/people/one-line.ts'
+import { namesIn } from '../../machine/privileged/host/read.ts'
+import { DeputyError, DeputyErrorCode } from '../errors.ts'
+import {
+  type HostRequest,
+  type HostResponse,
+  MAX_LINE_CHARS,
+  type Refusal,
+  RequestSchema,
+  SERVICE_KEY
+} from '../wire.ts'
+import { isDismissed, type Role, roleOf } from './access.ts'
+import { HostedDeputy, type HostedDeputyOptions } from './hosted-deputy.ts'
+import type { HostedDeputies, HostedDeputyView } from './schema.ts'
+
+const TICK_MS = 2000
+const REQUEST_TIMEOUT_MS = 20_000
+/** A user waits 20 s for a removal, and then revokes the key that the deputy needs to cancel its jobs. */
+const CANCEL_MS = 15_000
+const REMOVAL_RESPONSE_MS = 18_000
+/** A stranger is refused whatever she asks, so her line need not be read to its end. */
+const MAX_STRANGER_CHARS = 1024
+/** As many characters as `swarm machines` shows. */
+const SHORT_ID_CHARS = 8
+
+export interface DeputyHostOptions {
+  node: Pick<SwarmNode, 'facilities' | 'people' | 'managed' | 'peerServices'>
+  onFault: (error: unknown) => void
+  /** For tests. */
+  launch?: HostedDeputyOptions['launch']
+  now?: () => number
+}
+
+export class DeputyHost {
+  readonly #options: DeputyHostOptions
+  readonly #now: () => number
+  readonly #deputies = new Map<PeerId, HostedDeputy>()
+  readonly #removals = new Map<PeerId, Promise<void>>()
+  readonly #cleanup = new DisposableStack()
+  #hasSandboxTools = false
+
+  constructor(options: DeputyHostOptions) {
+    this.#options = options
+    this.#now = options.now ?? Date.now
+  }
+
+  start(): void {
+    const { node } = this.#options
+    for (const user of namesIn(this.#folder).filter((name) => /^\w+$/.test(name))) this.#add(user)
+    this.#cleanup.defer(node.peerServices.serve(SERVICE_KEY, (connection, from) => void this.#serve(connection, from)))
+    this.#cleanup.use(setInterval(() => void this.review(), TICK_MS).unref())
+    void this.review()
+  }
+
+  /** Their work continues when the node starts again. */
+  async close(): Promise<void> {
+    this.#cleanup.dispose()
+    await Promise.allSettled([...this.#deputies.values()].map(async (deputy) => await deputy.close()))
+  }
+
+  /** Starts, stops and deletes deputies as needed. Never rejects. */
+  async review(): Promise<void> {
+    const reviewOne = async (user: PeerId, deputy: HostedDeputy): Promise<void> => {
+      if (this.#removals.has(user)) return
+      const { record } = deputy
+      const mayRun = this.#hindrance(user, deputy) === undefined
+      // After a long downtime of this machine, work that was waiting continues.
+      const isExpired = this.#now() >= deputy.deletesAt && !(mayRun && record.isActive && deputy.problem === undefined)
+      if (record.isRemoved === true || isExpired || isDismissed(this.#options.node, user, record))
+        return await this.#remove(user)
+      await (mayRun ? deputy.tick() : deputy.stop())
+    }
+    const reviews = [...this.#deputies].map(async ([user, deputy]) => await reviewOne(user, deputy))
+    await Promise.all(reviews.map(async (review) => await review.catch(this.#options.onFault)))
+  }
+
+  async list(): Promise<HostedDeputies> {
+    const { deputies: allowed, maxDeputies } = this.#config
+    const deputies = [...this.#deputies].map(([user, deputy]) => this.#view(user, deputy))
+    return {
+      allowed,
+      ...omitUndefined({ problem: await this.#sandboxProblem() }),
+      maxDeputies,
+      ...this.#terms,
+      deputies
+    }
+  }
+
+  /**
+   * Cancels the work of a person's deputies, and deletes them.
+   * @param who a name, or the peer ID of one machine
+   * @throws DeputyError
+   */
+  async remove(who: string): Promise<HostedDeputyView[]> {
+    const found = (await this.list()).deputies.filter(
+      ({ user, name }) => nameKey(name) === nameKey(who) || (who.length >= SHORT_ID_CHARS && user.endsWith(who))
+    )
+    if (found.length === 0)
+      throw new DeputyError(
+        DeputyErrorCode.unknown,
+        `${who} has no deputy here; \`swarm provider deputies\` lists them`
+      )
+    await Promise.all(found.map(async ({ user }) => await this.#remove(user)))
+    return found
+  }
+
+  async #serve(connection: Duplex, user: PeerId): Promise<void> {
+    connection.on('error', () => {})
+    const respond = (response: HostResponse): void => void connection.resume().end(encodeJsonLine(response))
+    try {
+      const role = roleOf(this.#options.node, user)
+      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+      if (typeof role !== 'string' && !this.#deputies.has(user)) {
+        await readOneLine(connection, signal, MAX_STRANGER_CHARS).catch(() => {})
+        return respond({ refusal: role })
+      }
+      const request = RequestSchema.safeParse(await readOneLine(connection, signal, MAX_LINE_CHARS)).data
+      if (request === undefined)
+        return respond(refusal('failed', 'cannot read the request; update Swarm on both machines'))
+      const response = await this.#handle(user, request)
+      const deputy = this.#deputies.get(user)
+      if (request.type !== 'session' || response.refusal !== undefined || deputy === undefined) return respond(response)
+      const session = await deputy.openSession()
+      connection.write(encodeJsonLine({ ...response, isRunning: true }))
+      pipeline(connection, session, connection, () => session.destroy())
+    } catch (error) {
+      respond(refusal('failed', `cannot run your deputy: ${(error as Error).message}`))
+    }
+  }
+
+  async #handle(user: PeerId, request: HostRequest): Promise<HostResponse> {
+    if (request.type === 'remove') {
+      await settleWithin(REMOVAL_RESPONSE_MS, this.#remove(user))
+      return {}
+    }
+    const problem = await this.#sandboxProblem()
+    if (request.type === 'use') await this.#removals.get(user)
+    const role = roleOf(this.#options.node, user)
+    const known = this.#deputies.get(user)
+    const isKept = known !== undefined && known.record.isRemoved !== true
+    // To the user, `not-allowed` means that her deputy is gone.
+    if (typeof role !== 'string') return { refusal: isKept ? { ...role, code: 'off' } : role }
+    if (problem !== undefined) return refusal('no-sandbox', `cannot isolate a deputy: ${problem}`)
+    if (known !== undefined && known.record.network !== this.#config.network)
+      return refusal('failed', 'has a deputy of yours from another network; its owner can remove that')
+    if (!isKept && (request.type === 'sync' || request.type === 'session'))
+      return refusal('unknown', 'no longer has your deputy')
+    if (known === undefined && this.#deputies.size >= this.#config.maxDeputies)
+      return refusal('full', `already runs as many deputies as its owner allows (${this.#config.maxDeputies})`)
+    if (request.type === 'offer') return { terms: this.#terms }
+    return await this.#sync(user, role, request)
+  }
+
+  async #sync(
+    user: PeerId,
+    role: Role,
+    { type, mandate }: Extract<HostRequest, { mandate: unknown }>
+  ): Promise<HostResponse> {
+    const known = this.#deputies.get(user)
+    if (known?.record.isRemoved === true) return refusal('failed', 'is still deleting your former deputy; try again')
+    if (known === undefined) makeFolderSync(join(this.#folder, user), 0o700)
+    const deputy = known ?? this.#add(user)
+    deputy.note({ role, mandate, ...(known === undefined && { isActive: false }) })
+    if (type === 'sync') await deputy.refresh()
+    const { usedBytes, report, isActive } = deputy.record
+    const { problem, isRunning } = deputy
+    const isFailing = type === 'sync' && isActive && problem !== undefined
+    return {
+      ...(isFailing && refusal('failed', `cannot run your deputy: ${problem}`)),
+      ...omitUndefined({ terms: this.#terms, isRunning, usedBytes, report })
+    }
+  }
+
+  #add(user: PeerId): HostedDeputy {
+    const { launch = async (options) => await this.#launch(options) } = this.#options
+    const deputy = new HostedDeputy({
+      user,
+      folder: join(this.#folder, user),
+      config: this.#config,
+      launch,
+      now: this.#now
+    })
+    this.#deputies.set(user, deputy)
+    return deputy
+  }
+
+  async #launch(options: Parameters<HostedDeputyOptions['launch']>[0]): ReturnType<HostedDeputyOptions['launch']> {
+    const { facilities } = this.#options.node
+    const problem = await this.#sandboxProblem()
+    const { privileged } = facilities.host()
+    if (problem !== undefined || privileged === undefined) throw new Error(problem)
+    const { DeputySandbox } = await import('./sandbox.ts')
+    return await DeputySandbox.start({ ...options, facilities, privileged })
+  }
+
+  async #remove(user: PeerId): Promise<void> {
+    const deputy = this.#deputies.get(user)
+    if (deputy === undefined) return
+    const removal =
+      this.#removals.get(user) ??
+      deputy
+        .remove(CANCEL_MS)
+        .then(() => void this.#deputies.delete(user))
+        .finally(() => this.#removals.delete(user))
+    this.#removals.set(user, removal)
+    await removal
+  }
+
+  /** Why the owner's settings keep a deputy from running. */
+  #hindrance(user: PeerId, { record }: HostedDeputy): string | undefined {
+    if (record.network !== this.#config.network) return `it belongs to the network ${record.network}`
+    const role = roleOf(this.#options.node, user)
+    return typeof role === 'string' ? undefined : `this machine ${role.message}`
+  }
+
+  /** Only the full sandbox has a user, a network and a memory limit for each deputy. */
+  async #sandboxProblem(): Promise<string | undefined> {
+    const { privileged, isSwept } = this.#options.node.facilities.host()
+    if (privileged?.level !== 'full') return 'that needs the full sandbox, and so a node that root has started'
+    if (isSwept !== true) return 'processes of an earlier run are left'
+    if (this.#hasSandboxTools) return undefined
+    const { bubblewrap, cgroup } = await privileged.capabilities()
+    this.#hasSandboxTools = bubblewrap && cgroup !== 'none'
+    return this.#hasSandboxTools ? undefined : 'that needs bubblewrap and cgroups'
+  }
+
+  #view(user: PeerId, deputy: HostedDeputy): HostedDeputyView {
+    const { friends, members } = this.#options.node.people.contacts
+    const { usedBytes, createdAt, contactAt, report } = deputy.record
+    const why = this.#hindrance(user, deputy) ?? deputy.problem
+    const isBusy = deputy.isRunning && report?.isBusy === true
+    const stateAtRest = why === undefined ? 'idle' : 'stopped'
+    return {
+      user,
+      name: friends[user] ?? members?.[user] ?? user.slice(-SHORT_ID_CHARS),
+      state: isBusy ? 'busy' : deputy.isRunning ? 'running' : stateAtRest,
+      usedBytes,
+      uncollected: report?.uncollected.filter(({ deletesAt }) => deletesAt > report.at).length ?? 0,
+      createdAt,
+      contactAt,
+      ...omitUndefined({ why, deletesAt: isBusy ? undefined : deputy.deletesAt })
+    }
+  }
+
+  get #config(): SwarmNode['facilities']['config'] {
+    return this.#options.node.facilities.config
+  }
+
+  get #folder(): string {
+    return join(this.#config.dataDir, 'deputies')
+  }
+
+  get #terms(): Pick<HostedDeputies, 'memoryMib' | 'quotaBytes'> {
+    return { memoryMib: this.#config.deputyMemoryMib, quotaBytes: this.#config.deputyDiskMib * 2 ** 20 }
+  }
+}
+
+function refusal(code: string, message: string): { refusal: Refusal } {
+  return { refusal: { code, message: message.slice(0, 1000) } }
+}

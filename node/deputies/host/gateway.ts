@@ -1,0 +1,121 @@
+/** A deputy's only way out of its sandbox: connections to the nodes of this network, and to the allowed data hosts. */
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { STATUS_CODES } from 'node:http'
+import { connect, isIP, type Socket } from 'node:net'
+import { type Duplex, pipeline } from 'node:stream'
+import { MINUTE_MS } from '../../core/text/duration.ts'
+import { hostAccess } from '../../files/web/host-policy.ts'
+import { ipKind } from '../../network/ip-kinds.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
+
+const MAX_TUNNELS = 256
+const CONNECT_TIMEOUT_MS = 8000
+/** The handshakes of one deputy must neither occupy the host's dialer nor serve as a port scan. */
+const MAX_HANDSHAKES_AT_ONCE = 16
+const MAX_HANDSHAKES_PER_MINUTE = 240
+const VERIFIED_MS = 10 * MINUTE_MS
+const HTTPS_PORT = 443
+
+export interface GatewayOptions {
+  p2p: Pick<P2p, 'dial' | 'addrs'>
+  /** The `dataHosts` setting as it applies to the deputy's user now, and the owner's hub and package indexes. */
+  hosts: () => readonly string[]
+  now?: () => number
+}
+
+export class Gateway {
+  readonly #options: GatewayOptions
+  readonly #now: () => number
+  readonly #tunnels = new Set<Duplex>()
+  /** When each multiaddr passed the network's handshake. */
+  readonly #verifiedAt = new Map<string, number>()
+  readonly #handshakes = new Map<string, Promise<boolean>>()
+  #handshakeTimes: number[] = []
+  #isOpen = true
+
+  constructor(options: GatewayOptions) {
+    this.#options = options
+    this.#now = options.now ?? Date.now
+  }
+
+  /** Closing also ends the open connections. */
+  setOpen(isOpen: boolean): void {
+    this.#isOpen = isOpen
+    if (!isOpen) for (const tunnel of this.#tunnels) tunnel.destroy()
+  }
+
+  /** Answers a CONNECT request on `tunnel`, and then carries its connection. Never rejects. */
+  async serve(authority: string, tunnel: Duplex): Promise<void> {
+    const isAvailable = this.#isOpen && this.#tunnels.size < MAX_TUNNELS
+    if (!isAvailable) return refuse(tunnel, 503)
+    this.#tunnels.add(tunnel.once('close', () => this.#tunnels.delete(tunnel)))
+    const target = await this.#dial(authority).catch(() => 502)
+    if (typeof target === 'number') return refuse(tunnel, target)
+    if (tunnel.destroyed) return void target.destroy()
+    tunnel.write('HTTP/1.1 200 OK\r\n\r\n')
+    pipeline(tunnel, target, tunnel, () => {})
+  }
+
+  /** @returns the connection, or the HTTP status that says why there is none */
+  async #dial(authority: string): Promise<Socket | number> {
+    const [, host, digits] = /^\[?([\w.:-]{1,253})\]?:(\d{1,5})$/.exec(authority) ?? []
+    const url = URL.parse(`https://${authority}`)
+    if (host === undefined || url === null) return 400
+    const port = Number(digits)
+    const access = hostAccess(this.#options.hosts(), url)
+    let status = 403
+    // Connect to exactly the address that was checked, to prevent DNS rebinding.
+    for (const { address: ip } of await lookup(host, { all: true })) {
+      const multiaddr = `/ip${isIP(ip)}/${ip}/tcp/${port}`
+      const isWeb = access === 'listed' || (access === 'public' && port === HTTPS_PORT && ipKind(ip) === 'public')
+      if (!isWeb && !(await this.#isPeer(multiaddr))) continue
+      const socket = await openSocket(ip, port)
+      if (socket !== undefined) return socket
+      this.#verifiedAt.delete(multiaddr)
+      status = 502
+    }
+    return status
+  }
+
+  /** The host may not know the user's other friends, so it dials an address itself, under its own rules for dialing. */
+  async #isPeer(address: string): Promise<boolean> {
+    const { p2p } = this.#options
+    if (p2p.addrs().some((own) => own.replace(/\/p2p\/\w+$/, '') === address)) return true
+    const now = this.#now()
+    for (const [each, at] of this.#verifiedAt) if (now > at + VERIFIED_MS) this.#verifiedAt.delete(each)
+    if (this.#verifiedAt.has(address)) return true
+    const pending = this.#handshakes.get(address)
+    if (pending !== undefined) return await pending
+    this.#handshakeTimes = this.#handshakeTimes.filter((at) => now < at + MINUTE_MS)
+    if (this.#handshakes.size >= MAX_HANDSHAKES_AT_ONCE || this.#handshakeTimes.length >= MAX_HANDSHAKES_PER_MINUTE)
+      return false
+    this.#handshakeTimes.push(now)
+    const handshake = this.#shakeHands(address).finally(() => this.#handshakes.delete(address))
+    this.#handshakes.set(address, handshake)
+    return await handshake
+  }
+
+  async #shakeHands(address: string): Promise<boolean> {
+    try {
+      await this.#options.p2p.dial(address, AbortSignal.timeout(CONNECT_TIMEOUT_MS))
+      this.#verifiedAt.set(address, this.#now())
+      return true
+    } catch {
+      return false
+    }
+  }
+}
+
+async function openSocket(host: string, port: number): Promise<Socket | undefined> {
+  const socket = connect({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: MINUTE_MS })
+  return await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) }).then(
+    () => socket.on('error', () => {}),
+    () => void socket.destroy()
+  )
+}
+
+function refuse(tunnel: Duplex, status: number): void {
+  if (tunnel.destroyed) return
+  tunnel.resume().end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\n\r\n`)
+}

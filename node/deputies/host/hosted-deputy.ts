@@ -1,0 +1,278 @@
+/** One user's deputy on this machine: when it starts, stops and is deleted. */
+import type { Duplex } from 'node:stream'
+import { isDeepStrictEqual } from 'node:util'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { Queue } from '../../core/queues.ts'
+import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
+import { settleWithin } from '../../core/waiting.ts'
+import type { Facilities } from '../../jobs/facilities.ts'
+import type { Mandate } from '../../jobs/projects/mandate.ts'
+import { deleteFolder } from '../../machine/privileged/host/remove-folder.ts'
+import { ControlPath, type Start, type Usage } from '../control.ts'
+import { diskUsage } from '../disk-usage.ts'
+import { DeputyReportSchema } from '../report.ts'
+import { KEEP_DAYS } from '../wire.ts'
+import { type DeputyRecord, pathsIn, readRecord, writeRecord } from './record.ts'
+import type { DeputySandbox, SandboxOptions } from './sandbox.ts'
+
+const START_TIMEOUT_MS = 80_000
+const CALL_TIMEOUT_MS = MINUTE_MS
+const STOP_GRACE_MS = 3000
+/** `swarm ps` waits 3 s for the host. */
+const FRESH_REPORT_MS = 2000
+const REPORT_INTERVAL_MS = 30_000
+/** A deputy that gives no report for this long is restarted. */
+const HUNG_MS = 10 * MINUTE_MS
+const MAX_RETRY_MS = 5 * MINUTE_MS
+const MAX_SESSIONS = 32
+/**
+ * The quota refuses only new work, so results may exceed it. At the first factor a deputy loses its network, and its
+ * user can still download. At the second it does not run.
+ */
+const OFFLINE_FACTOR = 1.25
+const STOPPED_FACTOR = 1.5
+
+export type Sandbox = Pick<DeputySandbox, 'ended' | 'stop'> & {
+  channel: Pick<DeputySandbox['channel'], 'call'> & { open: (path: string) => Duplex }
+  gateway: Pick<DeputySandbox['gateway'], 'setOpen'>
+}
+
+export interface HostedDeputyOptions {
+  user: PeerId
+  folder: string
+  config: Pick<Facilities['config'], 'network' | 'deputyDiskMib' | 'deputyIdleMs'>
+  launch: (options: Pick<SandboxOptions, 'user' | 'folder' | 'uid' | 'onOwnerChange'>) => Promise<Sandbox>
+  now: () => number
+}
+
+export class HostedDeputy {
+  readonly #options: HostedDeputyOptions
+  /** Orders starts, stops and mandates. */
+  readonly #queue = new Queue()
+  #record: DeputyRecord
+  #sandbox: Sandbox | undefined
+  /** The mandate of the running node. Undefined while it starts. */
+  #delivered: Mandate | undefined
+  #sessions = 0
+  #usedAt = 0
+  #reportedAt = 0
+  #measureAt = 0
+  #failure: { reason: string; count: number; retryAt: number } | undefined
+  #isClosed = false
+
+  constructor(options: HostedDeputyOptions) {
+    this.#options = options
+    this.#record = readRecord(options.folder, options.config.network, options.now())
+  }
+
+  get record(): Readonly<DeputyRecord> {
+    return this.#record
+  }
+
+  get isRunning(): boolean {
+    return this.#delivered !== undefined
+  }
+
+  /** Why it does not run although it should, or has no network. */
+  get problem(): string | undefined {
+    if (this.#exceeds(STOPPED_FACTOR)) return 'it stores far more than its quota'
+    if (this.#exceeds(OFFLINE_FACTOR)) return 'it exceeds its quota, and has no network until results are downloaded'
+    return this.isRunning ? undefined : this.#failure?.reason
+  }
+
+  get deletesAt(): number {
+    return Math.max(this.#record.workAt, this.#record.contactAt) + KEEP_DAYS * DAY_MS
+  }
+
+  /** Stores what a request of its user says. @throws if the disk is full */
+  note(changes: Partial<DeputyRecord>): void {
+    this.#save({ ...changes, contactAt: this.#options.now() })
+  }
+
+  /** Passes the mandate to a running deputy, and fetches its report, unless that takes long. */
+  async refresh(): Promise<void> {
+    if (!this.isRunning) return
+    await settleWithin(
+      FRESH_REPORT_MS,
+      this.#queue.run(async () => await this.#check())
+    )
+  }
+
+  /** Starts the deputy. The caller must close the stream. @throws Error with a clause that says why not */
+  async openSession(): Promise<Duplex> {
+    return await this.#queue.run(async () => {
+      if (this.#sessions >= MAX_SESSIONS) throw new Error(`${MAX_SESSIONS} commands use it already`)
+      const sandbox = await this.#start()
+      await this.#deliver(sandbox)
+      const stream = sandbox.channel.open(ControlPath.session)
+      this.#sessions++
+      return stream.once('close', () => {
+        this.#sessions--
+        this.#usedAt = this.#options.now()
+      })
+    })
+  }
+
+  /** Called every few seconds while it may run. Never rejects: `problem` says what went wrong. */
+  async tick(): Promise<void> {
+    await Promise.allSettled([this.#watchDisk(), this.#queue.isIdle && this.#queue.run(async () => await this.#step())])
+  }
+
+  /** Its work continues at the next start. */
+  async stop(): Promise<void> {
+    if (this.#sandbox !== undefined) await this.#queue.run(async () => await this.#stop(STOP_GRACE_MS))
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#stop(STOP_GRACE_MS)
+  }
+
+  /** Cancels its work as far as the time allows, and deletes it. A crash in between leaves `isRemoved` set. */
+  async remove(cancelMs: number): Promise<void> {
+    this.#update({ isRemoved: true })
+    const cancel = async (): Promise<void> => {
+      if (this.#record.isActive) await (await this.#start()).channel.call(ControlPath.cancel, {}, cancelMs)
+    }
+    await settleWithin(cancelMs, this.#queue.run(cancel))
+    if (this.#isClosed) throw new Error('the node is stopping')
+    this.#isClosed = true
+    await this.#stop(0)
+    await this.#queue.run(async () => {
+      await this.#stop(0)
+      await deleteFolder(pathsIn(this.#options.folder).home)
+      await deleteFolder(this.#options.folder)
+    })
+  }
+
+  async #step(): Promise<void> {
+    const { now, config } = this.#options
+    if (this.#sandbox === undefined) {
+      const { isActive, report } = this.#record
+      const isDue = report?.uncollected.some(({ deletesAt }) => deletesAt > report.at && deletesAt <= now()) === true
+      if ((isActive || isDue) && now() >= (this.#failure?.retryAt ?? 0)) await this.#start()
+      return
+    }
+    const isIdle = (): boolean => this.#sessions === 0 && now() >= this.#usedAt + config.deputyIdleMs
+    if (now() > this.#reportedAt + HUNG_MS) return await this.#fail(this.#sandbox, 'it does not respond')
+    const hasNewMandate = !isDeepStrictEqual(this.#delivered, this.#record.mandate)
+    if (hasNewMandate || isIdle() || now() >= this.#reportedAt + REPORT_INTERVAL_MS) await this.#check()
+    if (!isIdle()) return
+    await this.#stop(STOP_GRACE_MS)
+    this.#failure = undefined
+    this.#update({ isActive: false })
+    this.#update({ usedBytes: await diskUsage(this.#options.folder) })
+  }
+
+  async #start(): Promise<Sandbox> {
+    if (this.#sandbox !== undefined) return this.#sandbox
+    const { user, folder, launch, now } = this.#options
+    const { mandate, uid } = this.#record
+    if (this.#isClosed) throw new Error('it is stopping')
+    if (mandate === undefined) throw new Error("it waits for its user's machine")
+    if (this.#exceeds(STOPPED_FACTOR)) throw new Error(this.problem)
+    let sandbox: Sandbox | undefined
+    try {
+      this.#save({ isActive: true })
+      const started = await launch({ user, folder, uid, onOwnerChange: (owner) => this.#save({ uid: owner }) })
+      sandbox = started
+      this.#sandbox = started
+      if (this.#isClosed) throw new Error('it is stopping')
+      started.gateway.setOpen(!this.#exceeds(OFFLINE_FACTOR))
+      const start: Start = { mandate, quotaBytes: this.#quotaBytes }
+      await started.channel.call(ControlPath.start, start, START_TIMEOUT_MS)
+      void started.ended.then(async (reason) => await this.#queue.run(async () => await this.#fail(started, reason)))
+      this.#delivered = mandate
+      this.#usedAt = now()
+      this.#reportedAt = now()
+      return started
+    } catch (error) {
+      await this.#fail(sandbox, (error as Error).message)
+      throw error
+    }
+  }
+
+  /** Never rejects. The next start destroys what is left of the sandbox. */
+  async #fail(sandbox: Sandbox | undefined, reason: string): Promise<void> {
+    if (sandbox !== this.#sandbox) return
+    const now = this.#options.now()
+    const isRepeated = this.#failure !== undefined && now < this.#failure.retryAt + MAX_RETRY_MS
+    const count = isRepeated ? (this.#failure?.count ?? 0) + 1 : 0
+    this.#failure = { reason, count, retryAt: now + Math.min(MAX_RETRY_MS, 1000 * 2 ** count) }
+    await this.#stop(0).catch(() => {})
+  }
+
+  async #stop(graceMs: number): Promise<void> {
+    const sandbox = this.#sandbox
+    this.#sandbox = undefined
+    this.#delivered = undefined
+    await sandbox?.stop(graceMs)
+  }
+
+  async #deliver({ channel }: Sandbox): Promise<void> {
+    const { mandate } = this.#record
+    if (mandate === undefined || isDeepStrictEqual(mandate, this.#delivered)) return
+    await channel.call(ControlPath.mandate, mandate, CALL_TIMEOUT_MS)
+    if (this.isRunning) this.#delivered = mandate
+  }
+
+  async #check(): Promise<void> {
+    const sandbox = this.#sandbox
+    if (sandbox === undefined) return
+    await this.#deliver(sandbox)
+    const usage: Usage = { usedBytes: this.#record.usedBytes }
+    const report = DeputyReportSchema.parse(await sandbox.channel.call(ControlPath.report, usage, CALL_TIMEOUT_MS))
+    const now = this.#options.now()
+    // Work that has ended since the last report counts too, so that the deputy outlives its results.
+    const hasWorked = report.isBusy || lastDeletion(report) > lastDeletion(this.#record.report)
+    this.#reportedAt = now
+    if (report.isBusy || this.#record.report?.isBusy === true) this.#usedAt = now
+    this.#update({ report, ...(hasWorked && { workAt: now }) })
+  }
+
+  /** It does not wait in the queue, which a deputy can stall. */
+  async #watchDisk(): Promise<void> {
+    const { now, folder } = this.#options
+    const startedAt = now()
+    if (this.#sandbox === undefined || startedAt < this.#measureAt) return
+    this.#measureAt = Infinity
+    try {
+      const usedBytes = await diskUsage(folder)
+      this.#record = { ...this.#record, usedBytes }
+    } finally {
+      // Many files take long to count.
+      this.#measureAt = now() + Math.min(MINUTE_MS, 10 * (now() - startedAt))
+    }
+    this.#sandbox?.gateway.setOpen(!this.#exceeds(OFFLINE_FACTOR))
+    if (!this.#exceeds(STOPPED_FACTOR)) return
+    this.#update({})
+    await this.#stop(0)
+  }
+
+  get #quotaBytes(): number {
+    return this.#options.config.deputyDiskMib * 2 ** 20
+  }
+
+  #exceeds(factor: number): boolean {
+    return this.#record.usedBytes > this.#quotaBytes * factor
+  }
+
+  #save(changes: Partial<DeputyRecord>): void {
+    const record = { ...this.#record, ...changes }
+    writeRecord(this.#options.folder, record)
+    this.#record = record
+  }
+
+  /** For changes that hold even if a full disk cannot store them. The next one saves them too. */
+  #update(changes: Partial<DeputyRecord>): void {
+    try {
+      this.#save(changes)
+    } catch {
+      this.#record = { ...this.#record, ...changes }
+    }
+  }
+}
+
+function lastDeletion(report: DeputyRecord['report']): number {
+  return (report?.uncollected ?? []).reduce((last, { deletesAt }) => Math.max(last, deletesAt), 0)
+}
