@@ -21,7 +21,7 @@ export interface LabOptions {
   providers?: readonly string[]
   /** `open`: all are the laptop's friends. Otherwise they are only members, and the laptop is the admin. */
   network?: 'open' | 'private' | 'managed'
-  /** More settings for a machine, such as `SWARM_CONFINE` or `SWARM_DEPUTY_IDLE` for `host`. */
+  /** More settings for a machine, such as `SWARM_CONFINE` or `SWARM_DEPUTY_IDLE_MS` for `host`. */
   env?: (name: string) => Variables
   /** Whether the laptop runs `swarm deputy use host`. Default: true. */
   usesDeputy?: boolean

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
 import { canRun, NEEDS, test } from '../guarantees/_test.ts'
+import type { Variables } from '../rootless/command.ts'
 import { DeputyLab, SMALL_JOB } from './_lab.ts'
 
 let lab: DeputyLab
@@ -10,7 +11,7 @@ let lab: DeputyLab
 ava.before(async () => {
   if (!canRun) return
   lab = new DeputyLab()
-  await lab.up({ env: (name) => (name === 'host' ? { SWARM_DEPUTY_IDLE: '5s' } : {}) })
+  await lab.up({ env: (name): Variables => (name === 'host' ? { SWARM_DEPUTY_IDLE_MS: '5s' } : {}) })
 })
 ava.after.always(async () => await (lab as DeputyLab | undefined)?.down())
 

@@ -23,6 +23,7 @@ import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
 import {
   type DatasetSnapshot,
   ELSEWHERE,
+  type Collected,
   type FileEntry,
   GREETING,
   type Greeting,

@@ -1,9 +1,9 @@
 /** Lets the layers above `jobs/` run sandboxes of their own on this machine. */
-import type { PeerId } from '../../protocol/messages/messages.ts'
-import type { Config } from '../core/config/index.ts'
-import type { PythonEnvironment } from '../lease/environment/python.ts'
-import type { Privileged } from '../machine/privileged/verbs.ts'
-import type { P2p } from '../network/p2p/p2p.ts'
+import type { PeerId } from '../../../protocol/messages/messages.ts'
+import type { Config } from '../../core/config/index.ts'
+import type { PythonEnvironment } from '../../lease/environment/python.ts'
+import type { Privileged } from '../../machine/privileged/verbs.ts'
+import type { P2p } from '../../network/p2p/p2p.ts'
 
 export interface Facilities {
   /** `swarm provider set` changes it in place. */
