@@ -6,7 +6,7 @@ import { Queue } from '../../core/queues.ts'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { Facilities } from '../../jobs/hosted/facilities.ts'
-import type { Mandate } from '../../jobs/projects/mandate.ts'
+import { type Mandate, needsRestart } from '../../jobs/projects/mandate.ts'
 import { deleteFolder } from '../../machine/privileged/host/remove-folder.ts'
 import { ControlPath, type Start, type Usage } from '../control.ts'
 import { diskUsage } from '../disk-usage.ts'
@@ -147,6 +147,7 @@ export class HostedDeputy {
 
   async #step(): Promise<void> {
     const { now, config } = this.#options
+    if (this.#isOutdated) await this.#stop(STOP_GRACE_MS)
     if (this.#sandbox === undefined) {
       const { isActive, report } = this.#record
       const isDue = report?.uncollected.some(({ deletesAt }) => deletesAt > report.at && deletesAt <= now()) === true
@@ -165,6 +166,7 @@ export class HostedDeputy {
   }
 
   async #start(): Promise<Sandbox> {
+    if (this.#isOutdated) await this.#stop(STOP_GRACE_MS)
     if (this.#sandbox !== undefined) return this.#sandbox
     const { user, folder, launch, now } = this.#options
     const { mandate, uid } = this.#record
@@ -211,7 +213,7 @@ export class HostedDeputy {
 
   async #deliver({ channel }: Sandbox): Promise<void> {
     const { mandate } = this.#record
-    if (mandate === undefined || isDeepStrictEqual(mandate, this.#delivered)) return
+    if (mandate === undefined || this.#isOutdated || isDeepStrictEqual(mandate, this.#delivered)) return
     await channel.call(ControlPath.mandate, mandate, CALL_TIMEOUT_MS)
     if (this.isRunning) this.#delivered = mandate
   }
@@ -247,6 +249,12 @@ export class HostedDeputy {
     if (!this.#exceeds(STOPPED_FACTOR)) return
     this.#update({})
     await this.#stop(0)
+  }
+
+  /** Whether the running node cannot follow the newest mandate. */
+  get #isOutdated(): boolean {
+    const { mandate } = this.#record
+    return this.#delivered !== undefined && mandate !== undefined && needsRestart(this.#delivered, mandate)
   }
 
   get #quotaBytes(): number {

@@ -1,5 +1,7 @@
 /** What makes a deputy the same person as its user: a project key, and a copy of her friends, bans and settings. */
+import { isDeepStrictEqual } from 'node:util'
 import * as z from 'zod'
+import { readProjectKey } from '../../core/config/project-key.ts'
 import { BanViewSchema, FriendSchema, MachineSchema } from '../people/schema.ts'
 
 export const MandateSchema = z.object({
@@ -25,6 +27,12 @@ export const MandateSchema = z.object({
   bootstrap: z.array(MachineSchema)
 })
 export type Mandate = z.infer<typeof MandateSchema>
+
+/** A node enters its network only when it starts. After an upgrade to a managed one, the old secret is of no use. */
+export function needsRestart(running: Mandate, next: Mandate): boolean {
+  if (running.key === next.key) return false
+  return !isDeepStrictEqual(readProjectKey(running.key)?.secret, readProjectKey(next.key)?.secret)
+}
 
 export interface Mandates {
   /** On the user's node. The first call creates the key, and later calls bring its mandate up to date. */
