@@ -18,8 +18,8 @@ import type { DeputySandbox, SandboxOptions } from './sandbox.ts'
 const START_TIMEOUT_MS = 80_000
 const CALL_TIMEOUT_MS = MINUTE_MS
 const STOP_GRACE_MS = 3000
-/** `swarm ps` waits 3 s for the host. */
-const FRESH_REPORT_MS = 2000
+/** Well below `REPORT_WAIT_MS`, so that a slow deputy does not make its host look silent. */
+const FRESH_REPORT_MS = 1200
 const REPORT_INTERVAL_MS = 30_000
 /** A deputy that gives no report for this long is restarted. */
 const HUNG_MS = 10 * MINUTE_MS
