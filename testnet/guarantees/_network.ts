@@ -108,6 +108,17 @@ export class Network {
     await provider.invite(this.requester)
   }
 
+  /** Adds the machine `host`, which runs the requester's deputy. It is no friend of the providers. */
+  async useDeputy(): Promise<TestMachine> {
+    const { SWARM_MODEL_HUB = '' } = this.requester.place.env
+    const host = await this.#site.root('host', { env: { SWARM_MODEL_HUB, SWARM_OFFER: 'false' } })
+    this.#machines.set('host', await host.start())
+    await host.invite(this.requester)
+    await host.ok('provider', 'set', '--deputies=friends')
+    await this.requester.ok('deputy', 'use', 'host', '--yes')
+    return host
+  }
+
   async #startHub(port: number): Promise<void> {
     using ranks = await openRanks()
     const { data } = await TuningLab.create(ranks, 'llama')
@@ -132,13 +143,17 @@ export class Network {
     return this.#machines.get(name)!
   }
 
+  dataDir(machine: TestMachine): string {
+    return join(machine.place.home, DATA_DIR)
+  }
+
   client(machine: TestMachine = this.requester): ApiClient {
-    return apiClient(socketPath(join(machine.place.home, DATA_DIR)))
+    return apiClient(socketPath(this.dataDir(machine)))
   }
 
   /** The lines of a node's event log. */
   events(machine: TestMachine): LogLine[] {
-    return eventLines(join(machine.place.home, DATA_DIR))
+    return eventLines(this.dataDir(machine))
   }
 
   /** Applies to the jobs that the providers of these rows take from now on. */

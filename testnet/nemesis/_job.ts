@@ -1,8 +1,9 @@
 /** The job of one trial. It is detached, so that it outlives its requester's node. */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { responseJson } from '../../node/app/http/client.ts'
+import { apiClient, responseJson } from '../../node/app/http/client.ts'
+import { socketPath } from '../../node/app/http/socket.ts'
 import type { JobView } from '../../node/jobs/job.ts'
 import { TIMEOUT_MS } from '../local/_running.ts'
 import { eventLines } from '../local/history.ts'
@@ -94,9 +95,11 @@ export class TrialJob {
     const since = Date.now()
     const hasBackup = (): boolean => {
       // The first backup may have begun before that progress.
-      const saved = Math.max(...this.members.map((node) => this.#timesOf(node, 'saving:saved', since)[1] ?? Infinity))
+      const saved = Math.max(
+        ...this.members.map((node) => this.#timesOf(node.dataDir, 'saving:saved', since)[1] ?? Infinity)
+      )
       if (saved === Infinity) return false
-      return program.nodes > 1 || this.#timesOf(this.#network.requester, 'storage:copied', saved).length > 0
+      return program.nodes > 1 || this.#timesOf(this.#network.managerDataDir, 'storage:copied', saved).length > 0
     }
     // The fault comes anyway: a job that is never backed up must not pass.
     await this.#until('a backup', hasBackup, BACKUP_WITHIN_MS).catch(() =>
@@ -106,7 +109,7 @@ export class TrialJob {
 
   /** Swarm chooses each job's lead, so the jobs of a round can lose different roles. */
   recordFault(kind: FaultKind, victim: NodePlan): void {
-    if (victim.role === 'requester') this.#faults.push([kind, 'requester'])
+    if (victim.role === 'requester') this.#faults.push([kind, victim === this.#network.host ? 'host' : 'requester'])
     else if (this.members.includes(victim)) this.#faults.push([kind, victim === this.members[0] ? 'lead' : 'worker'])
     else this.giveUp(`it does not run on ${victim.name}, which has the fault`)
   }
@@ -153,6 +156,8 @@ export class TrialJob {
       code,
       output: join(this.#dir, 'results'),
       starts: this.#reports('from').map(({ step }) => step),
+      losses: this.#faults.filter(([, target]) => target === 'lead' || target === 'worker').length,
+      lostHost: this.#faults.some(([, target]) => target === 'host'),
       lostWorker: this.#faults.some(([, target]) => target === 'worker')
     })
   }
@@ -160,8 +165,10 @@ export class TrialJob {
   #keepLogs(): void {
     writeFileSync(join(this.#dir, 'output.log'), [...this.#log, ''].join('\n'))
     writeFileSync(join(this.#dir, 'job.json'), JSON.stringify(this.#view ?? {}, undefined, 2))
-    for (const { name, dataDir } of this.#network.testnet.nodes)
-      for (const file of ['events.ndjson', 'node.log'])
+    const { testnet, host, managerDataDir } = this.#network
+    const deputies = host === undefined ? [] : [{ name: 'deputy', dataDir: managerDataDir }]
+    for (const { name, dataDir } of [...testnet.nodes, ...deputies])
+      for (const file of ['events.ndjson', 'node.log'].filter((each) => existsSync(join(dataDir, each))))
         cpSync(join(dataDir, file), join(this.#dir, 'nodes', name, file))
     this.#notes.add(`see ${this.#dir}`)
   }
@@ -189,7 +196,7 @@ export class TrialJob {
   }
 
   get #api() {
-    return this.#network.testnet.client(this.#network.requester).jobs[':job']
+    return apiClient(socketPath(this.#network.managerDataDir)).jobs[':job']
   }
 
   async #readLog(): Promise<void> {
@@ -206,8 +213,8 @@ export class TrialJob {
     return [...steps].map(([at, step]) => ({ step, at }))
   }
 
-  #timesOf(node: NodePlan, name: string, since: number): number[] {
-    return eventLines(node.dataDir)
+  #timesOf(dataDir: string, name: string, since: number): number[] {
+    return eventLines(dataDir)
       .filter(({ event, job, t }) => event === name && job === this.#id && t > since)
       .map(({ t }) => t)
   }

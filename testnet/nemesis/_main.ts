@@ -8,7 +8,7 @@ import { VERDICTS } from './_verdict.ts'
 function addSeeds(text: string, seeds: number[] = []): number[] {
   const [, first, last = first] = /^([1-9]\d*)(?:-(\d+))?$/.exec(text) ?? []
   const length = Number(last) - Number(first) + 1
-  if (!(length > 0)) throw new InvalidArgumentError('Use a seed like 7, or a range like 1-80.')
+  if (!(length > 0)) throw new InvalidArgumentError('Use a seed like 7, or a range like 1-90.')
   return [...new Set([...seeds, ...Array.from({ length }, (_, index) => Number(first) + index)])]
 }
 
@@ -30,7 +30,7 @@ async function run(seeds: number[], release: Release | undefined): Promise<void>
 }
 
 await new Command('nemesis')
-  .argument('<seeds...>', 'seeds and ranges, like 7 or 1-80', addSeeds)
+  .argument('<seeds...>', 'seeds and ranges, like 7 or 1-90', addSeeds)
   .addOption(new Option('--release <version>', 'run all nodes as this release').choices(['0.7.0']))
   .option('--list', 'print the trials without running them')
   .action((seeds: number[], options: { release?: Release; list?: true }) =>

@@ -3,9 +3,11 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { responseJson } from '../../node/app/http/client.ts'
+import { isAlive, socketPath } from '../../node/app/http/socket.ts'
+import { deputyDataDir } from '../deputies/_data-dir.ts'
 import { TIMEOUT_MS } from '../local/_running.ts'
 import type { NodePlan } from '../local/plan.ts'
-import { cliMain, inNamespace, testnetEnvironment } from '../local/process.ts'
+import { cliMain, inNamespace, testnetEnvironment, until } from '../local/process.ts'
 import { waitForProviders } from '../local/providers.ts'
 import { Testnet } from '../local/testnet.ts'
 import { copyEnvironments } from '../rootless/home.ts'
@@ -22,6 +24,7 @@ const COMMON = {
 const NINE_UNITS = { SWARM_CLAIM_GPUS: 'Fake:8GB:9', SWARM_CPU_UNIT_CORES: '0' }
 const PROVIDER_SETTINGS = {
   full: {},
+  deputy: {},
   paid: { SWARM_PRICE: '1USD', SWARM_CHARGE_FRIENDS: 'true' },
   userns: NINE_UNITS,
   process: NINE_UNITS
@@ -33,13 +36,17 @@ const IDLE_JOB = ['--ray=none', '--working-dir=none', '--', 'sleep', '600']
 export class Network {
   readonly testnet: Testnet
   readonly requester: NodePlan
+  /** Of the requester's deputy, if it has one. */
+  readonly host: NodePlan | undefined
   readonly providers: NodePlan[]
   readonly #dir: string
 
   private constructor(dir: string, testnet: Testnet) {
     this.#dir = dir
     this.testnet = testnet
-    this.requester = testnet.node('requester')
+    const [requester, host] = testnet.nodes.filter(({ role }) => role === 'requester')
+    this.requester = requester!
+    this.host = host
     this.providers = testnet.nodes.filter(({ role }) => role === 'provider')
   }
 
@@ -52,7 +59,7 @@ export class Network {
     const testnet = await Testnet.up({
       dir: join(dir, 'net'),
       providers,
-      requesters: 1,
+      requesters: setup === 'deputy' ? 2 : 1,
       seed: 1,
       memoryMib: 6000,
       isTemporary: true,
@@ -64,16 +71,40 @@ export class Network {
     const network = new Network(dir, testnet)
     if (setup === 'paid') await network.#allowStatements()
     await waitForProviders(testnet, [network.requester], TIMEOUT_MS)
+    if (network.host !== undefined) await network.#useDeputy(network.host)
     undo.move()
     return network
   }
 
   async #allowStatements(): Promise<void> {
     await this.ok(this.requester, 'limit', '100USD')
-    for (const provider of this.providers) {
-      const text = await this.ok(provider, 'invite', this.requester.name)
-      await this.ok(this.requester, 'join', /swarm-friend-\w+/.exec(text)?.[0] ?? text)
-    }
+    for (const provider of this.providers) await this.#befriend(provider)
+  }
+
+  async #useDeputy(host: NodePlan): Promise<void> {
+    for (const node of [host, ...this.providers]) await this.#befriend(node)
+    await this.ok(host, 'provider', 'set', '--deputies=friends')
+    await this.ok(this.requester, 'deputy', 'use', host.name, '--yes')
+  }
+
+  async #befriend(node: NodePlan): Promise<void> {
+    const text = await this.ok(node, 'invite', this.requester.name)
+    await this.ok(this.requester, 'join', /swarm-friend-\w+/.exec(text)?.[0] ?? text)
+  }
+
+  /** The machine that manages the jobs. */
+  get manager(): NodePlan {
+    return this.host ?? this.requester
+  }
+
+  /** The data directory of the node that manages the jobs. */
+  get managerDataDir(): string {
+    return this.host === undefined ? this.requester.dataDir : deputyDataDir(this.host.dataDir)
+  }
+
+  /** It must return by itself, so it is not asked through the requester. */
+  async waitForDeputy(): Promise<void> {
+    await until('the deputy', async () => (await isAlive(socketPath(this.managerDataDir))) || undefined, TIMEOUT_MS)
   }
 
   async down(): Promise<void> {
@@ -105,6 +136,8 @@ export class Network {
   /** Returns the job's ID. */
   async submit(node: NodePlan, ...args: string[]): Promise<string> {
     const text = await this.ok(node, 'run', '--detach', '--yes', '--wait=5m', '--max-time=30m', ...args)
+    if (this.host !== undefined && node === this.requester && !text.includes('you can close this machine'))
+      throw new Error(`the deputy did not take the job:\n${text}`)
     return /j-[0-9a-f]{16}/.exec(text)?.[0] ?? text
   }
 

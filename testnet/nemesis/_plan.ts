@@ -4,9 +4,9 @@ import { type Program, type ProgramName, PROGRAMS, SINGLE } from './_programs.ts
 
 const OUTAGES = ['kill', 'cut', 'hang'] as const
 export type FaultKind = (typeof OUTAGES)[number] | 'pause' | 'reclaim'
-export type Fault = [kind: FaultKind, target: 'lead' | 'worker' | 'requester']
-/** The providers' sandbox. `paid` has the full one. */
-export type Setup = 'full' | 'paid' | 'userns' | 'process'
+export type Fault = [kind: FaultKind, target: 'lead' | 'worker' | 'requester' | 'host']
+/** The providers' sandbox. `paid` and `deputy` have the full one. With `deputy`, a `host` runs the requester's deputy. */
+export type Setup = 'full' | 'paid' | 'userns' | 'process' | 'deputy'
 
 export interface Trial {
   seed: number
@@ -23,7 +23,7 @@ export interface Trial {
 const SINGLES = Object.keys(SINGLE) as ProgramName[]
 const RANKS: ProgramName[] = ['ranks-own-files', 'ranks-one-name', 'ranks-shared']
 
-/** Seeds 1 to 80. Hangs are rare, because it takes a minute to detect one. */
+/** Seeds 1 to 90. Hangs are rare, because it takes a minute to detect one. */
 const ROUNDS: Array<[Setup, ProgramName[], ...Fault[]]> = [
   ['full', SINGLES, ['kill', 'lead']],
   ['full', RANKS, ['kill', 'worker']],
@@ -49,7 +49,10 @@ const ROUNDS: Array<[Setup, ProgramName[], ...Fault[]]> = [
   ['full', ['ray-data'], ['kill', 'lead']],
   ['full', ['ray-tune'], ['kill', 'lead']],
   ['full', ['trainer'], ['kill', 'lead']],
-  ['full', ['trainer'], ['cut', 'worker']]
+  ['full', ['trainer'], ['cut', 'worker']],
+  ['deputy', SINGLES.slice(0, 4), ['kill', 'host'], ['kill', 'lead']],
+  ['deputy', RANKS, ['cut', 'host'], ['kill', 'worker']],
+  ['deputy', SINGLES.slice(5), ['hang', 'host'], ['pause', 'lead']]
 ]
 const ROWS = ROUNDS.flatMap(([setup, names, ...faults], round) => names.map((name) => ({ round, setup, faults, name })))
 
@@ -67,7 +70,8 @@ export function drawTrial(seed: number): Trial {
 function drawFaults(rng: Rng, setup: Setup, { nodes }: Program): Fault[] {
   const pick = <T>(items: readonly T[]): T => items[rng.below(items.length)]!
   // With a weaker sandbox, the requester counts as the owner, whose jobs are not reclaimed.
-  const kinds: FaultKind[] = [...OUTAGES, 'pause', setup === 'full' || setup === 'paid' ? 'reclaim' : 'pause']
+  const kinds: FaultKind[] = [...OUTAGES, 'pause', setup === 'userns' || setup === 'process' ? 'pause' : 'reclaim']
   const loss = (): Fault => [pick(kinds), rng.below(nodes) === 0 ? 'lead' : 'worker']
-  return [...pick<Fault[]>([[], [loss()], [[pick(OUTAGES), 'requester']]]), loss()]
+  const manager = setup === 'deputy' ? 'host' : 'requester'
+  return [...pick<Fault[]>([[], [loss()], [[pick(OUTAGES), manager]]]), loss()]
 }

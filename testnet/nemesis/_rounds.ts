@@ -45,16 +45,18 @@ async function runRound(network: Network, trials: Trial[]): Promise<Outcome[]> {
       await each((job) => job.waitForBackup())
       const members = active()[0]?.members
       if (members === undefined) break
-      const victim = target === 'requester' ? network.requester : members[target === 'lead' ? 0 : 1]!
-      const spare = target === 'requester' ? undefined : spares.shift()
+      const isManager = target === 'requester' || target === 'host'
+      const victim = isManager ? network.manager : members[target === 'lead' ? 0 : 1]!
+      const spare = isManager ? undefined : spares.shift()
       const silencesAll = program.nodes === 1 && (kind === 'kill' || kind === 'cut')
       await using contact = new AsyncDisposableStack()
       if (spare && silencesAll) contact.use(await network.keepInTouch(spare))
       else if (spare) await network.offerOnly([...members, spare])
       for (const job of active()) job.recordFault(kind, victim)
       const heal = await network.inject(kind, victim)
-      await (target === 'requester' ? delay(REQUESTER_AWAY_MS) : each((job) => job.waitUntilOff(victim)))
+      await (isManager ? delay(REQUESTER_AWAY_MS) : each((job) => job.waitUntilOff(victim)))
       await heal()
+      if (target === 'host') await network.waitForDeputy()
     }
     await each((job) => job.finish())
   } catch (error) {

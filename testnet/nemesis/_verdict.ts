@@ -17,11 +17,15 @@ interface Evidence {
   code: number
   output: string
   starts: number[]
+  /** How many faults hit providers. */
+  losses: number
+  lostHost: boolean
   lostWorker: boolean
 }
 
-export function judge(program: Program, { code, output, starts, lostWorker }: Evidence): Judgement {
+export function judge(program: Program, { code, output, starts, losses, lostHost, lostWorker }: Evidence): Judgement {
   const errors = errorsIn(output, program)
+  if (lostHost && starts.length > losses + 1) errors.push('restarted without the loss of a provider')
   const detail = [`exit ${code}`, ...errors, ...(starts.length > 0 ? [`from ${starts.join(', ')}`] : [])].join('; ')
   if (code !== 0)
     return { verdict: 'loud', detail, isExpected: code === 125 && lostWorker && program.writesOnWorkers === true }
