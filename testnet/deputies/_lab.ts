@@ -76,7 +76,10 @@ export class DeputyLab {
       await (await machine.start()).invite(this.laptop)
       return machine
     }
-    const invitation = await this.laptop.ok('network', 'invite', ...(network === 'managed' ? [name] : []))
+    const invitation =
+      network === 'managed'
+        ? await this.laptop.ok('network', 'invite', name)
+        : (await this.laptop.json<{ invitation: string }>('network')).invitation
     await machine.ok('join', '--yes', invitation.trim())
     await this.start(machine)
     if (machine.place.env['SWARM_OFFER'] !== 'false') await machine.ok('provider', 'set', '--allow', 'everyone')

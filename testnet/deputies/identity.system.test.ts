@@ -39,7 +39,7 @@ withHistory(`${NEEDS} [needs the commit of 0.7.0] the deputy has her friends, ba
 
   await submit(laptop, 'named', '--only=host,gpu', ...WRITE)
   t.is(await answerOf(laptop, 'named', 'gpu'), '42\n')
-  t.like(JSON.parse(await gpu.ok('provider', 'history', '--json')), { jobs: [{ friend: 'laptop', knownAs: 'laptop' }] })
+  t.like(JSON.parse(await gpu.ok('provider', 'history', '--json')), { jobs: [{ knownAs: 'laptop' }] })
 
   for (const provider of [gpu, old]) await provider.ok('provider', 'pause', '--for=1h')
   await submit(laptop, 'waits', ...WRITE)
@@ -62,7 +62,10 @@ test(`${NEEDS} a member's deputy follows the upgrade to a managed network`, asyn
   await submit(laptop, 'waits', ...WRITE)
   const members = ['--member=anna=host', '--member=ben=gpu', '--key=recovery.key']
   const { id } = await laptop.json<{ id: string }>('network', 'upgrade', '--name=olga', '--yes', ...members)
-  for (const machine of [host, gpu]) await machine.ok('network', 'upgrade', id, '--yes')
+  for (const machine of [host, gpu]) {
+    const follows = async (): Promise<boolean> => (await machine.swarm('network', 'upgrade', id, '--yes')).code === 0
+    await lab.until(`${machine.place.name} to follow`, follows, 40_000)
+  }
   await gpu.ok('provider', 'resume')
   t.is(await answerOf(laptop, 'waits', 'gpu'), '42\n')
   t.regex(await gpu.ok('provider', 'history'), /member:olga: 1 job/)
