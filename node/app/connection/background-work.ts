@@ -62,7 +62,8 @@ export function noteSleep(text: string): void {
 /** For work that this node queues and restarts. */
 export function printDetached(err: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
   printReattachHint(err, goesOn, name, commands)
-  if (!isOnHost()) err.line(sleepNote ?? 'queued work needs this machine awake; to let it sleep, submit with --on HOST')
+  if (sleepNote !== undefined) err.line(sleepNote)
+  else if (!isOnHost()) err.line('queued work needs this machine awake; to let it sleep, submit with --on HOST')
 }
 
 export function printReattachHint(

@@ -47,7 +47,11 @@ for (const { title, state, isRequested, isShared, isGone } of CASES)
 
     await store.sweep(async (owner) => (owner === OWNER ? state : 'running'))
     t.like(await uploads.review('corpus', isRequested, 2), [
-      { fromAt: 1, goneAt: isGone ? 2 : undefined, owners: state === 'gone' ? [] : [OWNER] }
+      {
+        fromAt: 1,
+        goneAt: isGone ? 2 : undefined,
+        owners: isShared ? ['/v1/maps/other'] : state === 'gone' ? [] : [OWNER]
+      }
     ])
     t.is(readdirSync(join(root, 'cache')).length === 0, isGone)
     t.deepEqual(await uploads.review('other', true), [])

@@ -18,14 +18,13 @@ export const HostCopySchema = z.object({
   isDeletionRequested: z.boolean(),
   /** When the host first noticed that it has none of the files. */
   goneAt: Count.optional(),
-  /** The API paths of the jobs and workloads that need it. */
+  /** The API paths of the jobs and workloads that need it, or at least one of its files. */
   owners: z.array(z.string())
 })
 export type HostCopy = z.infer<typeof HostCopySchema>
 
 interface UploadRecord extends Omit<HostCopy, 'owners'> {
-  /** Relative to the store's root. */
-  files: string[]
+  files: ReturnType<SnapshotStore['pendingFilesOf']>
 }
 
 export class DatasetUploads {
@@ -57,26 +56,26 @@ export class DatasetUploads {
       const file = join(this.#folderOf(name), fileName)
       const record = (await readRecord(file)) as UploadRecord
       const before = JSON.stringify(record)
-      const claims = this.#store.claimsOf(fileName.slice(0, -'.json'.length))
       record.isDeletionRequested ||= isDeletionRequested
       // A claimed snapshot may still be uploading.
-      const hasFiles = claims.length > 0 || (await this.#keptFiles(record)) > 0
-      record.goneAt = hasFiles ? undefined : (record.goneAt ?? now)
+      const isClaimed = this.#store.claimsOf(fileName.slice(0, -'.json'.length)).length > 0
+      const [kept] = isClaimed ? record.files.map(({ path }) => path) : await this.#keptPaths(record)
+      record.goneAt = kept === undefined ? (record.goneAt ?? now) : undefined
       if (JSON.stringify(record) !== before) await replaceFile(file, JSON.stringify(record))
       const { files: _, ...copy } = record
-      copies.push({ ...copy, owners: [...new Set(claims.flatMap(({ owner }) => owner ?? []))] })
+      copies.push({ ...copy, owners: kept === undefined ? [] : this.#store.ownersOfFile(kept) })
     }
     return copies
   }
 
-  /** Counts the files that remain after a requested deletion, which spares those of other snapshots. */
-  async #keptFiles({ files, isDeletionRequested }: UploadRecord): Promise<number> {
-    let kept = 0
-    for (const file of files) {
-      const path = join(this.#store.root, file)
-      const { nlink = 0 } = (await stat(path).catch(unlessMissing)) ?? {}
-      if (nlink === 1 && isDeletionRequested) await rm(path, { force: true })
-      else if (nlink > 0) kept += 1
+  /** Carries out a requested deletion, which spares the files of other snapshots, and lists what remains. */
+  async #keptPaths({ files, isDeletionRequested }: UploadRecord): Promise<string[]> {
+    const kept: string[] = []
+    for (const { path, cached } of files) {
+      const file = join(this.#store.root, cached)
+      const { nlink = 0 } = (await stat(file).catch(unlessMissing)) ?? {}
+      if (nlink === 1 && isDeletionRequested) await rm(file, { force: true })
+      else if (nlink > 0) kept.push(path)
     }
     return kept
   }

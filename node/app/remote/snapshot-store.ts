@@ -71,11 +71,20 @@ export class SnapshotStore {
     }
   }
 
-  /** The cached files of a snapshot that `begin` has claimed, relative to the root. */
-  pendingFilesOf(id: string): string[] {
+  /** The files of a snapshot that `begin` has claimed. `cached` is relative to the root. */
+  pendingFilesOf(id: string): Array<{ path: string; cached: string }> {
     const entries = this.#pending?.snapshots[id]
     if (entries === undefined) throw new Error(`the snapshot ${id} is not being uploaded`)
-    return [...this.#byCachePath({ [id]: entries }).keys()].map((path) => relative(this.root, path))
+    return [...this.#byCachePath({ [id]: entries })].map(([cached, { path }]) => ({
+      path,
+      cached: relative(this.root, cached)
+    }))
+  }
+
+  /** The owners of the snapshots that have a file at this path of the client. */
+  ownersOfFile(path: string): string[] {
+    const hasFile = (id: string): boolean => existsSync(bytesOf(join(this.root, SNAPSHOTS_FOLDER, id, path)))
+    return this.#readClaims().flatMap(({ owner, snapshots }) => (snapshots.some(hasFile) ? (owner ?? []) : []))
   }
 
   claimsOf(id: string): Array<Pick<Claim, 'owner'>> {

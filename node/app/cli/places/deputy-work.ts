@@ -8,6 +8,7 @@ import {
   sectionOf
 } from '../../../deputies/list.ts'
 import type { DeputyView } from '../../../deputies/own/schema.ts'
+import { SNAPSHOTS_FOLDER } from '../../../files/archive/ignore-files.ts'
 import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ensureNode } from '../../connection/background.ts'
@@ -20,6 +21,8 @@ import type { HostLink } from '../../remote/host-link.ts'
 import { type Sink, warn } from '../../terminal/output.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
+/** Below this, the host repeats the paths of this machine. */
+const HOST_PREFIX = new RegExp(`^/.*?-remote/(?:results|${SNAPSHOTS_FOLDER})/[0-9a-f]{32}`)
 
 export async function openDeputyWork(
   node: NodeLocation,
@@ -68,9 +71,12 @@ export class DeputyWork implements Disposable {
     return hostProblem(this.view)
   }
 
-  /** What its rows gain. */
-  get mark(): DeputyMark {
-    return markOf(this.view)
+  /** Marks a row as the deputy's, and gives it this machine's paths, as `--on` does. */
+  listed<Row extends object>(row: Row): Row & DeputyMark {
+    const text = JSON.stringify(row, (_, value: unknown) =>
+      typeof value === 'string' ? value.replace(HOST_PREFIX, '') : value
+    )
+    return { ...(JSON.parse(text) as Row), ...markOf(this.view) }
   }
 
   reported<Name extends SectionName>(name: Name): Section<RowOf<Name>> {

@@ -32,8 +32,7 @@ export async function withDeputyRows(
   request: RowsRequest
 ): Promise<MergedRows> {
   const { query, isGrouped, limit } = request
-  const merge = (rows: readonly Row[]): Row[] =>
-    [...own, ...rows.map((row) => ({ ...row, ...deputy.mark }))].sort(newestRowFirst)
+  const merge = (rows: readonly Row[]): Row[] => [...own, ...rows.map((row) => deputy.listed(row))].sort(newestRowFirst)
   const { rows, knownSinceAt } = reportedRows(deputy.view.report, query, isGrouped)
   const merged = merge(rows)
   const last = merged[limit - 1]
@@ -53,7 +52,7 @@ export async function withDeputyRows(
 /** The deputy's workloads of this name. Undefined if it may have one, and cannot be asked. */
 export async function deputyWorkloads(deputy: DeputyWork, parent: string): Promise<WorkloadRow[] | undefined> {
   const named = (rows: readonly Row[]): WorkloadRow[] =>
-    rows.filter(isWorkload).flatMap((row) => (matchesParent(row, parent) ? { ...row, ...deputy.mark } : []))
+    rows.filter(isWorkload).flatMap((row) => (matchesParent(row, parent) ? deputy.listed(row) : []))
   const { rows, lacks } = deputy.reported('rows')
   if (named(rows).length > 0 || (lacks === 'none' && deputy.isReachable)) return named(rows)
   const asked = await deputy.ask('rows', { parent: parent.slice(0, 64), group: 'true', limit: '1' })

@@ -5,6 +5,7 @@ import type { Action } from '../../command/command.ts'
 import { describeFailure, internalError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { ensureNode } from '../../connection/background.ts'
+import { noteSleep } from '../../connection/background-work.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
 import { isJobId } from '../../connection/resolve-job.ts'
 import { plain } from '../../format/text.ts'
@@ -83,6 +84,7 @@ async function runOnDeputy({ action, invocation, deputy }: Route, named: readonl
       'remove --no-deputy, or submit the original command with it'
     )
   if (deputy.view.state === 'silent') invocation.output.err.line(`waiting for ${deputy.host} …`)
+  noteSleep(`your deputy on ${deputy.host} manages it; you can close this machine`)
   // The flag names the node that reaches the deputy, and would hide the proxy's socket.
   const env = { ...invocation.env, ...(apiSocket !== undefined && { SWARM_API_SOCKET: apiSocket }) }
   try {

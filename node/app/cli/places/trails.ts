@@ -67,7 +67,7 @@ async function askHolders(
     if (providers === undefined && copies.length === 0) return {}
     const relation = await hostRelation(deputy)
     const hosts = copies.map((copy) => ({ ...hostHolder(deputy, copy), ...relation }))
-    return { holders: [...hosts, ...(providers ?? [])].map((holder) => ({ ...holder, ...deputy.mark })) }
+    return { holders: [...hosts, ...(providers ?? [])].map((holder) => deputy.listed(holder)) }
   } catch (error) {
     const why = error instanceof z.ZodError ? 'this release cannot read its response' : (error as Error).message
     return { problem: `your deputy on ${deputy.host} could not be asked (${plain(why)})` }
@@ -101,10 +101,14 @@ function hostHolder({ view }: DeputyWork, copy: HostCopy): Holder {
   }
 }
 
-function whyDeferred([owner = '']: readonly string[]): string {
-  const work = workAt(owner)
-  if (work === undefined) return 'other work uses its files'
-  const { kind, id: name } = work
-  if (kind === 'job') return `the job ${name} has not ended`
-  return `the ${kind} ${name} needs it until you run: swarm ${kind === 'study' ? 'tune' : kind} remove ${shellWord(name)}`
+function whyDeferred(owners: readonly string[]): string {
+  const reasons = [...new Set(owners)]
+    .toSorted()
+    .flatMap((owner) => workAt(owner) ?? [])
+    .map(({ kind, id }) =>
+      kind === 'job'
+        ? `the job ${id} has not ended`
+        : `the ${kind} ${id} needs it until you run: swarm ${kind === 'study' ? 'tune' : kind} remove ${shellWord(id)}`
+    )
+  return reasons.join('; ') || 'an upload uses its files'
 }

@@ -22,7 +22,7 @@ export function workloadListCommand<K extends Key, List extends Record<K, Array<
     if (deputy === undefined) return show(list, false)
     const reported = deputy.reported<Key>(key)
     const { rows, lacks } = reported.lacks === 'none' ? reported : ((await deputy.ask<Key>(key, {})) ?? reported)
-    const all = [...list[key], ...rows.map((row) => ({ ...row, ...deputy.mark }))]
+    const all = [...list[key], ...rows.map((row) => deputy.listed(row))]
     show({ ...list, [key]: all.sort((a, b) => b.openedAt - a.openedAt) }, true)
     deputy.printNotes(output.err, lacks === 'none')
   }
