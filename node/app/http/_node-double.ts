@@ -342,7 +342,7 @@ export function createNodeDouble(): NodeDouble {
         deputyMemoryMib: 768,
         deputyDiskMib: 1024
       } as Config,
-      host: () => ({ privileged: undefined, environment: undefined }),
+      host: () => ({ privileged: undefined }),
       p2p: { self: '', addrs: () => [], dial: async () => await Promise.reject(new Error('no peers')) },
       isOwnOrFriend: () => false,
       isGuest: () => false

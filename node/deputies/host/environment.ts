@@ -5,6 +5,7 @@ import { codePaths, ROOT } from '../../core/installation.ts'
 import { GATEWAY_URL } from '../../core/login-relay-url.ts'
 import { PUBLIC_HUB } from '../../files/models/named-hub.ts'
 import type { Facilities } from '../../jobs/hosted/facilities.ts'
+import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { hostPaths, pipSettings } from '../../lease/environment/packages/pip-settings.ts'
 import { PUBLIC_INDEX } from '../../lease/environment/packages/uv.ts'
 import { BUILD_FOLDER } from '../../machine/privileged/sandbox/build.ts'
@@ -26,8 +27,8 @@ export interface DeputyEnvironment {
   mirrors: string[]
 }
 
-export async function environmentOf({ config, p2p, host }: Facilities): Promise<DeputyEnvironment> {
-  const { environment } = host()
+export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' | 'p2p'>): Promise<DeputyEnvironment> {
+  const environment = await environmentOfNode(config)
   const pip = environment && (await pipSettings(environment, process.env).catch(() => undefined))
   const variables = Object.entries({ ...process.env, ...pip?.env })
   // The user can read her deputy's variables, so it gets no address with a password or a token.

@@ -58,8 +58,7 @@ export class DeputySandbox {
     const { mirrors, ...program } = await environmentOf(facilities)
     // The uid follows from the name, so it rarely changes.
     const name = hash('sha256', `deputy ${p2p.self} ${user}`).slice(0, 10)
-    const limits = { ...LIMITS, memoryMib: config.deputyMemoryMib }
-    const spec = { ...program, name, limits, isOffline: true, hasJobEtc: true, folder: home, logFile: log }
+    const spec = { ...program, ...isolationOf(config.deputyMemoryMib), name, folder: home, logFile: log }
     const destroy = async (): Promise<void> => await privileged.destroy(name)
     const child = await build(spec, options).catch(async (error: unknown) => {
       await destroy()
@@ -80,6 +79,10 @@ export class DeputySandbox {
       await this.#destroy()
     }
   }
+}
+
+export function isolationOf(memoryMib: number): Pick<BuildSpec, 'limits' | 'isOffline' | 'hasJobEtc'> {
+  return { limits: { ...LIMITS, memoryMib }, isOffline: true, hasJobEtc: true }
 }
 
 /** A sandbox gets another uid if a job has its usual one, and then owns only the top of its directory. */
