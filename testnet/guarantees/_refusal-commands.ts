@@ -67,6 +67,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
     ['--sandbox auto --power-limit hot', /hot/],
     ['--allow everyone --sandbox none', /--sandbox/]
   ],
+  'provider deputies remove': [['anna', /has no deputy here/]],
   'provider pause': [['--now --for soon', /soon/]],
   'provider reclaim': [[ENDED_JOB, /nobody was stopped/]],
   'provider end': [[ENDED_JOB, /is running here/]],
@@ -138,7 +139,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
     network members, network audit, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
-    attest identify, consent`
+    attest identify, provider deputies, consent`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

@@ -74,6 +74,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'POST /v1/drain': [{ body: { stop: true, deadlineMs: -1 }, error: /deadlineMs/ }],
   'POST /v1/provider/pause': [{ body: { now: true, forMs: 1 }, error: /forMs/ }],
   'POST /v1/provider/reclaim': [{ body: { job: ENDED_JOB }, error: /nobody was stopped/ }],
+  'DELETE /v1/provider/deputies/:who': [{ param: 'anna', error: /has no deputy here/ }],
   'POST /v1/provider/end': [{ body: { job: ENDED_JOB }, error: /is running here/ }],
   'PATCH /v1/provider': [
     { body: { allow: ['*'], hours: 'late' }, error: /hours/ },

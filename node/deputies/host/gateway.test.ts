@@ -1,0 +1,94 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { type Duplex, duplexPair } from 'node:stream'
+import test, { type ExecutionContext } from 'ava'
+import { Gateway } from './gateway.ts'
+
+interface Case {
+  isPeer?: boolean
+  own?: (address: string) => string
+  hosts?: (authority: string) => string[]
+}
+
+/** The gateway's only target is an echo server of the test. */
+async function setUp(t: ExecutionContext, { isPeer = false, own, hosts = () => [] }: Case) {
+  const seen = { connections: 0, handshakes: 0, now: 0 }
+  const server = createServer((socket) => {
+    seen.connections++
+    socket.on('error', () => {}).pipe(socket)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const authority = `127.0.0.1:${port}`
+  const address = `/ip4/127.0.0.1/tcp/${port}`
+  const dial = async (dialed: string): Promise<string> => {
+    seen.handshakes++
+    if (!isPeer || dialed !== address) throw new Error('no node of this network')
+    return 'peer'
+  }
+  const p2p = { dial, addrs: () => (own === undefined ? [] : [own(address)]) }
+  const gateway = new Gateway({ p2p, hosts: () => hosts(authority), now: () => seen.now })
+  t.teardown(() => {
+    gateway.setOpen(false)
+    server.close()
+  })
+  const connect = async (target = authority): Promise<{ status: number; inner: Duplex; outer: Duplex }> => {
+    const [inner, outer] = duplexPair()
+    await gateway.serve(target, outer)
+    return { status: Number(String(await once(inner, 'data')).split(' ')[1]), inner, outer }
+  }
+  return { gateway, connect, seen }
+}
+
+const CASES: Array<[string, Case, number]> = [
+  ['a node of the network', { isPeer: true }, 200],
+  ["the host's own node", { own: (address) => `${address}/p2p/self` }, 200],
+  ['a listed data host', { hosts: (authority) => [authority] }, 200],
+  ['another server', {}, 403],
+  ["a server whose port begins like the host's", { own: (address) => `${address}0/p2p/self` }, 403],
+  ['a local server, if public hosts are allowed', { hosts: () => ['on'] }, 403],
+  ['another port of a listed host', { hosts: () => ['127.0.0.1'] }, 403]
+]
+
+for (const [title, options, expected] of CASES)
+  test(`${title} gets ${expected}`, async (t) => {
+    const { connect, seen } = await setUp(t, options)
+    const { status, inner } = await connect()
+    t.is(status, expected)
+    if (status !== 200) return void t.is(seen.connections, 0)
+    inner.write('hello')
+    t.is(String(await once(inner, 'data')), 'hello')
+  })
+
+test('a malformed target is refused', async (t) => {
+  const { connect } = await setUp(t, { isPeer: true })
+  for (const target of ['', 'undefined', '127.0.0.1', '127.0.0.1:99999', 'a@127.0.0.1:1', '127.0.0.1:1/x'])
+    t.like(await connect(target), { status: 400 }, target)
+})
+
+test('a handshake counts for ten minutes', async (t) => {
+  const { connect, seen } = await setUp(t, { isPeer: true })
+  await Promise.all([connect(), connect()])
+  await connect()
+  t.is(seen.handshakes, 1)
+  seen.now += 601_000
+  await connect()
+  t.is(seen.handshakes, 2)
+})
+
+test('handshakes are limited for each minute', async (t) => {
+  const { connect, seen } = await setUp(t, {})
+  for (let count = 0; count < 250; count++) await connect()
+  t.is(seen.handshakes, 240)
+  seen.now += 60_000
+  await connect()
+  t.is(seen.handshakes, 241)
+})
+
+test('a closed gateway ends its connections, and makes no more', async (t) => {
+  const { gateway, connect } = await setUp(t, { isPeer: true })
+  const { outer } = await connect()
+  gateway.setOpen(false)
+  t.true(outer.destroyed)
+  t.like(await connect(), { status: 503 })
+})
