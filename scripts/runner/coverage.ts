@@ -228,6 +228,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
   'node/python/_swarm_weights': local('split-weights'),
   'node/python/swarm': [...local('map', 'storage'), 'testnet/examples', 'node/app/client'],
 
+  'node/app/deputy': ['testnet/deputies'],
   'node/deputies': ['testnet/deputies'],
   'node/workloads': [...RELEASE_TESTS, GUARANTEE_TESTS],
   'node/workloads/fine-tuning': [...local('vllm', 'finetune'), 'testnet/tuning', 'testnet/gpu/programs.system.test.ts'],

@@ -1,6 +1,8 @@
 /** A host runs, stops, restarts and deletes a friend's deputy. */
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import ava from 'ava'
 import type { ProviderView } from '../../node/jobs/node.ts'
@@ -18,6 +20,11 @@ ava.before(async () => {
 ava.after.always(async () => await (lab as DeputyLab | undefined)?.down())
 
 const GATED = 'echo begun >> runs.txt; until [ -e /tmp/go ]; do sleep 0.2; done'
+/** Asks the proxy in the deputy's network namespace for a connection, and prints all that comes back. */
+const CONNECT = `import socket, sys
+proxy = socket.create_connection(("127.0.0.1", 3128), timeout=30)
+proxy.sendall(f"CONNECT {sys.argv[1]} HTTP/1.1\\r\\nhost: proxy\\r\\n\\r\\nfrom the deputy".encode())
+print(proxy.makefile(errors="replace").read())`
 
 const submit = async (name: string, ...rest: string[]): Promise<string> =>
   await lab.laptop.ok('run', '-dy', `--name=${name}`, '--wait=10m', ...SMALL_JOB, ...rest)
@@ -84,6 +91,24 @@ test(`${NEEDS} a study installs Optuna through the gateway`, async (t) => {
   const { code, stdout, stderr } = await laptop.swarm('tune', 'watch', 'search')
   t.is(code, 0, stdout + stderr)
   t.regex(await output(['ls', join(lab.deputyFolders()[0]!, 'home/.local/share/swarm/environments')]), /optuna/)
+})
+
+test(`${NEEDS} the gateway connects to another server only once the owner lists it`, async (t) => {
+  let received = ''
+  const server = createServer((socket) =>
+    socket.on('error', () => {}).once('data', (data) => socket.end((received += String(data))))
+  )
+  t.teardown(() => void server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const target = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  await submit('waiting', '--working-dir=none', '--', GATED)
+  const ask = async (): Promise<string> =>
+    await output(['nsenter', '-n', '-t', String(lab.deputyPids()[0]), '/usr/bin/python3', '-c', CONNECT, target])
+  t.regex(await ask(), /^HTTP\/1.1 403/)
+  t.notRegex(received, /from the deputy/)
+  await lab.host.ok('provider', 'set', '--data-hosts', `friends,${target}`)
+  t.regex(await ask(), /^HTTP\/1.1 200.*from the deputy/s)
+  await lab.laptop.ok('cancel', 'waiting')
 })
 
 test(`${NEEDS} a large file goes to the provider and back`, async (t) => {

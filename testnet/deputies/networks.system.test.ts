@@ -8,7 +8,8 @@ import type { Variables } from '../rootless/command.ts'
 import { DeputyLab, SMALL_JOB } from './_lab.ts'
 
 const JOB = ['--on=@deputy', 'run', '-dy', '--name=night', '--wait=5m', ...SMALL_JOB, '--', 'echo 42 > answer.txt']
-const CONFINED = { SWARM_CONFINE: 'true' }
+/** It is also the only provider. */
+const CONFINED = { SWARM_CONFINE: 'true', SWARM_OFFER: 'true' }
 
 const ROWS: Array<{ network: 'private' | 'managed'; host: Variables; dismissal: string[]; by: string }> = [
   { network: 'managed', host: CONFINED, by: 'laptop', dismissal: ['network', 'remove', 'ben', '--yes'] },
@@ -19,7 +20,9 @@ for (const { network, host, by, dismissal } of ROWS)
   test(`${NEEDS} a member's deputy in a ${network} network${host === CONFINED ? ', on a confined host' : ''}`, async (t) => {
     const lab = new DeputyLab()
     t.teardown(async () => await lab.down())
-    await lab.up({ network, usesDeputy: false, env: (name) => (name === 'host' ? host : {}) })
+    const provider = host === CONFINED ? 'host' : 'gpu'
+    const providers = host === CONFINED ? [] : [provider]
+    await lab.up({ network, providers, usesDeputy: false, env: (name) => (name === 'host' ? host : {}) })
     const ben = await lab.add('ben', { SWARM_OFFER: 'false' })
     const { peer } = await ben.json<{ peer: string }>('status')
     await lab.useDeputy(ben)
@@ -27,13 +30,13 @@ for (const { network, host, by, dismissal } of ROWS)
     t.is(submitted.code, 0, submitted.stderr + lab.deputyLogs())
     await lab.stop(ben)
     await lab.stop(lab.host)
-    t.deepEqual(lab.deputyPids(), [])
+    await lab.until('the deputy to stop with its host', () => lab.deputyPids().length === 0, 15_000)
     await lab.start(lab.host)
     await lab.until('the deputy to return', () => lab.deputyPids().length > 0, 30_000)
     await lab.start(ben)
     await lab.until('the host to respond', async () => (await ben.swarm('job', 'wait', 'night')).code === 0, 90_000)
     await ben.ok('job', 'result', 'night', '--output', 'night')
-    t.is(readFileSync(join(ben.place.project, 'night/gpu/answer.txt'), 'utf8'), '42\n')
+    t.is(readFileSync(join(ben.place.project, 'night', provider, 'answer.txt'), 'utf8'), '42\n')
     await lab.machine(by).ok(...dismissal.map((word) => word.replace('PEER', peer)))
     await lab.until('the deletion', () => lab.deputyFolders().length === 0, 60_000)
   })

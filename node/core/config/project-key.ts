@@ -42,7 +42,9 @@ export function readProjectKey(text: string): ProjectKey | undefined {
   }
 }
 
-/** The project's bootstrap nodes, as multiaddrs with peer IDs. */
+/** The project's bootstrap nodes, as multiaddrs with peer IDs. A hole-punched UDP address cannot be dialed. */
 export function projectBootstrapAddresses({ machines }: ProjectKey): string[] {
-  return machines.flatMap(({ peer, addrs }) => addrs.map((address) => `${address}/p2p/${peer}`))
+  return machines.flatMap(({ peer, addrs }) =>
+    addrs.filter((address) => !address.includes('/udp/')).map((address) => `${address}/p2p/${peer}`)
+  )
 }

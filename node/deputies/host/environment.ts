@@ -60,7 +60,7 @@ export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' |
       SWARM_PROFILE: config.profile,
       SWARM_LISTEN: '/ip4/127.0.0.1/tcp/0',
       SWARM_BOOTSTRAP: [
-        ...p2p.addrs().filter((address) => !address.includes('/p2p-circuit')),
+        ...p2p.addrs().filter((address) => !/\/(p2p-circuit|udp)\//.test(address)),
         ...config.bootstrap
       ].join(),
       SWARM_LOCAL_NETWORKS: PRIVATE_NETWORKS,
