@@ -111,7 +111,9 @@ export class Network {
   /** Adds the machine `host`, which runs the requester's deputy. It is no friend of the providers. */
   async useDeputy(): Promise<TestMachine> {
     const { SWARM_MODEL_HUB = '' } = this.requester.place.env
-    const host = await this.#site.root('host', { env: { SWARM_MODEL_HUB, SWARM_OFFER: 'false' } })
+    // A hub without TLS must be listed.
+    const env = { SWARM_MODEL_HUB, SWARM_DATA_HOSTS: SWARM_MODEL_HUB, SWARM_OFFER: 'false' }
+    const host = await this.#site.root('host', { env })
     this.#machines.set('host', await host.start())
     await host.invite(this.requester)
     await host.ok('provider', 'set', '--deputies=friends')

@@ -10,6 +10,7 @@ import { stringify } from 'yaml'
 import { NodeWork } from '../../node/app/deputy/work.ts'
 import { type ApiClient, apiClient, responseJson } from '../../node/app/http/client.ts'
 import { isAlive, socketPath } from '../../node/app/http/socket.ts'
+import type { DeputyView } from '../../node/deputies/own/schema.ts'
 import { DOWNLOAD_MS } from '../../node/lease/environment/_downloads.ts'
 import { identifyProcess } from '../../node/machine/privileged/host/process-table.ts'
 import { deputyDataDir } from '../deputies/_data-dir.ts'
@@ -59,7 +60,9 @@ for (const row of rows)
   test(`${NEEDS} ${row.title}`, async (t) => {
     t.timeout(DOWNLOAD_MS)
     t.regex(submitted.get(row)?.stderr ?? '', /your deputy on host manages it; you can close this machine/)
+    t.true(await isUncollected(row))
     await swarm(row.name, [...row.collect, row.name])
+    t.false(await isUncollected(row))
     t.not(resultsOf(row, undisturbed(row)).length, 0)
     t.deepEqual(resultsOf(row, row.name), resultsOf(row, undisturbed(row)))
     t.deepEqual(gates.runsOf(row.name), row.runs)
@@ -120,6 +123,11 @@ async function hasFirstStages(backupSince: number): Promise<boolean> {
   const isSafe = ({ name, job, phase }: (typeof jobs)[number]): boolean =>
     name === 'restart' ? hasBackup(job) : !['job', 'tuning'].includes(name) || phase === 'ended'
   return maps.every(({ done }) => done > 0) && jobs.every(isSafe)
+}
+
+async function isUncollected({ name }: Row): Promise<boolean> {
+  const { deputy: view } = await network.requester.json<{ deputy: DeputyView }>('deputy')
+  return view.report?.uncollected.some((result) => result.name === name) === true
 }
 
 async function isDeputyIdle(): Promise<boolean> {

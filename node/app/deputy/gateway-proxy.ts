@@ -1,11 +1,15 @@
 /** The HTTP proxy inside a deputy's sandbox. It hands each CONNECT request to the host's gateway. */
 import { once } from 'node:events'
-import { createServer, type IncomingMessage } from 'node:http'
+import { createServer, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { pipeline } from 'node:stream'
+import { createSecureContext } from 'node:tls'
 import { GATEWAY_URL } from '../../core/login-relay-url.ts'
 import { TARGET_HEADER } from '../../deputies/control.ts'
+import { tunnel as openTunnel } from '../../network/p2p/websocket/proxy.ts'
+
+const TUNNEL_TIMEOUT_MS = 30_000
 
 export class GatewayProxy {
   readonly #tunnels: ServerHttp2Stream[] = []
@@ -13,7 +17,9 @@ export class GatewayProxy {
 
   async listen(): Promise<void> {
     const { hostname, port } = new URL(GATEWAY_URL)
-    const server = createServer({ noDelay: true }, (_, response) => response.writeHead(405).end())
+    const server = createServer({ noDelay: true }, (request, response) => {
+      forward(request, response).catch((error: Error) => response.destroy(error))
+    })
     server.on('connect', ({ url = '' }: IncomingMessage, socket: Socket, head: Buffer) => {
       socket.on('error', () => {}).unshift(head)
       this.#requests.push({ target: url, socket })
@@ -37,4 +43,19 @@ export class GatewayProxy {
     tunnel.respond({ ':status': 200, [TARGET_HEADER]: target })
     pipeline(socket, tunnel, socket, () => {})
   }
+}
+
+/** Clients send plain HTTP to a proxy without CONNECT. It goes through a tunnel too, so the gateway still decides. */
+async function forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const url = new URL(request.url ?? '')
+  const target = { host: url.hostname.replaceAll(/[[\]]/g, ''), port: Number(url.port || 80) }
+  const signal = AbortSignal.timeout(TUNNEL_TIMEOUT_MS)
+  const socket = await openTunnel(new URL(GATEWAY_URL), target, createSecureContext, signal)
+  if (response.destroyed) return void socket.destroy()
+  response.once('close', () => socket.destroy())
+  const headers = Object.fromEntries(Object.entries(request.headers).filter(([name]) => !name.startsWith('proxy-')))
+  const upstream = httpRequest(url, { method: request.method, headers, createConnection: () => socket })
+  request.pipe(upstream.on('error', (error) => response.destroy(error)))
+  const [reply] = (await once(upstream, 'response')) as [IncomingMessage]
+  pipeline(reply, response.writeHead(reply.statusCode ?? 502, reply.rawHeaders), () => {})
 }

@@ -53,6 +53,7 @@ export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' |
       MALLOC_ARENA_MAX: '1',
       PIP_NO_CACHE_DIR: '1',
       [GIVEN_COPY]: ROOT,
+      http_proxy: GATEWAY_URL,
       https_proxy: GATEWAY_URL,
       SWARM_DATA_DIR: `${BUILD_FOLDER}/node`,
       SWARM_NAME: 'deputy',
