@@ -68,5 +68,5 @@ test(`${NEEDS} a member's deputy follows the upgrade to a managed network`, asyn
   }
   await gpu.ok('provider', 'resume')
   t.is(await answerOf(laptop, 'waits', 'gpu'), '42\n')
-  t.regex(await gpu.ok('provider', 'history'), /member:olga: 1 job/)
+  t.regex(await gpu.ok('provider', 'history'), / member:olga +waits /)
 })
