@@ -59,6 +59,11 @@ export function noteSleep(text: string): void {
   sleepNote = text
 }
 
+/** @param host the name of the deputy's host, as plain text */
+export function noteDeputy(host: string): void {
+  noteSleep(`your deputy on ${host} manages it; you can close this machine`)
+}
+
 /** For work that this node queues and restarts. */
 export function printDetached(err: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
   printReattachHint(err, goesOn, name, commands)

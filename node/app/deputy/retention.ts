@@ -84,10 +84,9 @@ export class Retention {
     if (await fits()) return
     await this.#change(async (ledger, save) => {
       const { totalBytes, addedBytes } = store.spaceFor(snapshots)
-      const keepHere = 'or keep this work on your machine with --no-deputy'
       if (totalBytes > quotaBytes) {
         const problem = `this work needs ${bytes(totalBytes)}, but your deputy may store only ${bytes(quotaBytes)}`
-        throw new DeputyError(DeputyErrorCode.full, `${problem}: send less data, ${keepHere}`)
+        throw new DeputyError(DeputyErrorCode.full, `${problem}: send less data`)
       }
       const folders = await this.#update(ledger, await this.#work.list())
       await this.#sweepSnapshots(snapshots)
@@ -99,7 +98,7 @@ export class Retention {
       if (await fits()) return
       const problem = `your deputy has used ${bytes(await usedBytes())} of ${bytes(quotaBytes)}, and this work needs ${bytes(addedBytes)}`
       const advice = collectAdvice(folders.flatMap(({ results }) => results.filter(isUncollected)))
-      throw new DeputyError(DeputyErrorCode.full, `${problem}: ${advice}, ${keepHere}`)
+      throw new DeputyError(DeputyErrorCode.full, `${problem}: ${advice}`)
     })
   }
 

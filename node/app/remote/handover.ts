@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Invocation } from '../command/command.ts'
-import { noteSleep } from '../connection/background-work.ts'
+import { noteDeputy, noteSleep } from '../connection/background-work.ts'
 import type { NodeLocation } from '../connection/connect.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
@@ -65,7 +65,7 @@ export class Handover implements AsyncDisposable {
     }
     this.client = outcome.client
     this.env = { ...env, SWARM_ON: outcome.on }
-    noteSleep(`your deputy on ${plain(deputy.host.name)} manages it; you can close this machine`)
+    noteDeputy(plain(deputy.host.name))
     return outcome.result
   }
 

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Action, Invocation } from '../command/command.ts'
 import { internalError, UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
+import { noteDeputy } from '../connection/background-work.ts'
 import { findNode, type NodeLocation, pinNodeFlags } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
 import { responseJson } from '../http/client.ts'
@@ -42,6 +43,7 @@ export async function runOnHost(
     )
   const rewrite = (message: string): string => (on === DEPUTY ? withDeputy : withHost)(message, host)
   rewriteMessages(rewrite)
+  if (on === DEPUTY) noteDeputy(plain(host))
   try {
     const exitCode = await action({ ...invocation, env: { ...env, SWARM_API_SOCKET: socket, SWARM_ON: on } })
     if (proxy.downloadFailure !== undefined) throw proxy.downloadFailure

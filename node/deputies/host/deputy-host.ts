@@ -4,6 +4,7 @@ import { type Duplex, pipeline } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { omitUndefined } from '../../core/given.ts'
+import { dataHostsFor } from '../../core/offering/data-hosts.ts'
 import { nameKey } from '../../core/text/only.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
@@ -16,7 +17,8 @@ import {
   MAX_LINE_CHARS,
   type Refusal,
   RequestSchema,
-  SERVICE_KEY
+  SERVICE_KEY,
+  type Terms
 } from '../wire.ts'
 import { isDismissed, type Role, roleOf } from './access.ts'
 import { HostedDeputy, type HostedDeputyOptions } from './hosted-deputy.ts'
@@ -156,7 +158,7 @@ export class DeputyHost {
       return refusal('unknown', 'no longer has your deputy')
     if (known === undefined && this.#deputies.size >= this.#config.maxDeputies)
       return refusal('full', `already runs as many deputies as its owner allows (${this.#config.maxDeputies})`)
-    if (request.type === 'offer') return { terms: this.#terms }
+    if (request.type === 'offer') return { terms: this.#termsFor(user) }
     return await this.#sync(user, role, request)
   }
 
@@ -176,7 +178,7 @@ export class DeputyHost {
     const isFailing = type === 'sync' && isActive && problem !== undefined
     return {
       ...(isFailing && refusal('failed', `cannot run your deputy: ${problem}`)),
-      ...omitUndefined({ terms: this.#terms, isRunning, usedBytes, report })
+      ...omitUndefined({ terms: this.#termsFor(user), isRunning, usedBytes, report })
     }
   }
 
@@ -261,6 +263,11 @@ export class DeputyHost {
 
   get #terms(): Pick<HostedDeputies, 'memoryMib' | 'quotaBytes'> {
     return { memoryMib: this.#config.deputyMemoryMib, quotaBytes: this.#config.deputyDiskMib * 2 ** 20 }
+  }
+
+  #termsFor(user: PeerId): Terms {
+    const { config, isOwnOrFriend } = this.#options.node.facilities
+    return { ...this.#terms, dataHosts: dataHostsFor(config.dataHosts, isOwnOrFriend(user)) }
   }
 }
 
