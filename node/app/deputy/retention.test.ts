@@ -183,7 +183,7 @@ test('a full quota deletes the oldest collected results, and then refuses the up
   t.deepEqual(existing(), [true, true, false, true])
   await t.throwsAsync(retention().admit(project(30_000)), {
     code: 'ERR_DEPUTY_FULL',
-    message: /collect its results with `swarm job result j-precious`, or/
+    message: /collect its results with `swarm job result j-precious`$/
   })
   t.deepEqual(existing(), [true, true, false, false])
   await t.throwsAsync(retention().checkRequest('POST', '/v1/jobs/j-older/result', '{}'), {
