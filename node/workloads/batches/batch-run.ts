@@ -178,7 +178,9 @@ export class BatchRun implements Workload {
       orphans,
       metrics: await metrics(),
       // Skip the check for a guest, who must not learn which files this node's datasets contain.
-      checkRules: async (job) => (guest === undefined ? await this.#parts.admit(job, [files.path(file)]) : undefined),
+      checkRules: async (job) => {
+        if (guest === undefined) await this.#parts.admit(job, [files.path(file)])
+      },
       find: () => {
         const found = find(model, guest)
         return 'status' in found ? undefined : found

@@ -434,7 +434,7 @@ test("what cannot be done is refused with OpenAI's errors, which name the field"
 test('training is as private as its service, and a replica that a rule excludes gets no adapter', async (t) => {
   const { node, begin, client: connect } = await setUp(t, engine('/v1/load_lora_adapter'))
   const checked: string[] = []
-  const admit = async (_: string, paths: readonly string[]): Promise<void> => {
+  const admit = async (_: string | undefined, paths: readonly string[]): Promise<string[]> => {
     checked.push(...paths)
     throw new PeopleError(PeopleErrorCode.badRule, 'the dataset patients forbids it')
   }
@@ -564,7 +564,11 @@ test('a fine-tuning waits a day for busy providers, and says so', async (t) => {
 
 test('an adapter is not copied to an unattested replica, but to the next one', async (t) => {
   const { node, client } = await setUp(t, engine('/v1/load_lora_adapter'))
-  node.datasetRules = { ...node.datasetRules, admit: async () => void node.unattested.add('j-1') }
+  const admit = async (): Promise<string[]> => {
+    node.unattested.add('j-1')
+    return []
+  }
+  node.datasetRules = { ...node.datasetRules, admit }
   const openai = await client()
   const { id } = await openai.fineTuning.jobs.create({ model: 'chat', training_file: (await upload(openai)).id })
   t.like(await ended(openai, id), { status: 'succeeded' })
