@@ -5,7 +5,7 @@ import { duplexPair, PassThrough } from 'node:stream'
 import test, { type ExecutionContext } from 'ava'
 import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import type { PeerService } from '../../jobs/peer-services.ts'
-import type { Mandate } from '../../jobs/projects/mandate.ts'
+import { EMPTY_MANDATE } from '../../jobs/projects/_mandate.ts'
 import { until } from '../../machine/privileged/host/wait.ts'
 import { ControlPath } from '../control.ts'
 import { askHost, type HostReply } from '../own/host-request.ts'
@@ -14,15 +14,10 @@ import type { HostRequest } from '../wire.ts'
 import { DeputyHost, type DeputyHostOptions } from './deputy-host.ts'
 import type { Sandbox } from './hosted-deputy.ts'
 
-const MANDATE: Mandate = {
-  ...{ key: 'key', name: 'laptop', only: '', strict: false, isUnconfirmed: false },
-  ...{ friends: [], bans: [], own: [], memberNetworks: {}, bootstrap: [] }
-}
-
 /** A host whose sandboxes are doubles. Anna is a friend, and Ben a member. */
 class Bench {
   readonly config = {
-    ...{ dataDir: mkdtempSync(join(tmpdir(), 'swarm-deputies-')), network: 'lab', deputies: 'members' },
+    ...{ dataDir: mkdtempSync(join(tmpdir(), 'swarm-deputies-')), network: 'lab', deputies: 'members', dataHosts: [] },
     ...{ maxDeputies: 8, deputyMemoryMib: 768, deputyDiskMib: 1, deputyIdleMs: 10 * MINUTE_MS }
   }
   readonly calls: string[] = []
@@ -53,7 +48,7 @@ class Bench {
     this.host = this.#start()
   }
 
-  async ask(type: HostRequest['type'], user = 'anna', mandate = MANDATE): Promise<HostReply> {
+  async ask(type: HostRequest['type'], user = 'anna', mandate = EMPTY_MANDATE): Promise<HostReply> {
     const [near, far] = duplexPair()
     near.once('close', () => far.destroy())
     this.#service(far, user)
@@ -167,7 +162,7 @@ test('only `use` creates a deputy, and only a session starts it', async (t) => {
 test('a running deputy gets each changed mandate once', async (t) => {
   const bench = new Bench(t)
   await bench.use()
-  for (const only of ['', 'mine', 'mine']) await bench.ask('sync', 'anna', { ...MANDATE, only })
+  for (const only of ['', 'mine', 'mine']) await bench.ask('sync', 'anna', { ...EMPTY_MANDATE, only })
   t.is(bench.calls.filter((path) => path === ControlPath.mandate).length, 1)
 })
 
