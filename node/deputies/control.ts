@@ -32,6 +32,8 @@ export interface Start {
 
 export interface Usage {
   usedBytes: number
+  /** Until then, no result is deleted for its age. */
+  keepsUntil?: number | undefined
 }
 
 /** One slow reader must not stall the other streams, so the connection's window is far larger than a stream's. */

@@ -113,11 +113,14 @@ async function openSession({ joined, socket, root, retention }: Deputy, connecti
   await serveSession(connection, { socket, retention, greeting: { version: swarmVersion(), root } })
 }
 
-async function report({ node, client, retention, quotaBytes }: Deputy, { usedBytes }: Usage): Promise<DeputyReport> {
+async function report(
+  { node, client, retention, quotaBytes }: Deputy,
+  { usedBytes, keepsUntil }: Usage
+): Promise<DeputyReport> {
   // Results that were downloaded make room for those that were not.
   if (usedBytes > quotaBytes) await retention.admit({}).catch(() => {})
   const at = Date.now()
-  return { at, peer: node.peer, ...(await retention.review()), list: await listingOf(client) }
+  return { at, peer: node.peer, ...(await retention.review(keepsUntil)), list: await listingOf(client) }
 }
 
 async function cancel({ node, client, joined }: Deputy): Promise<void> {

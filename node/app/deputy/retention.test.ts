@@ -113,6 +113,18 @@ test('a deputy is busy with work, late files and deletions, but not for a provid
   t.false(await isBusy())
 })
 
+test("after an outage, an overdue result is kept until the host's date", async (t) => {
+  const { node, retention, addJob } = await deputy(t)
+  const { output } = addJob('train', 10)
+  const keepsUntil = START_AT + 23 * DAY_MS
+  node.now += 20 * DAY_MS
+  t.like(await retention().review(keepsUntil), { uncollected: [{ name: 'train', deletesAt: keepsUntil }] })
+  t.true(existsSync(output))
+  node.now = keepsUntil
+  await retention().review(keepsUntil)
+  t.false(existsSync(output))
+})
+
 test('an uncollected result is kept for 14 days, and its deletion is reported and explained', async (t) => {
   const { node, retention, addJob, addMap, collect, uncollected } = await deputy(t)
   const job = addJob('train', 10)

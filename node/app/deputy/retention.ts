@@ -63,12 +63,16 @@ export class Retention {
     this.#now = options.now ?? Date.now
   }
 
-  /** Deletes what is due, and says what is left. Called for each report. */
-  async review(): Promise<Pick<DeputyReport, 'isBusy' | 'uncollected'>> {
+  /**
+   * Deletes what is due, and says what is left. Called for each report.
+   * @param keepsUntil nothing is due before this time
+   */
+  async review(keepsUntil = 0): Promise<Pick<DeputyReport, 'isBusy' | 'uncollected'>> {
     return await this.#change(async (ledger, save) => {
       const now = this.#now()
       const all = await this.#work.list()
       const folders = await this.#update(ledger, all)
+      for (const folder of folders) folder.deletesAt = Math.max(folder.deletesAt, keepsUntil)
       const due = folders.filter(({ deletesAt, isInUse }) => deletesAt <= now && !isInUse)
       for (const folder of due) await this.#delete(folder, ledger, save)
       if (due.length > 0) await this.#sweepSnapshots()

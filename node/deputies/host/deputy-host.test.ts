@@ -27,6 +27,11 @@ class Bench {
   removed: string[] = []
   level = 'full'
   now = 0
+  /** How far the system's time has been set forward. */
+  jumpMs = 0
+  stopError: string | undefined
+  readonly arguments = new Map<string, object>()
+  onFault = (error: unknown): void => this.#t.fail(String(error))
   isOnline = false
   startError: string | undefined
   work: Pick<DeputyReport, 'isBusy' | 'uncollected'> = { isBusy: false, uncollected: [] }
@@ -68,8 +73,11 @@ class Bench {
   }
 
   async pass(ms: number): Promise<void> {
-    this.now += ms
-    await this.host.review()
+    const endAt = this.now + ms
+    do {
+      this.now = Math.min(endAt, this.now + DAY_MS)
+      await this.host.review()
+    } while (this.now < endAt)
   }
 
   has(user: string): boolean {
@@ -95,8 +103,13 @@ class Bench {
         }
       }
     } as unknown as DeputyHostOptions['node']
-    const onFault = (error: unknown): void => this.#t.fail(String(error))
-    const host = new DeputyHost({ node, onFault, now: () => this.now, launch: async () => this.#sandbox() })
+    const host = new DeputyHost({
+      node,
+      onFault: (error) => this.onFault(error),
+      now: () => this.now + this.jumpMs,
+      monoMs: () => this.now,
+      launch: async () => this.#sandbox()
+    })
     host.start()
     return host
   }
@@ -105,8 +118,9 @@ class Bench {
     const { promise: ended, resolve: crash } = Promise.withResolvers<string>()
     const handle = { crash }
     this.sandboxes.add(handle)
-    const call = async (path: string): Promise<unknown> => {
+    const call = async (path: string, argument: object): Promise<unknown> => {
       this.calls.push(path)
+      this.arguments.set(path, argument)
       if (path === ControlPath.start && this.startError !== undefined) throw new Error(this.startError)
       return { at: this.now, peer: 'deputy', list: {}, ...this.work }
     }
@@ -117,7 +131,10 @@ class Bench {
     }
     return {
       ended,
-      stop: async () => void this.sandboxes.delete(handle),
+      stop: async () => {
+        this.sandboxes.delete(handle)
+        if (this.stopError !== undefined) throw new Error(this.stopError)
+      },
       channel: { call, open },
       gateway: { setOpen: (isOpen) => void (this.isOnline = isOpen) }
     }
@@ -207,6 +224,67 @@ test('a deputy with work returns after a crash, and after a long downtime of its
   t.true(bench.has('anna'))
 })
 
+for (const state of ['idle', 'failing to start', 'turned off'])
+  test(`a deputy that is ${state} after a long outage is kept for three more days`, async (t) => {
+    const bench = new Bench(t)
+    await bench.use()
+    await bench.pass(state === 'idle' ? 10 * MINUTE_MS : 0)
+    await bench.host.close()
+    bench.now += 20 * DAY_MS
+    if (state === 'failing to start') bench.startError = 'it does not respond'
+    if (state === 'turned off') bench.config.deputies = 'off'
+    await bench.restart()
+    await bench.pass(3 * DAY_MS - 1)
+    t.true(bench.has('anna'))
+    await bench.pass(1)
+    t.false(bench.has('anna'))
+  })
+
+test('a jump of the clock neither restarts a deputy, nor deletes its results, nor ends its supervision', async (t) => {
+  const bench = new Bench(t)
+  const count = (path: string): number => bench.calls.filter((each) => each === path).length
+  bench.work.isBusy = true
+  await bench.use()
+  bench.jumpMs = 365 * DAY_MS
+  await bench.pass(MINUTE_MS)
+  t.like(bench.arguments.get(ControlPath.report), { keepsUntil: 368 * DAY_MS + MINUTE_MS })
+  bench.jumpMs = 0
+  await bench.pass(MINUTE_MS)
+  t.deepEqual([count(ControlPath.start), count(ControlPath.report)], [1, 2])
+})
+
+test('a deputy that was turned off continues with the mandate that came meanwhile', async (t) => {
+  const bench = new Bench(t)
+  await bench.use()
+  bench.config.deputies = 'off'
+  await bench.pass(0)
+  await bench.ask('sync', 'anna', { ...EMPTY_MANDATE, only: 'mine' })
+  bench.config.deputies = 'friends'
+  await bench.pass(0)
+  t.like(bench.arguments.get(ControlPath.start), { mandate: { only: 'mine' } })
+})
+
+test('a setting does not delete the deputy of a member who was once a friend', async (t) => {
+  const bench = new Bench(t)
+  bench.friends.push('ben')
+  await bench.use('ben')
+  bench.friends.pop()
+  await bench.pass(0)
+  bench.config.deputies = 'off'
+  await bench.pass(0)
+  t.true(bench.has('ben'))
+})
+
+test('a removal that fails is repeated', async (t) => {
+  const bench = new Bench(t)
+  bench.onFault = () => {}
+  await bench.use()
+  bench.stopError = 'its cgroup is busy'
+  await t.throwsAsync(bench.host.remove('anna'), { message: bench.stopError })
+  await bench.pass(0)
+  t.false(bench.has('anna'))
+})
+
 test('a failed start tells the user why, and is retried ever less often', async (t) => {
   const bench = new Bench(t)
   bench.startError = 'its journal is damaged'
@@ -257,6 +335,17 @@ test('beyond its quota, a deputy loses its network, and then stops', async (t) =
   t.deepEqual(await store(0.5), [true, 1])
   t.deepEqual(await store(2), [false, 0])
   t.is(await bench.refusal('session'), 'failed')
+})
+
+test('a deputy with a damaged record says why it waits, and is deleted if its user never returns', async (t) => {
+  const bench = new Bench(t)
+  await bench.use()
+  await bench.host.close()
+  writeFileSync(join(bench.config.dataDir, 'deputies/anna/record.json'), '{')
+  await bench.restart()
+  t.like(await bench.host.list(), { deputies: [{ state: 'stopped', why: "it waits for its user's machine" }] })
+  await bench.pass(14 * DAY_MS)
+  t.false(bench.has('anna'))
 })
 
 test('a damaged record costs no files', async (t) => {

@@ -40,6 +40,7 @@ export interface DeputyHostOptions {
   /** For tests. */
   launch?: HostedDeputyOptions['launch']
   now?: () => number
+  monoMs?: () => number
 }
 
 export class DeputyHost {
@@ -73,6 +74,11 @@ export class DeputyHost {
   async review(): Promise<void> {
     const reviewOne = async (user: PeerId, deputy: HostedDeputy): Promise<void> => {
       if (this.#removals.has(user)) return
+      deputy.noteUptime()
+      // A former friend who is still a member must not look dismissed when the setting changes later.
+      const role = roleOf(this.#options.node, user)
+      const isHere = deputy.record.network === this.#config.network
+      if (isHere && typeof role === 'string' && role !== deputy.record.role) deputy.amend({ role })
       const { record } = deputy
       const mayRun = this.#hindrance(user, deputy) === undefined
       // After a long downtime of this machine, work that was waiting continues.
@@ -149,6 +155,10 @@ export class DeputyHost {
     const role = roleOf(this.#options.node, user)
     const known = this.#deputies.get(user)
     const isKept = known !== undefined && known.record.isRemoved !== true
+    // A deputy that cannot run now must obey her latest bans when it continues.
+    const isHeld = isKept && (typeof role !== 'string' || problem !== undefined)
+    if (isHeld && 'mandate' in request && known.record.network === this.#config.network)
+      known.amend({ mandate: request.mandate })
     // To the user, `not-allowed` means that her deputy is gone.
     if (typeof role !== 'string') return { refusal: isKept ? { ...role, code: 'off' } : role }
     if (problem !== undefined) return refusal('no-sandbox', `cannot isolate a deputy: ${problem}`)
@@ -189,7 +199,8 @@ export class DeputyHost {
       folder: join(this.#folder, user),
       config: this.#config,
       launch,
-      now: this.#now
+      now: this.#now,
+      monoMs: this.#options.monoMs ?? (() => performance.now())
     })
     this.#deputies.set(user, deputy)
     return deputy

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { Queue } from '../../core/queues.ts'
-import { DAY_MS, MINUTE_MS } from '../../core/text/duration.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../core/text/duration.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { Facilities } from '../../jobs/hosted/facilities.ts'
 import { type Mandate, needsRestart } from '../../jobs/projects/mandate.ts'
@@ -25,12 +25,16 @@ const REPORT_INTERVAL_MS = 30_000
 const HUNG_MS = 10 * MINUTE_MS
 const MAX_RETRY_MS = 5 * MINUTE_MS
 const MAX_SESSIONS = 32
+/** Nobody can download during an outage. After one this long, users get `GRACE_MS` for that. */
+const OUTAGE_MS = 2 * DAY_MS
+const GRACE_MS = 3 * DAY_MS
 /**
  * The quota refuses only new work, so results may exceed it. At the first factor a deputy loses its network, and its
  * user can still download. At the second it does not run.
  */
 const OFFLINE_FACTOR = 1.25
 const STOPPED_FACTOR = 1.5
+const NO_MANDATE = "it waits for its user's machine"
 
 export type Sandbox = Pick<DeputySandbox, 'ended' | 'stop'> & {
   channel: Pick<DeputySandbox['channel'], 'call'> & { open: (path: string) => Duplex }
@@ -43,6 +47,8 @@ export interface HostedDeputyOptions {
   config: Pick<Facilities['config'], 'network' | 'deputyDiskMib' | 'deputyIdleMs'>
   launch: (options: Pick<SandboxOptions, 'user' | 'folder' | 'uid' | 'onOwnerChange'>) => Promise<Sandbox>
   now: () => number
+  /** For intervals, which a change of the system's time must not affect. */
+  monoMs: () => number
 }
 
 export class HostedDeputy {
@@ -59,6 +65,8 @@ export class HostedDeputy {
   #measureAt = 0
   #failure: { reason: string; count: number; retryAt: number } | undefined
   #isClosed = false
+  /** Set once its removal no longer needs a sandbox. */
+  #isCancelled = false
 
   constructor(options: HostedDeputyOptions) {
     this.#options = options
@@ -77,11 +85,27 @@ export class HostedDeputy {
   get problem(): string | undefined {
     if (this.#exceeds(STOPPED_FACTOR)) return 'it stores far more than its quota'
     if (this.#exceeds(OFFLINE_FACTOR)) return 'it exceeds its quota, and has no network until results are downloaded'
+    if (this.#record.mandate === undefined) return NO_MANDATE
     return this.isRunning ? undefined : this.#failure?.reason
   }
 
   get deletesAt(): number {
-    return Math.max(this.#record.workAt, this.#record.contactAt) + KEEP_DAYS * DAY_MS
+    const { workAt, contactAt, keepsUntil = 0 } = this.#record
+    return Math.max(Math.max(workAt, contactAt) + KEEP_DAYS * DAY_MS, keepsUntil)
+  }
+
+  /** Called every few seconds. A gap means an outage, or a jump of the clock. */
+  noteUptime(): void {
+    const now = this.#options.now()
+    const { reviewedAt, contactAt } = this.#record
+    const gapMs = now - (reviewedAt ?? contactAt)
+    if (reviewedAt !== undefined && Math.abs(gapMs) < HOUR_MS) return
+    this.#update({ reviewedAt: now, ...(gapMs >= OUTAGE_MS && { keepsUntil: now + GRACE_MS }) })
+  }
+
+  /** Stores news that is no contact, and so does not delay its deletion. */
+  amend(changes: Pick<Partial<DeputyRecord>, 'role' | 'mandate'>): void {
+    this.#update(changes)
   }
 
   /** Stores what a request of its user says. @throws if the disk is full */
@@ -108,7 +132,7 @@ export class HostedDeputy {
       this.#sessions++
       return stream.once('close', () => {
         this.#sessions--
-        this.#usedAt = this.#options.now()
+        this.#usedAt = this.#options.monoMs()
       })
     })
   }
@@ -134,9 +158,9 @@ export class HostedDeputy {
     const cancel = async (): Promise<void> => {
       if (this.#record.isActive) await (await this.#start()).channel.call(ControlPath.cancel, {}, cancelMs)
     }
-    await settleWithin(cancelMs, this.#queue.run(cancel))
+    if (!this.#isCancelled) await settleWithin(cancelMs, this.#queue.run(cancel))
     if (this.#isClosed) throw new Error('the node is stopping')
-    this.#isClosed = true
+    this.#isCancelled = true
     await this.#stop(0)
     await this.#queue.run(async () => {
       await this.#stop(0)
@@ -146,18 +170,18 @@ export class HostedDeputy {
   }
 
   async #step(): Promise<void> {
-    const { now, config } = this.#options
+    const { now, monoMs, config } = this.#options
     if (this.#isOutdated) await this.#stop(STOP_GRACE_MS)
     if (this.#sandbox === undefined) {
       const { isActive, report } = this.#record
       const isDue = report?.uncollected.some(({ deletesAt }) => deletesAt > report.at && deletesAt <= now()) === true
-      if ((isActive || isDue) && now() >= (this.#failure?.retryAt ?? 0)) await this.#start()
+      if ((isActive || isDue) && monoMs() >= (this.#failure?.retryAt ?? 0)) await this.#start()
       return
     }
-    const isIdle = (): boolean => this.#sessions === 0 && now() >= this.#usedAt + config.deputyIdleMs
-    if (now() > this.#reportedAt + HUNG_MS) return await this.#fail(this.#sandbox, 'it does not respond')
+    const isIdle = (): boolean => this.#sessions === 0 && monoMs() >= this.#usedAt + config.deputyIdleMs
+    if (monoMs() > this.#reportedAt + HUNG_MS) return await this.#fail(this.#sandbox, 'it does not respond')
     const hasNewMandate = !isDeepStrictEqual(this.#delivered, this.#record.mandate)
-    if (hasNewMandate || isIdle() || now() >= this.#reportedAt + REPORT_INTERVAL_MS) await this.#check()
+    if (hasNewMandate || isIdle() || monoMs() >= this.#reportedAt + REPORT_INTERVAL_MS) await this.#check()
     if (!isIdle()) return
     await this.#stop(STOP_GRACE_MS)
     this.#failure = undefined
@@ -168,10 +192,10 @@ export class HostedDeputy {
   async #start(): Promise<Sandbox> {
     if (this.#isOutdated) await this.#stop(STOP_GRACE_MS)
     if (this.#sandbox !== undefined) return this.#sandbox
-    const { user, folder, launch, now } = this.#options
+    const { user, folder, launch, monoMs } = this.#options
     const { mandate, uid } = this.#record
-    if (this.#isClosed) throw new Error('it is stopping')
-    if (mandate === undefined) throw new Error("it waits for its user's machine")
+    if (this.#isClosed || this.#isCancelled) throw new Error('it is stopping')
+    if (mandate === undefined) throw new Error(NO_MANDATE)
     if (this.#exceeds(STOPPED_FACTOR)) throw new Error(this.problem)
     let sandbox: Sandbox | undefined
     try {
@@ -179,14 +203,14 @@ export class HostedDeputy {
       const started = await launch({ user, folder, uid, onOwnerChange: (owner) => this.#save({ uid: owner }) })
       sandbox = started
       this.#sandbox = started
-      if (this.#isClosed) throw new Error('it is stopping')
+      if (this.#isClosed || this.#isCancelled) throw new Error('it is stopping')
       started.gateway.setOpen(!this.#exceeds(OFFLINE_FACTOR))
       const start: Start = { mandate, quotaBytes: this.#quotaBytes }
       await started.channel.call(ControlPath.start, start, START_TIMEOUT_MS)
       void started.ended.then(async (reason) => await this.#queue.run(async () => await this.#fail(started, reason)))
       this.#delivered = mandate
-      this.#usedAt = now()
-      this.#reportedAt = now()
+      this.#usedAt = monoMs()
+      this.#reportedAt = monoMs()
       return started
     } catch (error) {
       await this.#fail(sandbox, (error as Error).message)
@@ -197,7 +221,7 @@ export class HostedDeputy {
   /** Never rejects. The next start destroys what is left of the sandbox. */
   async #fail(sandbox: Sandbox | undefined, reason: string): Promise<void> {
     if (sandbox !== this.#sandbox) return
-    const now = this.#options.now()
+    const now = this.#options.monoMs()
     const isRepeated = this.#failure !== undefined && now < this.#failure.retryAt + MAX_RETRY_MS
     const count = isRepeated ? (this.#failure?.count ?? 0) + 1 : 0
     this.#failure = { reason, count, retryAt: now + Math.min(MAX_RETRY_MS, 1000 * 2 ** count) }
@@ -222,20 +246,21 @@ export class HostedDeputy {
     const sandbox = this.#sandbox
     if (sandbox === undefined) return
     await this.#deliver(sandbox)
-    const usage: Usage = { usedBytes: this.#record.usedBytes }
+    this.noteUptime()
+    const usage: Usage = { usedBytes: this.#record.usedBytes, keepsUntil: this.#record.keepsUntil }
     const report = DeputyReportSchema.parse(await sandbox.channel.call(ControlPath.report, usage, CALL_TIMEOUT_MS))
-    const now = this.#options.now()
+    const { now, monoMs } = this.#options
     // Work that has ended since the last report counts too, so that the deputy outlives its results.
     const hasWorked = report.isBusy || lastDeletion(report) > lastDeletion(this.#record.report)
-    this.#reportedAt = now
-    if (report.isBusy || this.#record.report?.isBusy === true) this.#usedAt = now
-    this.#update({ report, ...(hasWorked && { workAt: now }) })
+    this.#reportedAt = monoMs()
+    if (report.isBusy || this.#record.report?.isBusy === true) this.#usedAt = monoMs()
+    this.#update({ report, ...(hasWorked && { workAt: now() }) })
   }
 
   /** It does not wait in the queue, which a deputy can stall. */
   async #watchDisk(): Promise<void> {
-    const { now, folder } = this.#options
-    const startedAt = now()
+    const { monoMs, folder } = this.#options
+    const startedAt = monoMs()
     if (this.#sandbox === undefined || startedAt < this.#measureAt) return
     this.#measureAt = Infinity
     try {
@@ -243,7 +268,7 @@ export class HostedDeputy {
       this.#record = { ...this.#record, usedBytes }
     } finally {
       // Many files take long to count.
-      this.#measureAt = now() + Math.min(MINUTE_MS, 10 * (now() - startedAt))
+      this.#measureAt = monoMs() + Math.min(MINUTE_MS, 10 * (monoMs() - startedAt))
     }
     this.#sandbox?.gateway.setOpen(!this.#exceeds(OFFLINE_FACTOR))
     if (!this.#exceeds(STOPPED_FACTOR)) return

@@ -15,6 +15,10 @@ const RecordSchema = z.object({
   createdAt: Count,
   contactAt: Count,
   workAt: Count,
+  /** When the host last ran, to within an hour. */
+  reviewedAt: Count.optional(),
+  /** Set after an outage of the host. Until then, nothing is deleted for its age. */
+  keepsUntil: Count.optional(),
   /** Set from its start until it stops for being idle, so that it returns after a crash or a restart. */
   isActive: z.boolean(),
   /** Set while it is being deleted. */
