@@ -5,16 +5,16 @@ import type { Invocation } from '../command/command.ts'
 import { internalError, UsageError } from '../command/errors.ts'
 import type { NodeLocation } from '../connection/connect.ts'
 import { plain } from '../format/text.ts'
-import { type ApiClient, apiClient, responseJson } from '../http/client.ts'
+import { type ApiClient, apiClient } from '../http/client.ts'
+import type { Sink } from '../terminal/output.ts'
 import { DEPUTY } from './commands.ts'
 import { openDeputyLink } from './deputy-link.ts'
+import { type DeputyWork, openDeputyWork } from './deputy-work.ts'
 import { DeputyObstacleError, findObstacle } from './local-rules.ts'
-import { locate } from './locate.ts'
+import { findNamed, printMeaning, type WorkKind } from './locate.ts'
 import type { HostProxy } from './proxy.ts'
 import { serveProxy } from './proxy-socket.ts'
 import { partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
-
-const REPORT_WAIT_MS = 3000
 
 export interface NewWork {
   kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -51,9 +51,14 @@ export async function submitToDeputy<T>(
 ): Promise<Outcome<T>> {
   const { flags } = context.invocation
   const host = plain(deputy.host.name)
-  const ties = await findTies(context, work, flags.noDeputy !== true)
+  const ties = await tiesOf(context, work)
+  const wayOut =
+    earlierNames(work).length > 0 ? 'download the earlier results, and pass their path' : 'give it another name'
   const tieError = (hint: string): UsageError =>
-    new UsageError(`this work ${plain(ties.deputy ?? '')}, which your deputy on ${host} manages`, hint)
+    new UsageError(
+      `this work ${plain(ties.deputy ?? '')}, which your deputy on ${host} manages`,
+      `${hint}; to run it on this machine, ${wayOut}`
+    )
   if (flags.detach !== true || flags.dryRun === true || flags.noDeputy === true) {
     if (ties.deputy === undefined) return { reason: 'of --no-deputy' }
     throw tieError(`submit it there too: with --detach and without --no-deputy, or with \`swarm --on ${DEPUTY} …\``)
@@ -62,8 +67,7 @@ export async function submitToDeputy<T>(
     ties.here === undefined
       ? await findObstacle(context.client, work.body, ties.deputy !== undefined)
       : `it ${ties.here}, which is here`
-  if (reason !== undefined && ties.deputy !== undefined)
-    throw tieError(`it cannot go there, because ${plain(reason)}; download the earlier results, and pass their path`)
+  if (reason !== undefined && ties.deputy !== undefined) throw tieError(`it cannot go there, because ${plain(reason)}`)
   if (reason !== undefined) return { reason }
   let proxy: HostProxy | undefined
   try {
@@ -86,22 +90,24 @@ export async function submitToDeputy<T>(
   }
 }
 
-/** @param mayResume whether a workload continues an earlier one of its name in either place */
-async function findTies({ client, invocation }: Context, work: NewWork, mayResume: boolean): Promise<Ties> {
-  const { kind } = work
-  const earlier = earlierNames(work)
-  const resumes = mayResume && kind !== 'job'
-  if (!resumes && earlier.length === 0) return {}
-  const { deputy } = await responseJson(client.deputy.$get({ query: { waitMs: String(REPORT_WAIT_MS) } }))
-  if (deputy === undefined) return {}
+/** Most jobs name no earlier work, and so do not wait for the deputy's report. */
+async function tiesOf({ node, invocation }: Context, work: NewWork): Promise<Ties> {
+  const resumes = invocation.flags.noDeputy !== true && work.kind !== 'job'
+  if (!resumes && earlierNames(work).length === 0) return {}
+  using deputy = await openDeputyWork(node, invocation)
+  return deputy === undefined ? {} : await findTies(deputy, work, resumes, invocation.output.err)
+}
+
+/** @param resumes whether a workload continues an earlier one of its name in either place */
+export async function findTies(deputy: DeputyWork, work: NewWork, resumes: boolean, err: Sink): Promise<Ties> {
   const ties: Ties = {}
-  const note = (text: string): void => invocation.output.err.line(text)
-  for (const name of earlier) {
-    const place = (await locate(client, deputy, 'job', name, note)) ?? (await locate(client, deputy, 'map', name, note))
-    if (place !== undefined) ties[place] ??= `needs ${name}`
+  const add = async (kinds: readonly WorkKind[], name: string, tie: string): Promise<void> => {
+    const named = await findNamed(deputy, kinds, name)
+    printMeaning(err, deputy, named)
+    if (named.place !== undefined) ties[named.place] ??= tie
   }
-  const place = resumes ? await locate(client, deputy, kind, work.name, note) : undefined
-  if (place !== undefined) ties[place] ??= `continues the ${kind} ${work.name}`
+  for (const name of earlierNames(work)) await add(['job', 'map'], name, `needs ${name}`)
+  if (resumes) await add([work.kind], work.name, `continues the ${work.kind} ${work.name}`)
   return ties
 }
 

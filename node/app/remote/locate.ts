@@ -1,13 +1,15 @@
 /** Finds out whether a name or an ID means work of this machine's node, or of the user's deputy. */
-import { type RowOf, type Section, type SectionName, sectionOf } from '../../deputies/list.ts'
-import type { DeputyView } from '../../deputies/own/schema.ts'
+import type { RowOf, Section, SectionName } from '../../deputies/list.ts'
 import { isDryRun } from '../../jobs/history/query.ts'
 import type { ListedJob } from '../../jobs/job.ts'
 import type { Parent } from '../../jobs/parent.ts'
+import { UsageError } from '../command/errors.ts'
 import { isJobId } from '../connection/resolve-job.ts'
 import { plain } from '../format/text.ts'
 import { ago } from '../format/units.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
+import { type Sink, warn } from '../terminal/output.ts'
+import type { DeputyWork } from './deputy-work.ts'
 
 export type WorkKind = 'job' | Parent['kind']
 export type Place = 'here' | 'deputy'
@@ -21,44 +23,62 @@ export interface Work {
 }
 
 /** Reads one of the deputy's lists, of which only the rows that fit `query` are needed. */
-export type ReadSection = <Name extends SectionName>(
+type ReadSection = <Name extends SectionName>(
   name: Name,
   query: Record<string, string>
 ) => Promise<Section<RowOf<Name>>>
 
-export const SECTIONS = { map: 'maps', study: 'studies', pipeline: 'steps' } as const
+const SECTIONS = { map: 'maps', study: 'studies', pipeline: 'steps' } as const
 const ID_PREFIX = /^j-[0-9a-f]{2,16}$/
 const MAX_NAME_CHARS = 64
 /** Enough to see past the dry runs of a name. */
 const MAX_JOBS = '100'
 
+export interface Named {
+  name: string
+  here: Work | undefined
+  atDeputy: Work | undefined
+  /** Undefined if neither is known to have it. */
+  place: Place | undefined
+  /** False if the deputy may have work of this name that is later than what was found. */
+  isSure: boolean
+}
+
 /**
- * A name that exists in both places means the latest. The deputy is not asked, so undefined means only that neither
- * this node nor the report has it.
- * @param note is told which was chosen
+ * A name that exists in both places means the latest.
+ * @throws UsageError if the start of an ID fits a job in each place
  */
-export async function locate(
-  client: ApiClient,
-  deputy: DeputyView,
-  kind: 'job' | 'map' | 'study' | 'pipeline',
-  idOrName: string,
-  note: (text: string) => void = () => {}
-): Promise<Place | undefined> {
-  const { work } = await findAtDeputy(async (name) => sectionOf(deputy.report, name), [kind], idOrName)
-  const here = await findHere(client, [kind], idOrName)
-  if (here !== undefined && work !== undefined) note(choiceText(idOrName, here, work, deputy.host.name))
-  return placeOfLatest(here, work)
+export async function findNamed(deputy: DeputyWork, kinds: readonly WorkKind[], name: string): Promise<Named> {
+  const here = await findHere(deputy.client, kinds, name)
+  const isEnough = ({ work, knownSinceAt }: { work: Work | undefined; knownSinceAt: number }): boolean =>
+    Math.max(here?.submittedAt ?? 0, work?.submittedAt ?? 0) >= knownSinceAt
+  const ask: ReadSection = async (section, query) =>
+    (await deputy.ask(section, query)) ?? { ...deputy.reported(section), lacks: 'any' }
+  const reported = await findAtDeputy(async (section) => deputy.reported(section), kinds, name)
+  // If this machine has no such name, the deputy's work is meant, and the command asks it anyway.
+  const isSettled =
+    (here === undefined && reported.work !== undefined) || (deputy.isReportCurrent && isEnough(reported))
+  const found = isSettled ? reported : await findAtDeputy(ask, kinds, name)
+  const atDeputy = found.work
+  if (here !== undefined && atDeputy !== undefined && isIdPrefix(name))
+    throw new UsageError(`several job IDs start with '${name}': ${here.id}, ${atDeputy.id}`)
+  return { name, here, atDeputy, place: placeOfLatest(here, atDeputy), isSure: isSettled || isEnough(found) }
 }
 
-/** Says what a name means that exists in both places. */
-export function choiceText(name: string, here: Work, atDeputy: Work, host: string): string {
-  const isHere = placeOfLatest(here, atDeputy) === 'here'
-  const { kind, id, submittedAt } = isHere ? here : atDeputy
-  const work = `the ${kind}${kind === 'job' ? ` ${id}` : ''} on ${isHere ? 'this machine' : host}`
-  return plain(`'${name}' means ${work}, submitted ${ago(submittedAt, Date.now())}`)
+/** Says what a name means that exists in both places, or may. */
+export function printMeaning(err: Sink, { host }: DeputyWork, { name, here, atDeputy, place, isSure }: Named): void {
+  if (place === 'here' && !isSure)
+    warn(
+      err,
+      `'${plain(name)}' means the ${here?.kind} on this machine, but your deputy on ${host} may have a later one`
+    )
+  if (here === undefined || atDeputy === undefined) return
+  const { kind, id, submittedAt } = place === 'here' ? here : atDeputy
+  const work = `the ${kind}${kind === 'job' ? ` ${id}` : ''} on ${place === 'here' ? 'this machine' : host}`
+  err.line(plain(`'${name}' means ${work}, submitted ${ago(submittedAt, Date.now())}`))
 }
 
-export function placeOfLatest(here: Work | undefined, atDeputy: Work | undefined): Place | undefined {
+function placeOfLatest(here: Work | undefined, atDeputy: Work | undefined): Place | undefined {
   const latest = latestOf([here ?? [], atDeputy ?? []].flat())
   return latest && (latest === here ? 'here' : 'deputy')
 }
@@ -80,7 +100,7 @@ export async function findHere(client: ApiClient, kinds: readonly WorkKind[], te
 }
 
 /** The deputy's latest work of these kinds. What it submitted before `knownSinceAt` may have been missed. */
-export async function findAtDeputy(
+async function findAtDeputy(
   read: ReadSection,
   kinds: readonly WorkKind[],
   text: string
@@ -104,7 +124,7 @@ export async function findAtDeputy(
   return { work: latestOf(found), knownSinceAt }
 }
 
-export function isIdPrefix(text: string): boolean {
+function isIdPrefix(text: string): boolean {
   return ID_PREFIX.test(text)
 }
 

@@ -31,7 +31,7 @@ import { nodesText, outageText } from '../../format/members.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { DeputyErrorCode } from '../../../deputies/errors.ts'
 import { type DeputyMark, placeColumn, placeText } from '../../format/place.ts'
-import type { DeputyWork } from '../places/deputy-work.ts'
+import type { DeputyWork } from '../../remote/deputy-work.ts'
 import { findDeputy } from '../places/find-deputy.ts'
 
 const DEFAULT_ROW_LIMIT = 20

@@ -6,7 +6,7 @@ import { jobOf } from '../../http/_samples.ts'
 import { apiClient } from '../../http/client.ts'
 import { socketPath } from '../../http/socket.ts'
 import { makePlace, serveDouble } from '../_harness.ts'
-import { DeputyWork } from './deputy-work.ts'
+import { DeputyWork } from '../../remote/deputy-work.ts'
 
 export class DeputyDouble extends DeputyWork {
   readonly requests: string[] = []

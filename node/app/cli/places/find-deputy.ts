@@ -5,7 +5,7 @@ import { readJsonSync } from '../../../core/text/json.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode, type NodeLocation } from '../../connection/connect.ts'
 import { isOnHost } from '../../terminal/output.ts'
-import type { DeputyWork } from './deputy-work.ts'
+import type { DeputyWork } from '../../remote/deputy-work.ts'
 
 export async function nodeWithDeputy({ flags, env }: Invocation<object>): Promise<NodeLocation | undefined> {
   const node = await findNode(flags, env)
@@ -23,5 +23,5 @@ export async function hadDeputy({ flags, env }: Invocation<object>): Promise<boo
  */
 export async function findDeputy(invocation: Invocation<object>): Promise<DeputyWork | undefined> {
   const node = isOnHost() ? undefined : await nodeWithDeputy(invocation)
-  return node && (await (await import('./deputy-work.ts')).openDeputyWork(node, invocation))
+  return node && (await (await import('../../remote/deputy-work.ts')).openDeputyWork(node, invocation))
 }

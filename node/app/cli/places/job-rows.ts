@@ -4,7 +4,7 @@ import type { JobQuery } from '../../../jobs/job.ts'
 import { matchesParent } from '../../../jobs/parent.ts'
 import { isWorkload, newestRowFirst, positionOf, type Row } from '../../../workloads/list/page.ts'
 import type { WorkloadRow } from '../../../workloads/list/rows.ts'
-import type { DeputyWork } from './deputy-work.ts'
+import type { DeputyWork } from '../../remote/deputy-work.ts'
 
 const PAGE_SIZE = 500
 /** Another machine's pages might never end. */

@@ -4,11 +4,13 @@ import { deputyViewOf } from '../../../deputies/_views.ts'
 import type { DeputyView } from '../../../deputies/own/schema.ts'
 import type { ListedJob } from '../../../jobs/job.ts'
 import { DEPUTY, runsOnHost } from '../../remote/commands.ts'
+import { findTies, type NewWork } from '../../remote/deputy-submission.ts'
+import { findNamed } from '../../remote/locate.ts'
 import { plainSink } from '../../terminal/output.ts'
 import { createProgram } from '../program.ts'
 import { deputyDouble, jobAt } from './_deputy-double.ts'
 import { type NamingInvocation, namingOf } from './commands.ts'
-import { findNamed, printChoice } from './named.ts'
+import { printChoice } from './named.ts'
 
 interface Case {
   title: string
@@ -120,6 +122,18 @@ for (const { title, name = 'train', own, deputy: view, asked, place, says } of C
     t.is<unknown, unknown>(named.place, place)
     t.regex(text, says)
     t.is(deputy.requests.length > 0, asked !== undefined)
+  })
+
+for (const { title, name = 'train', own, deputy: view, asked, place, says } of CASES)
+  test.serial(`a submission that reads a job goes to the same place: ${title}`, async (t) => {
+    const deputy = await deputyDouble(t, view, own)
+    if (Array.isArray(asked)) deputy.respond = () => ({ jobs: asked, maps: [] })
+    const body = { source: { dir: '' }, data: [{ name: 'input', path: `job:${name}` }] } as NewWork['body']
+    let text = ''
+    const err = plainSink((more) => (text += more))
+    const ties = await findTies(deputy, { kind: 'job', name: 'next', body }, false, err)
+    t.deepEqual(ties, place === undefined ? {} : { [place]: `needs ${name}` })
+    t.is(UNSURE.test(text), says === UNSURE)
   })
 
 test.serial('the start of an ID that fits a job in each place is refused', async (t) => {

@@ -5,18 +5,17 @@ import type { Action } from '../../command/command.ts'
 import { describeFailure, internalError, UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { ensureNode } from '../../connection/background.ts'
-import { noteSleep } from '../../connection/background-work.ts'
 import type { NodeLocation } from '../../connection/connect.ts'
 import { isJobId } from '../../connection/resolve-job.ts'
 import { plain } from '../../format/text.ts'
 import { listed } from '../../format/units.ts'
 import { DEPUTY } from '../../remote/commands.ts'
-import { findHere, type Place } from '../../remote/locate.ts'
+import { findHere, findNamed, type Named, type Place } from '../../remote/locate.ts'
 import { runOnHost } from '../../remote/on-host.ts'
 import { plainSink, printJson, rewriteMessages } from '../../terminal/output.ts'
 import type { Naming, NamingInvocation } from './commands.ts'
-import { type DeputyWork, openDeputyWork } from './deputy-work.ts'
-import { findNamed, type Named, printChoice } from './named.ts'
+import { type DeputyWork, openDeputyWork } from '../../remote/deputy-work.ts'
+import { printChoice } from './named.ts'
 
 interface Route {
   action: Action<object>
@@ -84,7 +83,6 @@ async function runOnDeputy({ action, invocation, deputy }: Route, named: readonl
       'remove --no-deputy, or submit the original command with it'
     )
   if (deputy.view.state === 'silent') invocation.output.err.line(`waiting for ${deputy.host} …`)
-  noteSleep(`your deputy on ${deputy.host} manages it; you can close this machine`)
   // The flag names the node that reaches the deputy, and would hide the proxy's socket.
   const env = { ...invocation.env, ...(apiSocket !== undefined && { SWARM_API_SOCKET: apiSocket }) }
   try {

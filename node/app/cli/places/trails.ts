@@ -8,7 +8,7 @@ import { plain, shellWord } from '../../format/text.ts'
 import { NodeAnswerError, responseJson } from '../../http/client.ts'
 import { type HostCopy, HostCopySchema } from '../../remote/dataset-uploads.ts'
 import { withArgument } from '../../remote/wire.ts'
-import type { DeputyWork } from './deputy-work.ts'
+import type { DeputyWork } from '../../remote/deputy-work.ts'
 
 type ProviderHolder = DatasetTrailJson['holders'][number]
 

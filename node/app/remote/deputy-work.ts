@@ -6,19 +6,19 @@ import {
   type Section,
   type SectionName,
   sectionOf
-} from '../../../deputies/list.ts'
-import type { DeputyView } from '../../../deputies/own/schema.ts'
-import { SNAPSHOTS_FOLDER } from '../../../files/archive/ignore-files.ts'
-import { type GroupedPage, rowsOf } from '../../../workloads/list/page.ts'
-import type { Invocation } from '../../command/command.ts'
-import { ensureNode } from '../../connection/background.ts'
-import type { NodeLocation } from '../../connection/connect.ts'
-import { type DeputyMark, hostProblem, isReachable, listNotes, markOf } from '../../format/place.ts'
-import { plain } from '../../format/text.ts'
-import { type ApiClient, responseJson } from '../../http/client.ts'
-import { openDeputyLink } from '../../remote/deputy-link.ts'
-import type { HostLink } from '../../remote/host-link.ts'
-import { type Sink, warn } from '../../terminal/output.ts'
+} from '../../deputies/list.ts'
+import type { DeputyView } from '../../deputies/own/schema.ts'
+import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { type GroupedPage, rowsOf } from '../../workloads/list/page.ts'
+import type { Invocation } from '../command/command.ts'
+import { ensureNode } from '../connection/background.ts'
+import type { NodeLocation } from '../connection/connect.ts'
+import { type DeputyMark, hostProblem, isReachable, listNotes, markOf } from '../format/place.ts'
+import { plain } from '../format/text.ts'
+import { type ApiClient, responseJson } from '../http/client.ts'
+import { openDeputyLink } from './deputy-link.ts'
+import type { HostLink } from './host-link.ts'
+import { type Sink, warn } from '../terminal/output.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** Below this, the host repeats the paths of this machine. */
