@@ -204,6 +204,17 @@ test('a full quota deletes the oldest collected results, and then refuses the up
   })
 })
 
+test('a removed workload makes room only if it was collected', async (t) => {
+  const { node, retention, addMap, collect } = await deputy(t)
+  const collected = addMap('collected', 40_000, 'stopped')
+  const uncollected = addMap('other', 40_000, 'stopped')
+  await collect(collected)
+  node.maps = []
+  await retention().admit(project(20_000))
+  await t.throwsAsync(retention().admit(project(40_000)), { code: 'ERR_DEPUTY_FULL' })
+  t.deepEqual([existsSync(collected.output), existsSync(uncollected.output)], [false, true])
+})
+
 test('a result stays while a job may read it', async (t) => {
   const { node, retention, addJob, collect, uncollected } = await deputy(t)
   const [collected, other] = [addJob('prepare', 80_000), addJob('other', 10)]

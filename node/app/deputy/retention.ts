@@ -164,8 +164,12 @@ export class Retention {
   async #update(ledger: Ledger, all: readonly Work[]): Promise<Folder[]> {
     const now = this.#now()
     const listed = new Set(all.map(keyOf))
-    for (const [key, { deletedAt }] of Object.entries(ledger.results))
-      if (deletedAt === undefined && !listed.has(key)) delete ledger.results[key]
+    const removed = Object.values(ledger.results).filter(
+      (one) => one.deletedAt === undefined && !listed.has(keyOf(one))
+    )
+    for (const result of removed) delete ledger.results[keyOf(result)]
+    const removedByFolder = Map.groupBy(removed, ({ output }) => this.#folderOf(output))
+    const wasCollected = (name: string): boolean => removedByFolder.get(name)?.some(isUncollected) === false
     for (const work of all) await record(ledger, work)
     const byFolder = Map.groupBy(all, ({ output }) => this.#folderOf(output))
     for (const [name, at] of this.#submittedAt)
@@ -178,7 +182,7 @@ export class Retention {
     ledger.strays = Object.fromEntries(
       names
         .filter((name) => !byFolder.has(name))
-        .map((name) => [name, ledger.strays[name] ?? { seenAt: now, isCollected: false }])
+        .map((name) => [name, ledger.strays[name] ?? { seenAt: now, isCollected: wasCollected(name) }])
     )
     return [...new Set([...names, ...byFolder.keys()])].flatMap((name) => {
       const work = byFolder.get(name) ?? []
