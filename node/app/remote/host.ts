@@ -17,6 +17,7 @@ import { nodeRequest } from '../http/client.ts'
 import { isAlive } from '../http/socket.ts'
 import type { NodeResponse } from '../http/unix-fetch.ts'
 import { VERSION_HEADER } from '../http/version.ts'
+import { ApiError } from '../schema/errors.ts'
 import { DatasetUploads } from './dataset-uploads.ts'
 import { earlierBackupNumbers, entriesBelow } from './entries.ts'
 import { type OwnerState, SnapshotStore } from './snapshot-store.ts'
@@ -99,7 +100,7 @@ export async function serveSession(connection: Duplex, { socket, greeting, reten
     const handled = handle({ socket, store, retention, stream, method, url: new URL(path, 'http://localhost') }).catch(
       (error: Error) => {
         if (stream.headersSent || stream.destroyed || stream.closed) stream.destroy(error)
-        else respond(stream, describeFailure(error), 500)
+        else respond(stream, describeFailure(error), error instanceof ApiError ? error.status : 500)
       }
     )
     if (SUBMISSION.test(`${method} ${path}`)) submissions.push(handled)

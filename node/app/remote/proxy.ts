@@ -25,6 +25,7 @@ import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
+const REMOVAL_ROUTE = /^DELETE \/v1\/(?:maps|studies|steps)\/[^/]+$/
 const FOLLOW_COMMANDS: Readonly<Record<string, string>> = {
   jobs: 'job wait',
   maps: 'map watch',
@@ -110,6 +111,7 @@ export class HostProxy {
       const { only } = await link.call<{ only: string }>('GET', url)
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
     }
+    if (link.isDeputy && REMOVAL_ROUTE.test(route)) await this.#downloadBeforeRemoval(url)
     const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
     const hostBody = JSON.stringify(await this.#rewriteBodyForHost(route, body))
     if (upload !== undefined) this.mayHaveSubmitted = true
@@ -163,7 +165,6 @@ export class HostProxy {
     this.followCommand = undefined
     // The jobs of maps, studies and pipelines notify nobody.
     if ('source' in body) rules.applyNotifySetting(body)
-    await rules.checkHost(body)
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {
       const localRule = await rules.only()
@@ -171,6 +172,7 @@ export class HostProxy {
       const only = onlyToSend(localRule, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
       if (only !== undefined) job.only = only
     }
+    await rules.checkHost(body)
     if (rules.strict) for (const job of jobs) job.strict ??= true
     const upload = new Upload(link.root, signal)
     await upload.add(body)
@@ -208,6 +210,14 @@ export class HostProxy {
     })
     const isPartialCopy = isCopy && providers.some(({ reason }) => reason !== '')
     if (!isPartialCopy) await this.#markCollected({ route: `/v1/${kind}/${job ?? name}`, folder: output })
+  }
+
+  /** A removed workload's results are kept, but no command could fetch them from a deputy afterwards. */
+  async #downloadBeforeRemoval(path: string): Promise<void> {
+    const { status, body } = await this.#options.link.send('GET', path)
+    const view = JSON.parse(await text(body)) as View
+    // The removal itself deals with a workload that is unknown, damaged or running.
+    if (status < 400 && view.state !== 'running') await this.#downloadResults(`GET ${path}`, view, false)
   }
 
   /** A failure counts, because the deputy may have deleted the result just before the download. */

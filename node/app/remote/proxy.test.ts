@@ -1,0 +1,82 @@
+import { once } from 'node:events'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import { connect, createServer as createSocketServer } from 'node:net'
+import { join } from 'node:path'
+import test, { type ExecutionContext } from 'ava'
+import { scratch } from '../../files/data/_sets.ts'
+import { deletedError } from '../deputy/retention-text.ts'
+import { nodeRequest } from '../http/client.ts'
+import { serveSession } from './host.ts'
+import { HostLink } from './host-link.ts'
+import { LocalRules } from './local-rules.ts'
+import { HostProxy } from './proxy.ts'
+import { Results } from './results.ts'
+import type { Submission } from './upload.ts'
+
+/** A proxy and its deputy, whose node has one map and accepts every job. */
+async function deputy(t: ExecutionContext, only = '') {
+  const dir = await scratch(t)
+  const serve = async (name: string, listener: RequestListener): Promise<string> => {
+    const server = createServer(listener).listen(join(dir, name))
+    t.teardown(() => server.close().closeAllConnections())
+    await once(server, 'listening')
+    return join(dir, name)
+  }
+  const map = { name: 'render', state: 'completed', output: '' }
+  const socket = await serve('node', ({ method, url }, response) => {
+    const view = method === 'GET' && url === '/v1/maps/render' ? map : { job: 'j-1', only: '' }
+    response.setHeader('content-type', 'application/json').end(JSON.stringify(view))
+  })
+  const retention = { admit: async () => {}, markCollected: async () => {}, checkRequest: async (_: string) => {} }
+  const greeting = { version: '', root: join(dir, 'remote') }
+  const host = createSocketServer((connection) => void serveSession(connection, { socket, greeting, retention }))
+  t.teardown(() => void host.close())
+  await once(host.listen(join(dir, 'host')), 'listening')
+  const connection = connect(join(dir, 'host'))
+  await once(connection, 'data')
+  const link = new HostLink('gpubox', greeting, connection, () => connection.destroy())
+  link.isDeputy = true
+  t.teardown(() => link[Symbol.dispose]())
+  const note = (): void => {}
+  const results = new Results(link, join(dir, 'records'), { note, warn: note })
+  const rules = new LocalRules({ dataDir: dir, config: { only, notify: [] } } as never, {} as never, true)
+  const proxy = new HostProxy({ link, rules, results, note })
+  const proxySocket = await serve('proxy', (request, response) => void proxy.serve(request, response))
+  const send = async (method: string, path: string, body?: object): Promise<number> => {
+    const response = await nodeRequest(proxySocket, `http://localhost${path}`, {
+      method,
+      ...(body && { body: JSON.stringify(body) })
+    })
+    await response.text()
+    return response.status
+  }
+  const job = { source: { dir: '' }, command: ['true'], env: {}, output: join(dir, 'out') }
+  return { dir, map, retention, results, rules, proxy, send, job }
+}
+
+test("the removal of a deputy's workload downloads its results first", async (t) => {
+  const { dir, map, results, send } = await deputy(t)
+  map.output = await results.hostFolder(join(dir, 'render'))
+  mkdirSync(map.output, { recursive: true })
+  writeFileSync(join(map.output, 'frame'), 'pixels')
+  t.is(await send('DELETE', '/v1/maps/render'), 200)
+  t.is(readFileSync(join(dir, 'render/frame'), 'utf8'), 'pixels')
+})
+
+test('a job that needs a deleted result has certainly not been submitted', async (t) => {
+  const { retention, proxy, send, job } = await deputy(t)
+  retention.checkRequest = async (method) => {
+    if (method === 'POST') throw deletedError({ kind: 'job', id: 'j-1', name: 'train', output: '', endedAt: 1 })
+  }
+  t.is(await send('POST', '/v1/jobs', job), 410)
+  t.false(proxy.mayHaveSubmitted)
+})
+
+test("the host is checked against the command's own `only` setting, such as SWARM_ONLY", async (t) => {
+  const { rules, send, job } = await deputy(t, 'mine')
+  const checked: Submission[] = []
+  rules.checkHost = async (body) => void checked.push(structuredClone(body))
+  t.is(await send('POST', '/v1/jobs', job), 200)
+  t.like(checked, [{ only: 'mine' }])
+})
