@@ -126,7 +126,8 @@ test(`${NEEDS} data where and forget include the host, and the deputy's provider
     ['data forget corpus', /host \(host of your deputy\) .*says it deleted\ngpu .*says it deleted/],
     ['data where corpus --csv', /,host,.*,confirmed,/],
     ['data add named corpus', /named/],
-    ['RUN -- true', /awake, because it has files from the named dataset named/]
+    ['RUN -- true', /awake, because it has files from the named dataset named/],
+    ['data add ruled corpus --only=gpu', /the rule does not apply to the work and results that your deputy/]
   ])
 })
 

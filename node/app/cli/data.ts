@@ -7,7 +7,8 @@ import { requestCommand, connect, findNode } from '../connection/connect.ts'
 import { printTable } from '../format/table.ts'
 import { plain } from '../format/text.ts'
 import { bytes, count } from '../format/units.ts'
-import { printJson } from '../terminal/output.ts'
+import { printJson, warn } from '../terminal/output.ts'
+import { findDeputy } from './places/find-deputy.ts'
 import { UsageError } from '../command/errors.ts'
 import { ANYONE, ONLY, ONLY_PATTERN } from '../../core/text/only.ts'
 import { isUrl, parseBucketUrl } from '../../files/buckets/address.ts'
@@ -40,6 +41,12 @@ export async function addData(invocation: Invocation<{ only?: string }>): Promis
       isStopped
         ? `stopped ${plain(jobName)} (${job}), which has this data and allowed other providers; maps and services replace their jobs, others must be run again`
         : `warning: ${plain(jobName)} (${job}) is already running with this data and stays on its current providers, even if the rule excludes them; stop it with: swarm job stop ${job}`
+    )
+  using deputy = dataset.only === undefined ? undefined : await findDeputy(invocation)
+  if (deputy !== undefined && (deputy.view.report !== undefined || !deputy.isReportCurrent))
+    warn(
+      output.err,
+      `the rule does not apply to the work and results that your deputy on ${deputy.host} already has; \`swarm ps\` lists them`
     )
   if (output.json) return printJson(output, dataset)
   output.out.line(
