@@ -125,6 +125,16 @@ test("after an outage, an overdue result is kept until the host's date", async (
   t.false(existsSync(output))
 })
 
+test('a workload that is interrupted after weeks is kept for 14 days from then', async (t) => {
+  const { node, addMap, uncollected } = await deputy(t)
+  const workload = Object.assign(addMap('search', 10, 'interrupted'), { openedAt: START_AT, endedAt: undefined })
+  for (const day of [20, 33]) {
+    node.now = START_AT + day * DAY_MS
+    t.deepEqual(await uncollected(), [['search', 34]])
+    t.true(existsSync(workload.output))
+  }
+})
+
 test('an uncollected result is kept for 14 days, and its deletion is reported and explained', async (t) => {
   const { node, retention, addJob, addMap, collect, uncollected } = await deputy(t)
   const job = addJob('train', 10)

@@ -161,8 +161,9 @@ export class Retention {
   }
 
   /** Brings the ledger up to date with the node's work, and describes the folders. */
-  async #update(ledger: Ledger, all: readonly Work[]): Promise<Folder[]> {
+  async #update(ledger: Ledger, found: readonly Work[]): Promise<Folder[]> {
     const now = this.#now()
+    const all = found.map((work) => dated(work, ledger, now))
     const listed = new Set(all.map(keyOf))
     const removed = Object.values(ledger.results).filter(
       (one) => one.deletedAt === undefined && !listed.has(keyOf(one))
@@ -242,6 +243,13 @@ export class Retention {
   async #change<T>(change: (ledger: Ledger, save: () => Promise<void>) => Promise<T>): Promise<T> {
     return await this.#queue.run(async () => await withLedger(this.#options.root, change))
   }
+}
+
+/** Work without a time of its end has ended when the ledger first saw that. */
+function dated(work: Work, { results }: Ledger, now: number): Work {
+  if (work.isUndated !== true) return work
+  const known = results[keyOf(work)]
+  return { ...work, endedAt: known === undefined || known.deletedAt !== undefined ? now : known.endedAt }
 }
 
 async function record({ results }: Ledger, { kind, id, name, output, endedAt }: Work): Promise<void> {

@@ -12,6 +12,8 @@ export interface Work extends WorkId {
   output: string
   /** Undefined while it waits or runs. */
   endedAt: number | undefined
+  /** An interrupted study has no time of its end, so `endedAt` is that of its submission. */
+  isUndated?: boolean
   /** A workload that ended early, and can continue from its results. */
   isResumable: boolean
   /** A job whose offline provider may still deliver files. */
@@ -145,6 +147,7 @@ function workloadWork(kind: Work['kind'], row: WorkloadRow, output: string): Wor
     name,
     output,
     endedAt: state === 'running' ? undefined : endedAt,
+    isUndated: state !== 'running' && row.endedAt === undefined,
     isResumable: state !== 'completed' || hasFailed(row),
     mayGetFiles: false
   }
