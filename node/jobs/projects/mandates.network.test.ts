@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import test from 'ava'
 import { readProjectKey } from '../../core/config/project-key.ts'
 import { until } from '../../network/p2p/_net.ts'
@@ -97,6 +99,16 @@ test.serial('a ban holds for waiting work, also after a restart without a new ma
   const deputy = await scene.startWithKey(key)
   atBen.finish()
   t.is(await providerOf(deputy, job), ben.peer)
+})
+
+test.serial('a deputy whose files were damaged works again with its next mandate', async (t) => {
+  const scene = await Scene.create(t, 'open')
+  await scene.befriend(scene.anna, 'anna')
+  await scene.startDeputy()
+  await scene.stop('deputy')
+  writeFileSync(join(scene.network.dir, 'deputy/recovered.json'), JSON.stringify({ store: 'dropped' }))
+  const deputy = await scene.startDeputy()
+  t.is(await providerOf(deputy, await scene.submit(deputy)), scene.anna.peer)
 })
 
 test.serial("a deputy sends nothing without a mandate, and takes no other user's", async (t) => {

@@ -7,6 +7,7 @@ import type { Clock } from '../../core/clock.ts'
 import type { Config } from '../../core/config/index.ts'
 import { readProjectKey } from '../../core/config/project-key.ts'
 import type { ClosedNetwork } from '../../core/networks/networks.ts'
+import { confirmRecoveries, isOwnerOnly } from '../../core/state/recoveries.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
@@ -105,10 +106,12 @@ export class NodeMandates implements Mandates {
   }
 
   async adopt(mandate: Mandate): Promise<void> {
-    const { adopted } = this.#options
+    const { adopted, config } = this.#options
     if (adopted === undefined)
       throw new PeopleError(PeopleErrorCode.unknown, "this node was not started with a deputy's key")
     adopted.replace(mandate)
+    // Nobody can confirm a recovery on a deputy, and the mandate restores all lists that it may have lost.
+    if (isOwnerOnly(config.dataDir)) confirmRecoveries(config.dataDir)
     this.#follow(mandate)
     this.#learnAddresses()
     await settleWithin(CONNECT_WAIT_MS, this.#presentPass())
