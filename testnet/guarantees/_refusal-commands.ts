@@ -67,6 +67,8 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
     ['--sandbox auto --power-limit hot', /hot/],
     ['--allow everyone --sandbox none', /--sandbox/]
   ],
+  'deputy use': [['other --yes', /is called other/]],
+  'deputy remove': [['--yes', /no deputy/]],
   'provider deputies remove': [['anna', /has no deputy here/]],
   'provider pause': [['--now --for soon', /soon/]],
   'provider reclaim': [[ENDED_JOB, /nobody was stopped/]],
@@ -139,7 +141,7 @@ export const COMMANDS_WITHOUT_ROW: Readonly<Record<string, readonly string[]>> =
     provider, provider history, provider price, service status, slurm list, bill check, earnings, receipts,
     receipts list, receipts verify, wallet, friends, own, own list, project list, token list, network, network show,
     network members, network audit, queue, peers, maintainer check, doctor, config, config get, key, completion, attest,
-    attest identify, provider deputies, consent`
+    attest identify, provider deputies, consent, deputy, deputy hosts`
     .trim()
     .split(/,\s+/),
   'it only connects to a running job': [

@@ -74,6 +74,8 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'POST /v1/drain': [{ body: { stop: true, deadlineMs: -1 }, error: /deadlineMs/ }],
   'POST /v1/provider/pause': [{ body: { now: true, forMs: 1 }, error: /forMs/ }],
   'POST /v1/provider/reclaim': [{ body: { job: ENDED_JOB }, error: /nobody was stopped/ }],
+  'PUT /v1/deputy': [{ body: { host: 'other' }, error: /is called other/ }],
+  'DELETE /v1/deputy': [{ error: /no deputy/ }],
   'DELETE /v1/provider/deputies/:who': [{ param: 'anna', error: /has no deputy here/ }],
   'POST /v1/provider/end': [{ body: { job: ENDED_JOB }, error: /is running here/ }],
   'PATCH /v1/provider': [
@@ -236,6 +238,7 @@ const NO_INPUT = 'it takes no input'
 export const ROUTES_WITHOUT_ROW: Readonly<Record<string, string>> = {
   'POST /v1/providers/search': READS,
   'POST /v1/privacy/check': READS,
+  'POST /v1/deputy/check': READS,
   'POST /v1/jobs/forecast': READS,
   'POST /v1/jobs/:job/variables/match': READS,
   'POST /v1/statement/check': READS,

@@ -1863,6 +1863,8 @@ export interface NodeStatus {
   activeJobs: Array<string>
   /** those of them that wait for a provider or for another job */
   waitingJobs?: Array<string> | undefined
+  /** how many jobs have unconfirmed deletion requests; absent if none has */
+  pendingDeletions?: number | undefined
   /** those that end within a minute if this node stops paying */
   paidJobs?: Array<string> | undefined
   /** what failed at startup, most important first */
@@ -2407,6 +2409,59 @@ export interface Operations {
       ending: Array<string>
     }
   }
+  /** List the deputies that this machine runs for others */
+  'GET /v1/provider/deputies': {
+    answer: {
+      /** the setting `deputies` */
+      allowed: 'off' | 'friends' | 'members'
+      /** why this machine can run none */
+      problem?: string | undefined
+      maxDeputies: number
+      memoryMib: number
+      quotaBytes: number
+      deputies: Array<{
+        /** the peer ID of the user's machine */
+        user: string
+        /** the friend's or member's name */
+        name: string
+        /** `running`: it has no work, and stops soon. `idle`: it uses no memory. `stopped`: it cannot run */
+        state: 'busy' | 'running' | 'idle' | 'stopped'
+        /** why it cannot run, or has no network */
+        why?: string | undefined
+        usedBytes: number
+        /** the number of results that its user has not downloaded */
+        uncollected: number
+        createdAt: number
+        /** when its user's machine last asked for it */
+        contactAt: number
+        /** when it is deleted, unless it gets work or is contacted before */
+        deletesAt?: number | undefined
+      }>
+    }
+  }
+  /** Cancel the work of a person's deputies, and delete them */
+  'DELETE /v1/provider/deputies/:who': {
+    answer: {
+      removed: Array<{
+        /** the peer ID of the user's machine */
+        user: string
+        /** the friend's or member's name */
+        name: string
+        /** `running`: it has no work, and stops soon. `idle`: it uses no memory. `stopped`: it cannot run */
+        state: 'busy' | 'running' | 'idle' | 'stopped'
+        /** why it cannot run, or has no network */
+        why?: string | undefined
+        usedBytes: number
+        /** the number of results that its user has not downloaded */
+        uncollected: number
+        createdAt: number
+        /** when its user's machine last asked for it */
+        contactAt: number
+        /** when it is deleted, unless it gets work or is contacted before */
+        deletesAt?: number | undefined
+      }>
+    }
+  }
   /** Accept jobs again after a pause or a drain */
   'POST /v1/provider/resume': { answer: ProviderState }
   /** Search for providers by querying the nodes that store their advertisements */
@@ -2533,6 +2588,8 @@ export interface Operations {
       powerLimit?: string | undefined
       images?: Array<string> | undefined
       dataHosts?: Array<string> | undefined
+      /** whose deputies this machine runs */
+      deputies?: 'off' | 'friends' | 'members' | undefined
       hours?: string | undefined
     }
     answer: ProviderState
@@ -4259,6 +4316,266 @@ export interface Operations {
       id: string
     }
   }
+  /** Get this user's deputy, and its last report */
+  'GET /v1/deputy': {
+    query?: { waitMs?: number | undefined }
+    answer: {
+      /** absent if the user has none */
+      deputy?:
+        | {
+            host: {
+              peer: string
+              name: string
+            }
+            /** when the user chose this host */
+            since: number
+            /** `silent` and `refused` describe the host; the report is then that of `seenAt` */
+            state: 'running' | 'idle' | 'silent' | 'refused'
+            /** what the host said, or why it cannot be reached */
+            why?: string | undefined
+            /** when the host last responded */
+            seenAt: number
+            terms?:
+              | {
+                  /** the memory that a deputy may use */
+                  memoryMib: number
+                  /** the disk space for its uploads, results and backups */
+                  quotaBytes: number
+                  /** the host's setting `dataHosts`, as it applies to this user */
+                  dataHosts?: Array<string> | undefined
+                }
+              | undefined
+            usedBytes?: number | undefined
+            report?:
+              | {
+                  /** when the deputy wrote it, by the host's clock */
+                  at: number
+                  /** the deputy's peer ID */
+                  peer: string
+                  /** whether work waits or runs */
+                  isBusy: boolean
+                  /** results that have not been downloaded, or were deleted before that */
+                  uncollected: Array<{
+                    kind: 'job' | 'map' | 'study' | 'pipeline'
+                    /** the job's ID, or the workload's name */
+                    id: string
+                    name: string
+                    /** when the deputy deletes the result */
+                    deletesAt: number
+                  }>
+                  /** its newest jobs and workloads, unchecked, since it may have another release */
+                  list: unknown
+                }
+              | undefined
+            /** about results that will be deleted soon, and work that was lost */
+            warnings: Array<string>
+          }
+        | undefined
+    }
+  }
+  /** Choose a host, whose owner can then read the user's detached work */
+  'PUT /v1/deputy': {
+    body: {
+      /** a machine's name or peer ID */
+      host: string
+    }
+    answer: {
+      /** absent if the user has none */
+      deputy?:
+        | {
+            host: {
+              peer: string
+              name: string
+            }
+            /** when the user chose this host */
+            since: number
+            /** `silent` and `refused` describe the host; the report is then that of `seenAt` */
+            state: 'running' | 'idle' | 'silent' | 'refused'
+            /** what the host said, or why it cannot be reached */
+            why?: string | undefined
+            /** when the host last responded */
+            seenAt: number
+            terms?:
+              | {
+                  /** the memory that a deputy may use */
+                  memoryMib: number
+                  /** the disk space for its uploads, results and backups */
+                  quotaBytes: number
+                  /** the host's setting `dataHosts`, as it applies to this user */
+                  dataHosts?: Array<string> | undefined
+                }
+              | undefined
+            usedBytes?: number | undefined
+            report?:
+              | {
+                  /** when the deputy wrote it, by the host's clock */
+                  at: number
+                  /** the deputy's peer ID */
+                  peer: string
+                  /** whether work waits or runs */
+                  isBusy: boolean
+                  /** results that have not been downloaded, or were deleted before that */
+                  uncollected: Array<{
+                    kind: 'job' | 'map' | 'study' | 'pipeline'
+                    /** the job's ID, or the workload's name */
+                    id: string
+                    name: string
+                    /** when the deputy deletes the result */
+                    deletesAt: number
+                  }>
+                  /** its newest jobs and workloads, unchecked, since it may have another release */
+                  list: unknown
+                }
+              | undefined
+            /** about results that will be deleted soon, and work that was lost */
+            warnings: Array<string>
+          }
+        | undefined
+    }
+  }
+  /** Revoke the deputy's key, and delete it with its work and results */
+  'DELETE /v1/deputy': {
+    answer: {
+      host: {
+        peer: string
+        name: string
+      }
+      /** if not, the host deletes it once it can be reached */
+      isDeleted: boolean
+    }
+  }
+  /** List the jobs and workloads in the deputy's report */
+  'GET /v1/deputy/jobs': {
+    query?: { state?: string | undefined; text?: string | undefined; plans?: 'true' | 'false' | undefined }
+    answer: {
+      /** absent if the user has none */
+      deputy?:
+        | {
+            host: {
+              peer: string
+              name: string
+            }
+            /** when the user chose this host */
+            since: number
+            /** `silent` and `refused` describe the host; the report is then that of `seenAt` */
+            state: 'running' | 'idle' | 'silent' | 'refused'
+            /** what the host said, or why it cannot be reached */
+            why?: string | undefined
+            /** when the host last responded */
+            seenAt: number
+            terms?:
+              | {
+                  /** the memory that a deputy may use */
+                  memoryMib: number
+                  /** the disk space for its uploads, results and backups */
+                  quotaBytes: number
+                  /** the host's setting `dataHosts`, as it applies to this user */
+                  dataHosts?: Array<string> | undefined
+                }
+              | undefined
+            usedBytes?: number | undefined
+            /** about results that will be deleted soon, and work that was lost */
+            warnings: Array<string>
+          }
+        | undefined
+      /** its jobs and workloads, newest first */
+      rows: Array<
+        | (JobState & {
+            parent?:
+              | {
+                  kind: 'service' | 'map' | 'study' | 'pipeline'
+                  name: string
+                }
+              | undefined
+          })
+        | {
+            kind: 'service' | 'map' | 'study' | 'pipeline'
+            name: string
+            /** its own state, as its own route reports it, `damaged`, or `removed` if only its jobs are left */
+            state: string
+            /** what it waits for or why it ended, or empty */
+            note: string
+            /** its ready replicas, or its finished pieces, trials or steps; absent once it is removed */
+            progress?:
+              | {
+                  done: number
+                  failed: number
+                  total: number
+                }
+              | undefined
+            /** empty for a pipeline and for a removed map */
+            command: Array<string>
+            /** the names of the steps of a pipeline */
+            steps?: Array<string> | undefined
+            /** names of the providers that run its jobs now */
+            providers: Array<string>
+            /** once it is removed: when its last job was submitted */
+            submittedAt: number
+            /** when its last job was submitted, which gives its place in the list */
+            lastJobAt?: number | undefined
+            endedAt?: number | undefined
+            /** its cost over all leases, with one entry for credits and for each currency; absent if it was free so far */
+            cost?:
+              | Array<{
+                  /** absent for credits */
+                  currency?: string | undefined
+                  /** the cost so far, in millionths */
+                  spentMicro: number
+                  /** the hourly cost of the leases that run now */
+                  microPerHour: number
+                  /** set until every lease has its receipt */
+                  isEstimate?: true | undefined
+                  /** for a running workload: the time that the rest of the monthly limit pays for, at the rate of all jobs */
+                  limitLastsMs?: number | undefined
+                }>
+              | undefined
+          }
+      >
+      /** false if its report lacks rows that may match */
+      isComplete: boolean
+    }
+  }
+  /** Ask which machines would run a deputy */
+  'GET /v1/deputy/hosts': {
+    query?: { host?: string | undefined; waitMs?: number | undefined }
+    answer: {
+      hosts: Array<{
+        peer: string
+        name: string
+        /** present if it would run a deputy for this user */
+        terms?:
+          | {
+              /** the memory that a deputy may use */
+              memoryMib: number
+              /** the disk space for its uploads, results and backups */
+              quotaBytes: number
+              /** the host's setting `dataHosts`, as it applies to this user */
+              dataHosts?: Array<string> | undefined
+            }
+          | undefined
+        /** why it would not */
+        why?: string | undefined
+      }>
+    }
+  }
+  /** Ask whether jobs may go to the deputy */
+  'POST /v1/deputy/check': {
+    body: {
+      jobs: Array<{
+        needs: JobNeeds
+        command: Array<string>
+        only?: string | undefined
+        volume?: Array<string> | undefined
+        notify?: Array<string> | undefined
+      }>
+      /** the work must go to the deputy, so check only whether it may */
+      isChosen?: boolean | undefined
+    }
+    answer: {
+      /** why the work must stay on this machine; absent if it may go */
+      reason?: string | undefined
+    }
+  }
   /** Read the wallet's balances and payment channels from its chain */
   'GET /v1/wallet': {
     answer: {
@@ -5103,6 +5420,8 @@ export interface Operations {
     answer: {
       admitted: boolean
       paths?: number | undefined
+      /** the named datasets that the files belong to or derive from */
+      datasets?: Array<string> | undefined
     }
   }
   /** Remove the name and the rule of a dataset */

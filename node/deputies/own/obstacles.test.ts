@@ -72,6 +72,7 @@ for (const [name, job, node, expected] of [
   ['only a pool', {}, { providers: [{ peer: 'pool', pool: {}, advert: {} }] }, /pool/],
   ['a pool beside a provider', {}, { providers: [{ peer: 'pool', pool: {}, advert: {} }, 'desk'] }, undefined],
   ['a provider outside --only', { only: 'token-1' }, { providers: ['joined', 'desk'] }, /join tokens/],
+  ['--forget', { needs: { forget: true } }, { providers: ['desk'] }, /copy despite --forget/],
   ['nobody online', {}, {}, undefined],
   ['only a seller', {}, { providers: [SELLER], prices: [USD] }, /money/],
   ['a seller who does not charge this user', {}, { providers: [SELLER], prices: [FREE] }, undefined],

@@ -41,9 +41,10 @@ export function findRefusal(
   return blocked && `${host.name} does not let deputies reach the webhook on ${blocked}`
 }
 
-/** Whether the job would lose the providers that it needs, or a start at once. Returns a clause like `findRefusal`. */
+/** What the job would lose at the deputy, such as its providers or a start at once. Returns a clause too. */
 export async function findDrawback(node: Node, job: CheckedJob): Promise<string | undefined> {
   const { needs } = job
+  if (needs.forget === true) return "your deputy's host would keep a copy despite --forget"
   const rules: AudienceRule[] = [parseRule(job.only ?? (node.people.only || ANYONE)) ?? []].flat()
   const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
   const allowed = providers.filter(({ peer, poolOf }) => isInAudience(node.people.contacts, rules, poolOf ?? peer))
