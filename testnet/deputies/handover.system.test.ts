@@ -53,7 +53,11 @@ for (const [name, flags, reason] of [
   ['a volume', ['--volume=cache:/cache'], /because its volumes belong to this machine/],
   ['a program to notify', ['--notify=true'], /because a deputy can notify only https webhooks/],
   ['a webhook that the host blocks', ['--notify=https://127.0.0.1:1/'], /because host does not let deputies reach/],
-  ['data beyond the quota', ['--data=large=../large'], /because your deputy cannot take it: this work needs 68.2 MB, but/]
+  [
+    'data beyond the quota',
+    ['--data=large=../large'],
+    /because your deputy cannot take it: this work needs 68.2 MB, but/
+  ]
 ] as const)
   test(`${NEEDS} work stays on the laptop and says why: ${name}`, async (t) => {
     const { code, stdout, stderr } = await detach(['--wait=1h', '--gpus=8', ...flags])

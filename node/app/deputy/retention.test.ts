@@ -227,7 +227,8 @@ test('a removed workload makes room only if it was collected', async (t) => {
 
 test('a result stays while a job may read it', async (t) => {
   const { node, retention, addJob, collect, uncollected } = await deputy(t)
-  const [collected, other] = [addJob('prepare', 80_000), addJob('other', 10)]
+  const collected = addJob('prepare', 80_000)
+  const other = addJob('other', 10)
   await collect(collected)
   const reader = addJob('train', 0, { phase: 'waiting' })
   for (const { name } of [collected, other])

@@ -17,8 +17,14 @@ import type { Sandbox } from './hosted-deputy.ts'
 /** A host whose sandboxes are doubles. Anna is a friend, and Ben a member. */
 class Bench {
   readonly config = {
-    ...{ dataDir: mkdtempSync(join(tmpdir(), 'swarm-deputies-')), network: 'lab', deputies: 'members', dataHosts: [] },
-    ...{ maxDeputies: 8, deputyMemoryMib: 768, deputyDiskMib: 1, deputyIdleMs: 10 * MINUTE_MS }
+    dataDir: mkdtempSync(join(tmpdir(), 'swarm-deputies-')),
+    network: 'lab',
+    deputies: 'members',
+    dataHosts: [],
+    maxDeputies: 8,
+    deputyMemoryMib: 768,
+    deputyDiskMib: 1,
+    deputyIdleMs: 10 * MINUTE_MS
   }
   readonly calls: string[] = []
   readonly sandboxes = new Set<{ crash: (reason: string) => void }>()

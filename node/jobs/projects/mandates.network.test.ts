@@ -51,7 +51,8 @@ test.serial('each change of her lists and settings is announced once', async (t)
 test.serial("the deputy's jobs go where hers would, except to her laptop", async (t) => {
   const scene = await Scene.create(t, 'managed', 'provider')
   const { olga, anna } = scene
-  const [desk, carl] = [await scene.add('desk'), await scene.add('carl')]
+  const desk = await scene.add('desk')
+  const carl = await scene.add('carl')
   await until(() => carl.peer in (olga.people.contacts.members ?? {}), 'she knows Carl')
   await scene.befriend(anna, 'Annie')
   olga.people.setOwn(desk.peer, true)

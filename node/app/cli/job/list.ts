@@ -127,7 +127,11 @@ function printPage({ out, err }: Output, page: Page, hasDeputy: boolean): void {
 }
 
 /** @throws UsageError if no workload has this name */
-async function findWorkloads(client: ApiClient, parent: string, deputy: DeputyWork | undefined): Promise<WorkloadRow[]> {
+async function findWorkloads(
+  client: ApiClient,
+  parent: string,
+  deputy: DeputyWork | undefined
+): Promise<WorkloadRow[]> {
   const query = { parent: parent.slice(0, 64), group: 'true', limit: '1' } as const
   const { workloads } = (await responseJson(client.jobs.$get({ query }))) as GroupedPage
   if (workloads === undefined)
@@ -135,7 +139,8 @@ async function findWorkloads(client: ApiClient, parent: string, deputy: DeputyWo
       'the running node is too old to list the jobs of a workload',
       'restart it with `swarm stop` and `swarm start`'
     )
-  const others = deputy === undefined ? [] : await (await import('../places/job-rows.ts')).deputyWorkloads(deputy, parent)
+  const others =
+    deputy === undefined ? [] : await (await import('../places/job-rows.ts')).deputyWorkloads(deputy, parent)
   const all = [...workloads, ...(others ?? [])]
   if (all.length > 0) return all
   if (others === undefined)
