@@ -3,6 +3,8 @@ import type { Mandate } from '../jobs/projects/mandate.ts'
 
 /** The hidden command that runs in the sandbox. */
 export const DEPUTY_COMMAND = 'remote-deputy'
+/** The variable with the host's peer ID. */
+export const HOST_VARIABLE = 'DEPUTY_HOST'
 
 /** All are POST requests of the host. */
 export const ControlPath = {

@@ -77,6 +77,8 @@ export interface CreateNodeOptions {
   version: string
   /** Which third-party hosts the node may contact on its own. Default: none. */
   outside?: Outside
+  /** If this node is a deputy, the peer ID of its host. */
+  deputyHost?: string | undefined
   overrides?: NodeOverrides & PoolOverrides
 }
 
@@ -86,7 +88,7 @@ export interface CreateNodeOptions {
  * @throws StoreError, IdentityError, AddressError
  */
 export async function createNode(options: CreateNodeOptions): Promise<SwarmNode> {
-  const { config: inputConfig, version, outside = CLOSED_OUTSIDE, overrides = {} } = options
+  const { config: inputConfig, version, outside = CLOSED_OUTSIDE, deputyHost, overrides = {} } = options
   await using cleanup = new AsyncDisposableStack()
   const link: InterpreterLink = {
     stateOf: () => interpreter.state,
@@ -99,14 +101,16 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
     { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
-    { ...overrides.stateMachine, vouchers: wallet.vouchers },
+    { ...overrides.stateMachine, vouchers: wallet.vouchers, host: deputyHost },
     cleanup
   )
   const context = { ...foundation, ...connection, ...records, version, wallet }
   const isOwnOrFriend = (peer: string): boolean =>
     [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(guests.actsFor(peer)) &&
     !people.banned.includes(peer)
-  const exchange = openExchange({ ...context, isOwnOrFriend }, link, () => hosting.work, cleanup)
+  // A deputy's quota would count each result twice, and the archive would outlast the result's deletion.
+  const keepsArchives = deputyHost === undefined
+  const exchange = openExchange({ ...context, isOwnOrFriend, keepsArchives }, link, () => hosting.work, cleanup)
   const base = { ...context, ...exchange }
   const hosting = await openHosting(base, link, overrides.work, cleanup)
   const now = (): number => base.clock.wallMs()

@@ -3,7 +3,7 @@ import { DEFAULT_TERMS, MAX_PHASE_TIMEOUT_MS, MAX_RESTARTS } from '../limits.ts'
 import type { JobSpec } from '../job-spec.ts'
 import type { PeerOptions } from '../state-machine.ts'
 import { createCompletionRanker, type Ranker } from '../market/ranker.ts'
-import type { Terms } from '../messages/messages.ts'
+import type { PeerId, Terms } from '../messages/messages.ts'
 import { Revision } from '../revision.ts'
 
 export interface RequesterOptions extends PeerOptions {
@@ -20,11 +20,13 @@ export interface RequesterOptions extends PeerOptions {
    * @default false
    */
   onlyProved?: boolean
+  /** For a deputy, the node on the same machine. It answers even while that machine is offline. */
+  host?: PeerId | undefined
 }
 
 /** The options with their defaults. */
-export type RequesterContext = Required<Omit<RequesterOptions, 'vouchers' | 'dayMs'>> &
-  Pick<RequesterOptions, 'vouchers'>
+export type RequesterContext = Required<Omit<RequesterOptions, 'vouchers' | 'dayMs' | 'host'>> &
+  Pick<RequesterOptions, 'vouchers' | 'host'>
 
 export function createContext(options: RequesterOptions): RequesterContext {
   const ranker = options.ranker ?? createCompletionRanker(options.hash)

@@ -29,6 +29,8 @@ interface DaemonOptions {
   stderr: Sink
   /** For a confined node, where its monitor's stderr goes. */
   stderrIs?: StderrKind
+  /** If the node is a deputy, the peer ID of its host. */
+  deputyHost?: string | undefined
   /** Called before the API listens and workloads resume. */
   onCreated?: (node: SwarmNode) => Promise<void>
   /** Called once the API is listening, with the sink of the node's log. */
@@ -38,7 +40,7 @@ interface DaemonOptions {
 /** Resolves with the exit code when the node has ended. */
 export async function runDaemon(
   loaded: LoadedConfig,
-  { socket, stderr, onCreated, onReady, ...outputOptions }: DaemonOptions
+  { socket, stderr, deputyHost, onCreated, onReady, ...outputOptions }: DaemonOptions
 ): Promise<number> {
   const { config } = loaded
   const err = nodeOutput(stderr, backgroundLog(config.dataDir), outputOptions)
@@ -53,7 +55,7 @@ export async function runDaemon(
   const { openOutside } = await import('../../network/p2p/outside.ts')
   const node = await recordStartOutcome(
     config.dataDir,
-    createNode({ config, version: swarmVersion(), outside: openOutside(config) })
+    createNode({ config, version: swarmVersion(), outside: openOutside(config), deputyHost })
   )
   if (onCreated !== undefined) await closeOnFailure(node, onCreated(node))
   const stopController = new AbortController()

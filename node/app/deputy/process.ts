@@ -10,6 +10,7 @@ import {
   CONNECTION_WINDOW_BYTES,
   CONTROL_OPTIONS,
   ControlPath,
+  HOST_VARIABLE,
   type Start,
   type Usage
 } from '../../deputies/control.ts'
@@ -97,6 +98,7 @@ async function runNode(
   return await runDaemon(loaded, {
     socket,
     stderr: output.err,
+    deputyHost: env[HOST_VARIABLE],
     onCreated: async (node) => await node.mandates.adopt(mandate),
     async onReady(node, err) {
       const client = apiClient(socket)

@@ -9,7 +9,7 @@ import { environmentOfNode } from '../../lease/environment/environment.ts'
 import { hostPaths, pipSettings } from '../../lease/environment/packages/pip-settings.ts'
 import { PUBLIC_INDEX } from '../../lease/environment/packages/uv.ts'
 import { BUILD_FOLDER } from '../../machine/privileged/sandbox/build.ts'
-import { DEPUTY_COMMAND } from '../control.ts'
+import { DEPUTY_COMMAND, HOST_VARIABLE } from '../control.ts'
 
 const MAIN = fileURLToPath(new URL('../../app/cli/main.ts', import.meta.url))
 /** Where the public index keeps its files. */
@@ -53,6 +53,7 @@ export async function environmentOf({ config, p2p }: Pick<Facilities, 'config' |
       MALLOC_ARENA_MAX: '1',
       PIP_NO_CACHE_DIR: '1',
       [GIVEN_COPY]: ROOT,
+      [HOST_VARIABLE]: p2p.self,
       http_proxy: GATEWAY_URL,
       https_proxy: GATEWAY_URL,
       SWARM_DATA_DIR: `${BUILD_FOLDER}/node`,

@@ -36,6 +36,8 @@ export interface OutputFetcherOptions {
   clock: Clock
   /** Largest result of one provider that is fetched. */
   maxBytes: () => number
+  /** Whether small archives stay after they are unpacked. Default: true. */
+  keepsArchives?: boolean
   /** Whether the job's program succeeded. */
   hasSucceeded?: (job: JobId) => boolean
   /** Completes the result of a job that has restarted or lost workers. */
@@ -106,7 +108,8 @@ export class OutputFetcher {
       const row = { ...baseRow, ...(kept && { kept }), ...unpackResult }
       await this.#options.files.saveListing(job, blob.sha256, listing)
       await this.#saveUnpacked(record, row)
-      if (blob.sizeBytes > MAX_KEPT_ARCHIVE_BYTES) await blobs.release(blob.sha256, resultOwner(job))
+      if (blob.sizeBytes > MAX_KEPT_ARCHIVE_BYTES || this.#options.keepsArchives === false)
+        await blobs.release(blob.sha256, resultOwner(job))
       return { row, isRetryable: false }
     } catch (error) {
       return { row: { ...baseRow, missing: true, reason: (error as Error).message }, isRetryable: isTransient(error) }

@@ -16,9 +16,12 @@ export function probeTargets(transition: Transition, job: Job): PeerId[] {
   const gang = gangOf(job)
   const { asked, standbys } = transition.live(job.job)
   const peers = new Set([...(standbys?.peers ?? []), ...job.plan.map(({ peer }) => peer), ...asked])
-  return [...peers].filter(
-    (peer) => gang !== undefined && memberOf(gang, peer) === undefined && peer !== transition.context.self
-  )
+  const { self, host } = transition.context
+  // An answer from the same machine proves no connection. It counts only if the job could restart there.
+  const isHostStandby =
+    job.plan.some(({ peer }) => peer === host) || job.fitting?.some((peer) => peer === host) === true
+  if (host !== undefined && !isHostStandby) peers.delete(host)
+  return [...peers].filter((peer) => gang !== undefined && memberOf(gang, peer) === undefined && peer !== self)
 }
 
 /** Probes other peers with a StatusAsk. Any answer proves that this peer is not cut off. */

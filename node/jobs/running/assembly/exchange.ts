@@ -47,7 +47,7 @@ const COPY_SAVED_EVERY_MS = 1_000
 
 /** @param work returns the work runtime, which is created later and can be replaced */
 export function openExchange(
-  parts: Foundation & Connection & Records & { isOwnOrFriend: (peer: PeerId) => boolean },
+  parts: Foundation & Connection & Records & { isOwnOrFriend: (peer: PeerId) => boolean; keepsArchives: boolean },
   link: InterpreterLink,
   work: () => WorkRuntime,
   cleanup: AsyncDisposableStack

@@ -10,7 +10,7 @@ import type { Identity } from '../../../network/p2p/identity.ts'
 import { maxResultBytes } from '../../../files/result-limit.ts'
 
 /** The wallet's signer, and overrides for tests and the testnet. */
-export type StateMachineOverrides = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'vouchers'>
+export type StateMachineOverrides = Pick<PeerStateMachineOptions, 'ranker' | 'terms' | 'vouchers' | 'host'>
 
 export function createStateMachine(
   { peer: self, sign }: Pick<Identity, 'peer' | 'sign'>,
