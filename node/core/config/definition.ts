@@ -7,6 +7,7 @@ export const HELP_HEADINGS = {
   price: 'Pricing:',
   environment: 'Job environments:',
   disk: 'Disk limits and caches:',
+  deputies: "Other people's deputies:",
   network: 'Networking:',
   mesh: 'Connections between the providers of a job:',
   jobs: 'Job timeouts and history:',

@@ -271,31 +271,35 @@ export const provider = {
   deputies: setting<'off' | 'friends' | 'members'>({
     kind: kinds.oneOf(['off', 'friends', 'members']),
     default: 'off',
+    topic: 'deputies',
     description:
       "Whose deputies this machine runs, which manage their detached work: off, friends, or members (a private network's members, and friends)"
   }),
   maxDeputies: setting<number>({
     kind: kinds.integer(1, 1000),
     default: 8,
+    topic: 'deputies',
     description: 'Maximum number of deputies on this machine'
   }),
   deputyMemoryMib: setting<number>({
     name: 'deputy-memory',
     kind: quantities.mib(256, 1024 * 1024),
     default: 768,
+    topic: 'deputies',
     description: 'Memory limit of each deputy'
   }),
   deputyDiskMib: setting<number>({
     name: 'deputy-disk',
     kind: quantities.mib(16, 64 * 1024 * 1024),
     default: 50 * 1024,
-    topic: 'disk',
+    topic: 'deputies',
     description: "Quota for each deputy's uploads, results and backups"
   }),
   deputyIdleMs: setting<number>({
     name: 'deputy-idle',
     kind: quantities.duration(1000),
     default: 10 * MINUTE_MS,
+    topic: 'deputies',
     description: 'Time after which a deputy without work stops, until its user needs it again'
   }),
   maxTermMs: setting<number>({
