@@ -24,10 +24,13 @@ import { progressIn } from '../files/data/progress.ts'
 import { Alerts } from './alerts/watch.ts'
 import { ServiceInvitations } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
+import { PeerServices } from './peer-services.ts'
 import { People } from './people/people.ts'
 import { shownNameIn } from '../core/networks/networks.ts'
 import { MemberNames, unrestrictedJobs } from './people/member-names.ts'
 import { PeopleNode } from './people/people-node.ts'
+import { openAdoptedMandate } from './projects/adopted.ts'
+import { NodeMandates } from './projects/mandates.ts'
 import { Guests } from './projects/guests.ts'
 import { OwnProjects } from './projects/own-projects.ts'
 import { ProjectNode } from './projects/project-node.ts'
@@ -74,6 +77,8 @@ export interface CreateNodeOptions {
   version: string
   /** Which third-party hosts the node may contact on its own. Default: none. */
   outside?: Outside
+  /** If this node is a deputy, the peer ID of its host. */
+  deputyHost?: string | undefined
   overrides?: NodeOverrides & PoolOverrides
 }
 
@@ -83,7 +88,7 @@ export interface CreateNodeOptions {
  * @throws StoreError, IdentityError, AddressError
  */
 export async function createNode(options: CreateNodeOptions): Promise<SwarmNode> {
-  const { config: inputConfig, version, outside = CLOSED_OUTSIDE, overrides = {} } = options
+  const { config: inputConfig, version, outside = CLOSED_OUTSIDE, deputyHost, overrides = {} } = options
   await using cleanup = new AsyncDisposableStack()
   const link: InterpreterLink = {
     stateOf: () => interpreter.state,
@@ -96,20 +101,25 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const connection = await connect(foundation, link, version, cleanup)
   const { records, state } = await openRecords(
     { ...foundation, p2p: connection.p2p, keptSource: (peer) => exchange.bulk.keptSource(peer) },
-    { ...overrides.stateMachine, vouchers: wallet.vouchers },
+    { ...overrides.stateMachine, vouchers: wallet.vouchers, host: deputyHost },
     cleanup
   )
   const context = { ...foundation, ...connection, ...records, version, wallet }
   const isOwnOrFriend = (peer: string): boolean =>
-    [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(peer) &&
+    [context.self, ...people.owners, ...people.marked, ...people.friendly].includes(guests.actsFor(peer)) &&
     !people.banned.includes(peer)
-  const exchange = openExchange({ ...context, isOwnOrFriend }, link, () => hosting.work, cleanup)
+  // A deputy's quota would count each result twice, and the archive would outlast the result's deletion.
+  const keepsArchives = deputyHost === undefined
+  const exchange = openExchange({ ...context, isOwnOrFriend, keepsArchives }, link, () => hosting.work, cleanup)
   const base = { ...context, ...exchange }
   const hosting = await openHosting(base, link, overrides.work, cleanup)
   const now = (): number => base.clock.wallMs()
   // Set later. A lease from before a restart can end while the node is still being assembled.
-  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined } = {}
-  const onPeopleChange = (): void => lateBound.provider?.refreshPeople()
+  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined; mandates?: NodeMandates } = {}
+  const onPeopleChange = (): void => {
+    lateBound.provider?.refreshPeople()
+    lateBound.mandates?.refresh()
+  }
   const peopleStore = new People({
     file: join(base.config.dataDir, 'people.json'),
     now,
@@ -152,8 +162,10 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     self: base.self,
     network: base.config.network,
     now,
-    isFriend: (owner) => peopleStore.friendly.includes(owner) && !peopleStore.banned.includes(owner)
+    isFriend: (owner) => peopleStore.friendly.includes(owner) && !peopleStore.banned.includes(owner),
+    isKnown: (owner) => people.knows(owner, stateOf().provider.live.settings?.allow ?? [])
   })
+  const adopted = openAdoptedMandate(base)
   const projects = new ProjectNode({
     ...base,
     guests,
@@ -162,33 +174,37 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     secret: base.closedNetwork?.secret,
     stateOf,
     own: new OwnProjects(join(base.config.dataDir, 'projects.json'), now),
-    key: base.projectKey,
+    key: adopted === undefined ? base.projectKey : undefined,
     takeCheck: overrides.takeProjectCheck,
     onChange: onPeopleChange,
     endJobs: (requesters) => void lateBound.provider?.endJobs({ requesters })
   })
   cleanup.defer(() => projects.stop())
   cleanup.defer(base.events.subscribe((event) => projects.onEvent(event)))
-  const name = (): string => stateOf().provider.live.settings?.name ?? base.config.name
+  const name = (): string => adopted?.current?.name ?? stateOf().provider.live.settings?.name ?? base.config.name
+  const shownName = (): string | undefined =>
+    adopted?.current?.shownName ?? (base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork))
   const members = new MemberNames({
     section: base.store.hosted,
     self: base.self,
     isPrivate: base.closedNetwork !== undefined,
     ownName: name,
-    shownName: () => base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork),
+    shownName,
     unrestrictedJobs: () => unrestrictedJobs(stateOf().requester),
     client: base.client
   })
   await members.open()
   cleanup.defer(async () => await members.close())
   cleanup.defer(base.events.subscribe((event) => members.onEvent(event)))
-  const people = new PeopleNode({
+  const people: PeopleNode = new PeopleNode({
     people: peopleStore,
     config: base.config,
     guests,
     ownerLink,
     ownTokens,
     hosts: () => projects.machines,
+    mandate: adopted,
+    onOnlyChange: () => lateBound.mandates?.refresh(),
     network: base.config.network,
     isPrivate: base.closedNetwork !== undefined,
     secret: base.closedNetwork?.secret,
@@ -199,10 +215,31 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     p2p: base.p2p,
     client: base.client
   })
+  const mandates = new NodeMandates({
+    ...base,
+    adopted,
+    store: peopleStore,
+    people,
+    projects,
+    name,
+    shownName,
+    stateOf
+  })
+  lateBound.mandates = mandates
+  cleanup.defer(() => mandates.stop())
   const pool = (action: PoolAction): void => lateBound.poolRole?.act?.(action)
-  const roles = { ...base, isOwnOrFriend, isGuest: (peer: string) => guests.peers.includes(peer) }
+  const isGuest = (peer: string): boolean => guests.peers.includes(peer) || guests.actsFor(peer) !== peer
+  const roles = { ...base, isOwnOrFriend, isGuest }
   const running = runProtocol(
-    { ...base, hosting, people, members, pool, mayReceive: (message) => mayReceive(roles, message) },
+    {
+      ...base,
+      hosting,
+      people,
+      members,
+      pool,
+      deputyPass: mandates.pass,
+      mayReceive: (message) => mayReceive(roles, message)
+    },
     state,
     link,
     overrides.failure,
@@ -265,6 +302,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     earnings: async () => await (await assembled.promise).bills.earnings(),
     now
   })
+  const peerServices = new PeerServices(client)
   // Handles streams from other nodes. For a `service` request, each component's `admit` is tried in turn until one
   // accepts the key. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
@@ -278,6 +316,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
       admitNeededCheck(parts, key, from) ??
       refundHandlerFor(parts, key, from) ??
       projects.admit(key, from) ??
+      peerServices.admit(key, from) ??
       (parts.managed.isNonMember(from) && !isOwnOrFriend(from) ? undefined : members.admit(key)) ??
       reporter.admit(key, from) ??
       people.admit(key, from) ??
@@ -359,6 +398,9 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     invited,
     people,
     projects,
+    mandates,
+    peerServices,
+    facilities: { config, host: () => hosting.host, p2p, isOwnOrFriend, isGuest: roles.isGuest },
     promises,
     proofs,
     measured,
@@ -391,6 +433,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   hosting.keepReady()
   teardown.defer(watchClocks(interpreter, p2p))
   await projects.start()
+  mandates.start()
   tokens.start()
   teardown.defer(() => tokens.stop())
   teardown.defer(async () => await ownerLink.stop())

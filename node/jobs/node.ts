@@ -26,6 +26,9 @@ import type { ServiceInvitations } from './invitations/invited.ts'
 import type { PeopleNode } from './people/people-node.ts'
 import type { OwnerLink } from './tokens/owner-link.ts'
 import type { TokenNode } from './tokens/token-node.ts'
+import type { Facilities } from './hosted/facilities.ts'
+import type { PeerServices } from './peer-services.ts'
+import type { Mandates } from './projects/mandate.ts'
 import type { ProjectNode } from './projects/project-node.ts'
 import type {
   Attachment,
@@ -106,6 +109,7 @@ export type ProviderPatch = Partial<
   /** When the machine accepts jobs, in the format of the `hours` setting. */
   hours?: string
   dataHosts?: string[]
+  deputies?: Facilities['config']['deputies']
 }
 
 /** A job that ran on this machine. */
@@ -276,7 +280,7 @@ export interface SwarmNode {
   readonly limit: MonthlyLimit
   /** This node's own machines, its friends' and those of its private network. */
   readonly machines: {
-    list: () => Promise<MachineView[]>
+    list: (waitMs?: number) => Promise<MachineView[]>
     queue: () => Promise<NetworkQueue>
     forget: (peer: PeerId) => Promise<void>
   }
@@ -305,6 +309,10 @@ export interface SwarmNode {
   >
   /** Project keys, with which ephemeral nodes such as CI runners use friends' machines. */
   readonly projects: Pick<ProjectNode, 'view' | 'add' | 'remove'>
+  /** The key and the contacts with which a deputy works for its user. */
+  readonly mandates: Mandates
+  readonly facilities: Facilities
+  readonly peerServices: Pick<PeerServices, 'open' | 'serve'>
   /** Join tokens, with which new machines join as this node's providers. */
   readonly tokens: Pick<TokenNode, 'view' | 'create' | 'revoke'>
   /** The images and machines that `--only attested` accepts. */

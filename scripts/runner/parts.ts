@@ -64,6 +64,7 @@ export const PARTS = {
     'node/jobs',
     'node/python',
     'node/workloads',
+    'node/deputies',
     'scripts/docs',
     'testnet/cli',
     'testnet/experiment',
@@ -75,6 +76,7 @@ export const PARTS = {
   ],
   /** Promises for every workload, lost providers, payment and NAT. */
   guarantees: [
+    'testnet/deputies',
     'testnet/guarantees',
     'testnet/nemesis',
     'testnet/soak',
@@ -104,7 +106,7 @@ export const PARTS = {
   clusters: [
     'testnet/clusters',
     ...systemFiles('scripts', 'bootstrap', 'bundle', 'bundle-cli', 'package', 'setup/sudo'),
-    ...systemFiles('testnet/local', 'released-older', 'released-restarts')
+    ...systemFiles('testnet/local', 'released-older', 'released-restarts', 'released-mandates')
   ],
   /** Fine-tuning, serving, `--sync` and GPUs. */
   models: [

@@ -72,7 +72,8 @@ export function recentRecords(project: string): JobRecord[] {
 }
 
 export function applyCommand({ job, host }: Pick<JobRecord, 'job' | 'host'>): string {
-  return `swarm ${host === '' ? '' : `--on ${host} `}job apply ${job}`
+  // The command finds the work of `@deputy` by itself, and no ssh host begins with `@`.
+  return `swarm ${host === '' || host.startsWith('@') ? '' : `--on ${host} `}job apply ${job}`
 }
 
 function recentJobs(dataDir: string, project: string): string[] {

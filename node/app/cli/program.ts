@@ -23,6 +23,7 @@ import { addPeopleCommands } from './people/commands.ts'
 import { addFlags, addRunFileFlags, addRunFlags, rejectRepeatedList, collectRepeated } from '../submit/job/flags.ts'
 import { SHORT_RUN_HELP } from './run/short-help.ts'
 import { withShortHelp } from './short-help.ts'
+import { addDeputyCommands } from './deputy/commands.ts'
 import { addServeCommands } from './serve/commands.ts'
 import { addShortcuts } from './shortcuts/commands.ts'
 import { addSettings, addStartCommand, swarm } from './start/command.ts'
@@ -43,11 +44,16 @@ export async function createProgram(argv: readonly string[]): Promise<Command> {
   await addNodeGroup(program.commandsGroup('Run a node and lend GPUs:'), argv)
   addNetworkGroup(program.commandsGroup('Friends and networks:'))
   addSetupGroup(program.commandsGroup('Set up and troubleshoot:'))
-  // An internal command for `--on`, hidden from help and completion.
+  // Internal commands for `--on` and for deputies, hidden from help and completion.
   if (argv[0] === 'remote-host')
     subcommandAdder(program)('remote-host', 'serve `swarm --on` over stdio').runs(
       () => import('../remote/host.ts'),
       'serveRemote'
+    )
+  if (argv[0] === 'remote-deputy')
+    subcommandAdder(program)('remote-deputy', "run a deputy's node, and serve its host over stdio").runs(
+      () => import('../deputy/process.ts'),
+      'serveDeputy'
     )
   return program.helpCommand(...HELP_COMMAND)
 }
@@ -132,6 +138,7 @@ async function addNodeGroup(program: Command, argv: readonly string[]): Promise<
     .runs(() => import('./own-node/drain.ts'), 'drainNode')
     .option(...DEADLINE_OPTION)
   await addServiceCommands(program, argv)
+  addDeputyCommands(program)
   addSlurmCommands(program)
   add('limit', 'show or set how much money your jobs may spend in a month')
     .runs(() => import('./own-node/limit.ts'), 'monthlyLimit')
@@ -217,6 +224,7 @@ function addNotebookCommand(program: Command): void {
 const NOTEBOOK_EXCLUDED_FLAGS: ReadonlySet<string> = new Set([
   ...ALL_FIELDS.filter(([, { not = [] }]) => not.includes('notebook')).map(([name]) => name),
   'unset',
+  'noDeputy',
   'dryRun',
   'quiet'
 ])
@@ -257,6 +265,7 @@ function addProviderCommands(program: Command): void {
     )
     .option('--attach', 'allow requesters to connect to their running jobs (default)')
     .option('--no-attach', 'do not allow connections to running jobs')
+    .option('--deputies <WHO>', 'whose detached work this machine manages while they sleep: off, friends or members')
     .optionsGroup('Listing:')
     .option('--price <AMOUNT>', 'price per GPU hour, like 0.40USD; in credits without a currency')
     .option('--charge-friends <on|off>', 'whether friends pay a price in a currency (default: off)')
@@ -285,6 +294,11 @@ function addProviderCommands(program: Command): void {
     () => import('./provider/price.ts'),
     'showPrice'
   )
+  const loadDeputies = () => import('./provider/deputies.ts')
+  const deputies = add('deputies', "list the deputies that manage other people's detached work on this machine")
+  subcommandAdder(deputies.runs(loadDeputies, 'listDeputies'))('remove', 'delete a deputy, with its work and results')
+    .runs(loadDeputies, 'removeDeputies')
+    .argument('<WHO>', "a friend's or member's name, or the peer ID of one machine")
   add('reclaim', "take this machine's GPUs back for your queued job; guests get their grace period")
     .runs(loadPause, 'reclaim')
     .argument('[job]', 'ID or ID prefix of your job, if several are queued')

@@ -52,10 +52,23 @@ export async function followWork<View extends { name: string; state: string }>(
   return await end(view)
 }
 
+let sleepNote: string | undefined
+
+/** Sets the line in which `printDetached` says whether this machine may sleep. */
+export function noteSleep(text: string): void {
+  sleepNote = text
+}
+
+/** @param host the name of the deputy's host, as plain text */
+export function noteDeputy(host: string): void {
+  noteSleep(`your deputy on ${host} manages it; you can close this machine`)
+}
+
 /** For work that this node queues and restarts. */
 export function printDetached(err: Pick<Sink, 'line'>, goesOn: string, name: string, commands: Commands): void {
   printReattachHint(err, goesOn, name, commands)
-  if (!isOnHost()) err.line('queued work needs this machine awake; to let it sleep, submit with --on HOST')
+  if (sleepNote !== undefined) err.line(sleepNote)
+  else if (!isOnHost()) err.line('queued work needs this machine awake; to let it sleep, submit with --on HOST')
 }
 
 export function printReattachHint(

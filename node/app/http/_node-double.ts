@@ -1,4 +1,5 @@
 /** A `SwarmNode` for tests of the API and the command line. Tests set its state, push its events, and read the calls it got. */
+import type { Config } from '../../core/config/index.ts'
 import { Duplex } from 'node:stream'
 import type { DataView } from '../../files/data/data-node.ts'
 import { DataError, DataErrorCode } from '../../files/data/errors.ts'
@@ -20,6 +21,7 @@ import type { HistoryPage, HistoryQuery } from '../../jobs/history/pages.ts'
 import { groupKey, ParentIndex } from '../../jobs/history/parent-index.ts'
 import { matchesQuery, newestFirst } from '../../jobs/history/query.ts'
 import { Parties } from '../../jobs/people/parties.ts'
+import { EMPTY_MANDATE } from '../../jobs/projects/_mandate.ts'
 import type { PeopleView } from '../../jobs/people/people.ts'
 import type { UsageMeter } from '../../core/usage/view.ts'
 import type { HostedView, NodeStatus, ProviderQueryResult, SwarmNode } from '../../jobs/node.ts'
@@ -331,6 +333,21 @@ export function createNodeDouble(): NodeDouble {
       revoke: async (id) => ({ token: { id, mine: false, createdAt: 1, expiresAt: 2, machines: [] }, untold: [] })
     },
     ownerLink: { refused: new Promise(() => {}), view: undefined, whyNoAdmission: undefined },
+    mandates: { issue: () => EMPTY_MANDATE, revoke: async () => {}, onChange: () => () => {}, adopt: async () => {} },
+    facilities: {
+      config: {
+        dataDir: '/nowhere',
+        deputies: 'off',
+        maxDeputies: 8,
+        deputyMemoryMib: 768,
+        deputyDiskMib: 1024
+      } as Config,
+      host: () => ({ privileged: undefined }),
+      p2p: { self: '', addrs: () => [], dial: async () => await Promise.reject(new Error('no peers')) },
+      isOwnOrFriend: () => false,
+      isGuest: () => false
+    },
+    peerServices: { open: async () => await Promise.reject(new Error('no peers')), serve: () => () => {} },
     projects: {
       view: [],
       add: () => 'swarm-project-e30',

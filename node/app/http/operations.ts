@@ -50,6 +50,9 @@ import { StepsListSchema, StepsSchema } from '../../workloads/pipelines/schema.t
 import { StudiesSchema, StudySchema } from '../../workloads/studies/schema.ts'
 import { MachinesSchema, QueueSchema } from '../../jobs/machine-schema.ts'
 import { AttestationSchema } from '../../jobs/attestation/schema.ts'
+import { HostedDeputiesSchema, RemovedDeputiesSchema } from '../../deputies/host/schema.ts'
+import * as deputy from '../../deputies/own/schema.ts'
+import { DeputyRowsSchema, ObstacleSchema } from '../schema/deputy.ts'
 import { LimitSchema } from '../../jobs/limit/schema.ts'
 import * as wallet from '../../jobs/wallet/schema.ts'
 
@@ -131,6 +134,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/provider/reclaim': [
       'Stop as many guests on this machine as your queued `job` needs, and start it next',
       z.object({ job: z.string(), ending: z.array(z.string()) })
+    ],
+    'GET /v1/provider/deputies': ['List the deputies that this machine runs for others', HostedDeputiesSchema],
+    'DELETE /v1/provider/deputies/:who': [
+      "Cancel the work of a person's deputies, and delete them",
+      RemovedDeputiesSchema
     ],
     'POST /v1/provider/resume': ['Accept jobs again after a pause or a drain', ProviderSchema],
     'POST /v1/providers/search': [
@@ -324,6 +332,17 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/network/charter': ['Make this network a managed one, as its admin', z.object({ id: z.string() }), 201],
     'POST /v1/network/upgrade': ["Follow another node's upgrade", z.object({ id: z.string() })]
   },
+  Deputy: {
+    'GET /v1/deputy': ["Get this user's deputy, and its last report", deputy.OwnDeputySchema],
+    'PUT /v1/deputy': ["Choose a host, whose owner can then read the user's detached work", deputy.OwnDeputySchema],
+    'DELETE /v1/deputy': [
+      "Revoke the deputy's key, and delete it with its work and results",
+      deputy.DeputyRemovedSchema
+    ],
+    'GET /v1/deputy/jobs': ["List the jobs and workloads in the deputy's report", DeputyRowsSchema],
+    'GET /v1/deputy/hosts': ['Ask which machines would run a deputy', deputy.HostOffersSchema],
+    'POST /v1/deputy/check': ['Ask whether jobs may go to the deputy', ObstacleSchema]
+  },
   Wallet: {
     'GET /v1/wallet': ["Read the wallet's balances and payment channels from its chain", wallet.WalletSchema],
     'PATCH /v1/wallet': ['Create the wallet, or change its settings', wallet.WalletSchema],
@@ -377,7 +396,11 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
     'POST /v1/data': ['Register a named dataset and hash it; `only` gives it a rule', DataAddedSchema, 201],
     'POST /v1/data/admit': [
       'Check files against the rules of datasets before you send them into a running job or to another node',
-      z.object({ admitted: z.boolean(), paths: z.int().optional() })
+      z.object({
+        admitted: z.boolean(),
+        paths: z.int().optional(),
+        datasets: z.array(z.string()).optional().describe('the named datasets that the files belong to or derive from')
+      })
     ],
     'DELETE /v1/data/:name': ['Remove the name and the rule of a dataset', acknowledgement('removed')],
     'GET /v1/volumes': ["Ask providers for this node's volumes", VolumesSchema],

@@ -3,21 +3,38 @@
  * see.
  */
 import { isWithin, stricterOf } from '../../core/text/only.ts'
+import { needsThisMachine } from '../../deputies/own/webhooks.ts'
 import { isNodeFolder } from '../../files/archive/node-folder.ts'
 import type { Invocation } from '../command/command.ts'
 import { UsageError } from '../command/errors.ts'
 import { ensureNode } from '../connection/background.ts'
 import type { NodeLocation } from '../connection/connect.ts'
+import { plain } from '../format/text.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
-import { type Job, unsupportedWithOnError } from './upload.ts'
+import type { HandoverJob } from '../schema/deputy.ts'
+import { warn } from '../terminal/output.ts'
+import { type Job, partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
+
+/** The work may not go to the user's deputy. */
+export class DeputyObstacleError extends UsageError {
+  /** A clause that follows "because". */
+  readonly reason: string
+
+  constructor(reason: string) {
+    super(`your deputy cannot take this work, because ${plain(reason)}`, 'submit it on this machine')
+    this.reason = reason
+  }
+}
 
 export class LocalRules {
   readonly #nodeLocation: NodeLocation
   readonly #invocation: Invocation<object>
+  readonly #isDeputy: boolean
 
-  constructor(nodeLocation: NodeLocation, invocation: Invocation<object>) {
+  constructor(nodeLocation: NodeLocation, invocation: Invocation<object>, isDeputy = false) {
+    this.#isDeputy = isDeputy
     this.#nodeLocation = nodeLocation
     this.#invocation = invocation
   }
@@ -39,6 +56,22 @@ export class LocalRules {
     return await responseJson(node.privacy.$put({ json: { only } }))
   }
 
+  /** Gives a deputy's job the webhooks of the `notify` setting, and warns of the targets that it cannot reach. */
+  applyNotifySetting(job: Job): void {
+    const { notify } = this.#nodeLocation.config
+    if (!this.#isDeputy || job.notify !== undefined || notify.length === 0) return
+    job.notify = notify.filter((target) => !needsThisMachine(target))
+    if (job.notify.length < notify.length)
+      warn(this.#invocation.output.err, 'of the targets in your setting `notify`, a deputy reaches only https webhooks')
+  }
+
+  /** @throws DeputyObstacleError */
+  async checkHost(body: Submission): Promise<void> {
+    const node = this.#isDeputy ? await this.#node() : undefined
+    const reason = node && (await findObstacle(node, body, true))
+    if (reason !== undefined) throw new DeputyObstacleError(reason)
+  }
+
   /**
    * @throws UsageError if a job uses one of this machine's named datasets, or the node's error if a file is restricted
    */
@@ -53,12 +86,17 @@ export class LocalRules {
         localDataset.only === undefined
           ? `upload it with --data ${name}=${localDataset.path}`
           : 'its rule would be lost; run without --on'
-      throw unsupportedWithOnError(`this machine's named dataset ${name}`, hint)
+      throw new UnsupportedOnHostError(`this machine's named dataset ${name}`, hint)
     }
-    if (sets.every(({ only }) => only === undefined)) return
+    if (!sets.some(({ only }) => this.#isDeputy || only !== undefined)) return
+    const names = jobs.flatMap(({ data = [] }) => data.map(({ name }) => name))
     for (let offset = 0; offset < files.length; offset += PATHS_PER_REQUEST) {
       const [path = '', ...morePaths] = files.slice(offset, offset + PATHS_PER_REQUEST)
-      await responseJson(node.data.admit.$post({ json: { path, morePaths } }))
+      const { datasets = [] } = await responseJson(node.data.admit.$post({ json: { path, morePaths } }))
+      // The deputy's audit trail knows only the names of `--data`, so `swarm data where` would miss this work.
+      const unnamed = this.#isDeputy ? datasets.find((name) => !names.includes(name)) : undefined
+      if (unnamed !== undefined)
+        throw new DeputyObstacleError(`it has files from the named dataset ${unnamed}, which only this machine tracks`)
     }
   }
 
@@ -68,6 +106,15 @@ export class LocalRules {
       ? await ensureNode(this.#nodeLocation, this.#invocation)
       : undefined
   }
+}
+
+/**
+ * Why work must stay on this machine instead of going to the deputy, as a clause that follows "because".
+ * @param isChosen the work must go to the deputy, so only a prohibition counts
+ */
+export async function findObstacle(node: ApiClient, body: Submission, isChosen: boolean): Promise<string | undefined> {
+  const jobs = partsOf(body).map(({ job }) => job as HandoverJob)
+  return (await responseJson(node.deputy.check.$post({ json: { jobs, isChosen } }))).reason
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { checkResultFolder } from '../../core/disk/folder.ts'
+import { DeputyErrorCode } from '../../deputies/errors.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { findSources, inputFiles } from '../../workloads/maps/inputs/sources.ts'
 import { CliError, describeFailure } from '../command/errors.ts'
@@ -18,12 +19,13 @@ import type { JobContents } from '../http/exposure.ts'
 import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
-import type { SshLink } from './ssh-link.ts'
-import { unsupportedWithOnError, partsOf, type Submission, Upload } from './upload.ts'
-import { type FileEntry, SUBMISSION, withArgument } from './wire.ts'
+import type { HostLink } from './host-link.ts'
+import { UnsupportedOnHostError, partsOf, type Submission, Upload } from './upload.ts'
+import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/
 const WORKLOAD_ROUTE = /^GET \/v1\/(?:maps|studies|steps)\/[^/]+$/
+const REMOVAL_ROUTE = /^DELETE \/v1\/(?:maps|studies|steps)\/[^/]+$/
 const FOLLOW_COMMANDS: Readonly<Record<string, string>> = {
   jobs: 'job wait',
   maps: 'map watch',
@@ -44,11 +46,15 @@ interface View extends UploadNotes {
   output?: string
   archive?: UploadNotes
   upload?: object
+  /** The fields of an error. */
+  code?: string
+  message?: string
+  hint?: string
   providers?: Array<{ folder: string; sizeBytes: number; reason: string }>
 }
 
 interface ProxyOptions {
-  link: SshLink
+  link: HostLink
   rules: LocalRules
   results: Results
   note: (text: string) => void
@@ -59,6 +65,10 @@ export class HostProxy {
   followCommand: string | undefined
   /** Commands tolerate a job without results, so a failed download is recorded here to make the command fail. */
   downloadFailure: CliError | undefined
+  /** Whether the host may have started work. If not, the work can be submitted elsewhere without running twice. */
+  mayHaveSubmitted = false
+  /** The last error of the proxy itself. The command sees only its description. */
+  failure: unknown
   readonly #options: ProxyOptions
   #hasNotedRunning = false
 
@@ -70,6 +80,7 @@ export class HostProxy {
     try {
       await this.#forward(request, response)
     } catch (error) {
+      this.failure = error
       if (response.headersSent) response.destroy()
       else response.writeHead(500).end(JSON.stringify(describeFailure(error)))
     }
@@ -100,13 +111,14 @@ export class HostProxy {
       const { only } = await link.call<{ only: string }>('GET', url)
       return void response.end(JSON.stringify({ only: onlyToSend(await rules.only(), only, link.host) ?? only }))
     }
+    if (link.isDeputy && REMOVAL_ROUTE.test(route)) await this.#downloadBeforeRemoval(url)
     const upload = SUBMISSION.test(route) ? await this.#upload(body as Submission, disconnected.signal) : undefined
-    const hostResponse = await link.send(
-      method,
-      url,
-      JSON.stringify(await this.#rewriteBodyForHost(route, body)),
-      disconnected.signal
-    )
+    const hostBody = JSON.stringify(await this.#rewriteBodyForHost(route, body))
+    if (upload !== undefined) this.mayHaveSubmitted = true
+    const hostResponse = await link.send(method, url, hostBody, disconnected.signal)
+    // 500 and 503 can also mean that the host's node stopped halfway.
+    if (upload !== undefined)
+      this.mayHaveSubmitted = hostResponse.status < 400 || [500, 503].includes(hostResponse.status)
     const headers = Object.fromEntries(Object.entries(hostResponse.headers).filter(([name]) => name !== ':status'))
     if (hostResponse.headers['content-type']?.startsWith('application/json') !== true) {
       response.writeHead(hostResponse.status, headers).flushHeaders()
@@ -119,7 +131,14 @@ export class HostProxy {
       notes.leftOut = [...upload.leftOut, ...(notes.leftOut ?? [])]
       if (upload.warnings.size > 0) notes.uploadWarnings = [...upload.warnings, ...(notes.uploadWarnings ?? [])]
     }
-    await this.#downloadResults(route, view)
+    if (RESULT_ROUTE.test(route) && view.code === DeputyErrorCode.deleted)
+      this.downloadFailure = new CliError(
+        ExitCode.badResult,
+        view.code,
+        plain(view.message ?? ''),
+        plain(view.hint ?? '')
+      )
+    await this.#downloadResults(route, view, (body as View | undefined)?.output !== undefined)
     const local = JSON.parse(this.#withLocalPaths(view)) as View
     if (RESULT_ROUTE.test(route)) markDeleted(local, link.host)
     response.writeHead(hostResponse.status, headers).end(JSON.stringify(local))
@@ -129,7 +148,7 @@ export class HostProxy {
     const { rules, results } = this.#options
     const { output, caBundle, jobs = [] } = (body ?? {}) as { output?: string; caBundle?: string; jobs?: JobContents[] }
     if (caBundle !== undefined)
-      throw unsupportedWithOnError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
+      throw new UnsupportedOnHostError(`the CA bundle ${caBundle}`, 'log in to the host, and submit there')
     // This route warns if strangers could see a job's files. A user who has limited the providers with the `only`
     // setting needs no such prompt, so no jobs are checked.
     if (route === 'POST /v1/privacy/check')
@@ -144,6 +163,8 @@ export class HostProxy {
   async #upload(body: Submission, signal: AbortSignal): Promise<Upload> {
     const { link, rules, note } = this.#options
     this.followCommand = undefined
+    // The jobs of maps, studies and pipelines notify nobody.
+    if ('source' in body) rules.applyNotifySetting(body)
     const jobs = partsOf(body).map(({ job }) => job)
     for (const job of jobs.filter(({ only }) => only === undefined)) {
       const localRule = await rules.only()
@@ -151,12 +172,14 @@ export class HostProxy {
       const only = onlyToSend(localRule, (await link.call<{ only: string }>('GET', '/v1/privacy')).only, link.host)
       if (only !== undefined) job.only = only
     }
+    await rules.checkHost(body)
     if (rules.strict) for (const job of jobs) job.strict ??= true
     const upload = new Upload(link.root, signal)
     await upload.add(body)
     await rules.checkDatasets(jobs, [...upload.files])
     const claim = async () => await link.call<FileEntry[]>('POST', '/snapshots', JSON.stringify(upload.snapshots))
     const missing = await claim()
+    if (link.isDeputy && upload.datasets.length > 0) await link.call('PUT', '/copies', JSON.stringify(upload.datasets))
     const size = bytes(missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     note(`uploading ${missing.length} of ${count(upload.files.size, 'file')} to ${link.host}, ${size}`)
     const sendFile: SendFile = async (file, content) => await link.call('PUT', withArgument('/file', file), content)
@@ -164,8 +187,12 @@ export class HostProxy {
     return upload
   }
 
-  /** Downloads the results of a job, or of a workload that has ended. */
-  async #downloadResults(route: string, { job, name, state, output }: View): Promise<void> {
+  /**
+   * Downloads the results of a job, or of a workload that has ended.
+   * @param isCopy whether the request named another directory than the work's own
+   */
+  async #downloadResults(route: string, view: View, isCopy: boolean): Promise<void> {
+    const { job, name, state, output, providers = [] } = view
     const [, , kind = ''] = route.split('/')
     if (FOLLOW_COMMANDS[kind] === undefined || output === undefined) return
     this.followCommand = `swarm ${FOLLOW_COMMANDS[kind]} ${plain(job ?? name ?? '')}`
@@ -178,6 +205,28 @@ export class HostProxy {
     await this.#options.results.download(output).catch((cause: Error) => {
       const problem = `the results could not be downloaded from ${this.#options.link.host}: ${plain(cause.message)}`
       const hint = `they are still there; try again: ${this.followCommand}`
+      this.downloadFailure = new CliError(ExitCode.badResult, 'ERR_HOST_DOWNLOAD', problem, hint, { cause })
+      throw this.downloadFailure
+    })
+    const isPartialCopy = isCopy && providers.some(({ reason }) => reason !== '')
+    if (!isPartialCopy) await this.#markCollected({ route: `/v1/${kind}/${job ?? name}`, folder: output })
+  }
+
+  /** A removed workload's results are kept, but no command could fetch them from a deputy afterwards. */
+  async #downloadBeforeRemoval(path: string): Promise<void> {
+    const { status, body } = await this.#options.link.send('GET', path)
+    const view = JSON.parse(await text(body)) as View
+    // The removal itself deals with a workload that is unknown, damaged or running.
+    if (status < 400 && view.state !== 'running') await this.#downloadResults(`GET ${path}`, view, false)
+  }
+
+  /** A failure counts, because the deputy may have deleted the result just before the download. */
+  async #markCollected(collected: Collected): Promise<void> {
+    const { link } = this.#options
+    if (!link.isDeputy) return
+    await link.call('POST', withArgument('/collected', collected)).catch((cause: Error) => {
+      const problem = `${link.host} did not confirm the download: ${plain(cause.message)}`
+      const hint = `try again: ${this.followCommand}`
       this.downloadFailure = new CliError(ExitCode.badResult, 'ERR_HOST_DOWNLOAD', problem, hint, { cause })
       throw this.downloadFailure
     })

@@ -6,12 +6,13 @@
 import { createHash, hash, randomUUID } from 'node:crypto'
 import { createWriteStream, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { chmod, link, lstat, lutimes, mkdir, readdir, rename, rm, stat, symlink } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
+import { MAX_COPY_BYTES } from '../../files/data/dataset-copies.ts'
 import { UsageError } from '../command/errors.ts'
 import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 
@@ -32,28 +33,71 @@ interface Claim {
 export type OwnerState = 'running' | 'idle' | 'gone'
 
 export class SnapshotStore {
-  readonly #root: string
+  readonly root: string
   #pending: { file: string; claim: Claim; snapshots: Snapshots } | undefined
 
   constructor(root: string) {
-    this.#root = root
+    this.root = root
   }
 
   async open(): Promise<void> {
     for (const name of [SNAPSHOTS_FOLDER, 'cache', 'claims', 'partial'])
-      await mkdir(join(this.#root, name), { recursive: true, mode: 0o700 })
+      await mkdir(join(this.root, name), { recursive: true, mode: 0o700 })
   }
 
   /** Claims the snapshots for the next submission, and returns the files that must be uploaded. */
   async begin(snapshots: Snapshots): Promise<FileEntry[]> {
-    const file = join(this.#root, 'claims', `${randomUUID()}.json`)
+    const file = join(this.root, 'claims', `${randomUUID()}.json`)
     const claim = { snapshots: Object.keys(snapshots), claimedAt: Date.now() }
     await replaceFile(file, JSON.stringify(claim))
     await this.close()
     this.#pending = { file, claim, snapshots }
+    return this.#missingFiles(snapshots)
+  }
+
+  /**
+   * The disk space that a submission takes, at most: `totalBytes` with all of its files, and `addedBytes` without those
+   * that are here already.
+   */
+  spaceFor(snapshots: Snapshots): { totalBytes: number; addedBytes: number } {
+    // The node packs a project, whose snapshot has folders, and copies small datasets. It reads large ones in place.
+    const copied = Object.values(snapshots).filter(
+      (entries) => entries.some(({ type }) => type === 'folder') || sizeOf(entries) <= MAX_COPY_BYTES
+    )
+    const copyBytes = sizeOf(copied.flat())
+    return {
+      totalBytes: copyBytes + sizeOf([...this.#byCachePath(snapshots).values()]),
+      addedBytes: copyBytes + sizeOf(this.#missingFiles(snapshots))
+    }
+  }
+
+  /** The files of a snapshot that `begin` has claimed. `cached` is relative to the root. */
+  pendingFilesOf(id: string): Array<{ path: string; cached: string }> {
+    const entries = this.#pending?.snapshots[id]
+    if (entries === undefined) throw new Error(`the snapshot ${id} is not being uploaded`)
+    return [...this.#byCachePath({ [id]: entries })].map(([cached, { path }]) => ({
+      path,
+      cached: relative(this.root, cached)
+    }))
+  }
+
+  /** The owners of the snapshots that have a file at this path of the client. */
+  ownersOfFile(path: string): string[] {
+    const hasFile = (id: string): boolean => existsSync(bytesOf(join(this.root, SNAPSHOTS_FOLDER, id, path)))
+    return this.#readClaims().flatMap(({ owner, snapshots }) => (snapshots.some(hasFile) ? (owner ?? []) : []))
+  }
+
+  claimsOf(id: string): Array<Pick<Claim, 'owner'>> {
+    return this.#readClaims().filter(({ snapshots }) => snapshots.includes(id))
+  }
+
+  #missingFiles(snapshots: Snapshots): FileEntry[] {
+    return [...this.#byCachePath(snapshots)].flatMap(([cached, entry]) => (existsSync(cached) ? [] : entry))
+  }
+
+  #byCachePath(snapshots: Snapshots): Map<string, FileEntry> {
     const files = Object.values(snapshots).flatMap((entries) => entries.filter((entry) => entry.type === 'file'))
-    const distinct = new Map(files.map((entry) => [this.#cachePath(entry), entry]))
-    return [...distinct].flatMap(([cached, entry]) => (existsSync(cached) ? [] : entry))
+    return new Map(files.map((entry) => [this.#cachePath(entry), entry]))
   }
 
   async receive(entry: FileEntry, content: Readable): Promise<void> {
@@ -95,7 +139,7 @@ export class SnapshotStore {
 
   async #build(snapshots: Snapshots): Promise<void> {
     for (const [id, entries] of Object.entries(snapshots)) {
-      const snapshot = join(this.#root, SNAPSHOTS_FOLDER, id)
+      const snapshot = join(this.root, SNAPSHOTS_FOLDER, id)
       if (existsSync(snapshot)) continue
       const partial = this.#newPartialPath()
       try {
@@ -116,15 +160,18 @@ export class SnapshotStore {
   async #setTimes(snapshots: Snapshots): Promise<void> {
     for (const [id, entries] of Object.entries(snapshots))
       await transferAll(entries, async ({ path, mtimeMs }) => {
-        const target = bytesOf(join(this.#root, SNAPSHOTS_FOLDER, id, path))
+        const target = bytesOf(join(this.root, SNAPSHOTS_FOLDER, id, path))
         // Setting a time changes the ctime, after which the node hashes the file again.
         if (mtimeMs === undefined || Math.abs((await lstat(target)).mtimeMs - mtimeMs) < TIME_PRECISION_MS) return
         await lutimes(target, new Date(), Math.max(0, mtimeMs) / 1000)
       })
   }
 
-  /** Removes the snapshots that no owner needs, and files that have long been unused. */
-  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now()): Promise<void> {
+  /**
+   * Removes the snapshots that no owner needs, and files that have long been unused.
+   * @param roomFor an upload for which all unused files go at once, except its own
+   */
+  async sweep(stateOf: (owner: string) => Promise<OwnerState>, now = Date.now(), roomFor?: Snapshots): Promise<void> {
     for (const [owner, claims] of Map.groupBy(this.#readClaims(), (claim) => claim.owner)) {
       const state = owner === undefined ? undefined : await stateOf(owner)
       // A running workload's jobs may still read the snapshots of an earlier submission.
@@ -134,27 +181,29 @@ export class SnapshotStore {
       for (const { file, claimedAt } of claims)
         if (state === 'gone' || claimedAt < cutoffAt) await rm(file, { force: true })
     }
-    for (const id of await readdir(join(this.#root, SNAPSHOTS_FOLDER))) {
+    for (const id of await readdir(join(this.root, SNAPSHOTS_FOLDER))) {
       // Another command may have claimed it a moment ago.
-      if (this.#readClaims().some(({ snapshots }) => snapshots.includes(id))) continue
+      if (this.claimsOf(id).length > 0) continue
       // Rename first, so that no other command sees a half-deleted snapshot.
       const trashPath = this.#newPartialPath()
-      renameSync(join(this.#root, SNAPSHOTS_FOLDER, id), trashPath)
+      renameSync(join(this.root, SNAPSHOTS_FOLDER, id), trashPath)
       await rm(trashPath, { recursive: true })
     }
     // Skip cache cleanup during an upload, which relies on the cached files.
     const unsubmitted = this.#readClaims().flatMap(({ owner, snapshots }) => (owner === undefined ? snapshots : []))
-    if (unsubmitted.some((id) => !existsSync(join(this.#root, SNAPSHOTS_FOLDER, id)))) return
+    if (unsubmitted.some((id) => !existsSync(join(this.root, SNAPSHOTS_FOLDER, id)))) return
+    const wanted = roomFor && this.#byCachePath(roomFor)
     for (const folder of ['cache', 'partial'])
-      for (const name of await readdir(join(this.#root, folder))) {
-        const path = join(this.#root, folder, name)
+      for (const name of await readdir(join(this.root, folder))) {
+        const path = join(this.root, folder, name)
         const { nlink, ctimeMs } = await stat(path)
-        if ((folder === 'partial' || nlink === 1) && now - ctimeMs > UNUSED_TTL_MS) await rm(path, { recursive: true })
+        const isDue = folder === 'cache' && wanted !== undefined ? !wanted.has(path) : now - ctimeMs > UNUSED_TTL_MS
+        if ((folder === 'partial' || nlink === 1) && isDue) await rm(path, { recursive: true })
       }
   }
 
   #readClaims(): Array<Claim & { file: string }> {
-    const folder = join(this.#root, 'claims')
+    const folder = join(this.root, 'claims')
     return readdirSync(folder)
       .filter((name) => name.endsWith('.json'))
       .map((name) => join(folder, name))
@@ -169,10 +218,14 @@ export class SnapshotStore {
 
   /** Hard links share their mode, so it is part of the cache key. */
   #cachePath({ path, sha256, mode }: FileEntry): string {
-    return join(this.#root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
+    return join(this.root, 'cache', hash('sha256', JSON.stringify([path, sha256, mode])))
   }
 
   #newPartialPath(): string {
-    return join(this.#root, 'partial', randomUUID())
+    return join(this.root, 'partial', randomUUID())
   }
+}
+
+function sizeOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => sum + (entry.type === 'file' ? entry.sizeBytes : 0), 0)
 }

@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
-import { isAbsolute, join, relative } from 'node:path'
+import { basename, isAbsolute, join, relative } from 'node:path'
 import { type Included, includedOf, type Placement } from '../../files/archive/include/included.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
@@ -27,7 +27,7 @@ import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow } from './entries.ts'
 import { LocalFiles, type SendFile } from './local-files.ts'
-import { type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
+import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
 
 export interface Job {
@@ -35,6 +35,7 @@ export interface Job {
   /** Limits the providers that may run the job. */
   only?: string
   strict?: boolean
+  notify?: string[]
   image?: string
   repository?: Repository
   requirements?: string
@@ -83,12 +84,18 @@ export function partsOf(body: Submission): Part[] {
   return [{ job: body.job, folder: body, env: body.env, map: 'inputs' in body ? body : undefined }]
 }
 
-export function unsupportedWithOnError(what: string, hint: string): UsageError {
-  return new UsageError(`${what} cannot be used with --on`, hint)
+export class UnsupportedOnHostError extends UsageError {
+  readonly what: string
+
+  constructor(what: string, hint: string) {
+    super(`${what} cannot be used with --on`, hint)
+    this.what = what
+  }
 }
 
 export class Upload {
   readonly snapshots: Snapshots = {}
+  readonly datasets: DatasetSnapshot[] = []
   /** All files whose content would leave this machine. */
   readonly files = new Set<string>()
   /** Notes about files that were excluded from the upload. */
@@ -112,14 +119,14 @@ export class Upload {
    */
   async add(body: Submission): Promise<void> {
     if (body.check?.program !== undefined)
-      throw unsupportedWithOnError('--compare', 'it would run on the host; use --tolerance')
+      throw new UnsupportedOnHostError('--compare', 'it would run on the host; use --tolerance')
     const results = resultPaths(body.output, 'steps' in body ? body.steps : undefined)
     const pipelineFile = 'steps' in body ? body.file : undefined
     for (const part of partsOf(body)) {
       const { job, folder } = part
       const { dir } = folder
       if (isAbsolute(job.image ?? ''))
-        throw unsupportedWithOnError(`the image ${job.image}`, 'push it to a registry, and pass its name')
+        throw new UnsupportedOnHostError(`the image ${job.image}`, 'push it to a registry, and pass its name')
       const included = includedOf(dir, job)
       await this.#addPackages(job)
       const excludedPaths = [...(await this.#addData(job)), ...(await this.#addInputs(part, results))]
@@ -187,7 +194,7 @@ export class Upload {
       const files = [job.requirements]
       await readRequirementsFile(job.requirements, (path, namedIn) => {
         if (readFileSync(namedIn, 'utf8').includes(path))
-          throw unsupportedWithOnError(`the absolute path ${path} in ${namedIn}`, 'make it relative')
+          throw new UnsupportedOnHostError(`the absolute path ${path} in ${namedIn}`, 'make it relative')
         files.push(path)
       })
       job.requirements = join(await this.#snapshot([], files), job.requirements)
@@ -215,7 +222,9 @@ export class Upload {
       delete dataset.convertedFrom
       const found = await scan(root, false, false, dataset.except)
       const files = statSync(root).isFile() ? [root] : found.map(({ path }) => join(root, path))
-      dataset.path = join(await this.#snapshot([], files), root)
+      const snapshot = await this.#snapshot([], files)
+      this.datasets.push({ name: dataset.name, snapshot: basename(snapshot) })
+      dataset.path = join(snapshot, root)
       for (const note of await leftOutOfSet(root, isMounted(dataset.name, command), dataset.except))
         this.leftOut.add(`of the dataset ${dataset.name} (${root}): ${note}`)
       if (dataset.except !== undefined) dataset.except = []

@@ -53,6 +53,8 @@ export const STATE: readonly StateRow[] = [
   rows('tokens.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.tokens }),
   rows('guests.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.guests }),
   rows('projects.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.projects }),
+  rows('deputy-key.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.deputyKey }),
+  rows('deputy.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.deputy }),
   rows('trust.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.trust }),
   rows('attestation.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.attestation }),
   rows('traffic.json', 'restore', ['private', 'backup'], { schema: SCHEMAS.traffic }),
@@ -67,6 +69,7 @@ export const STATE: readonly StateRow[] = [
   rows('pause.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.pause, replacement: {} }),
   // A backup would bring back a yes that the user has withdrawn.
   rows('consent.json', 'reset', ['private', 'early'], { schema: SCHEMAS.consent }),
+  rows('mandate.json', 'reset', ['private'], { schema: SCHEMAS.mandate }),
   rows('hub-tokens.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.hubTokens }),
   rows('bucket-logins.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.bucketLogins }),
   rows('machines.json', 'reset', ['private', 'backup'], { schema: SCHEMAS.machines }),
@@ -92,7 +95,7 @@ export const STATE: readonly StateRow[] = [
   rows('node.log(.1)? swarm.sock(.token)? failed-start.json dev-sync restoring.lock', 'none', ['private', 'early']),
   // Its paths are this machine's, so a backup leaves it out.
   rows('submissions', 'none', ['private', 'early']),
-  rows('store.pid offered peers volumes work host page slurm', 'none', ['private']),
+  rows('store.pid offered peers volumes deputies work host page slurm', 'none', ['private']),
   rows('converted-data replicas [a-z0-9-]+-exclusions.json', 'none', ['backup']),
   rows('confined uploads image-layers environments peers-[a-z0-9-]+(@[0-9a-f]+)?', 'none', []),
   rows(MARKER_FILE, 'none', ['early'])

@@ -62,6 +62,9 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
   /** Friends and bans. */
   readonly people: PeopleNode
   readonly projects: ProjectNode
+  readonly mandates: NodeParts['mandates']
+  readonly facilities: NodeParts['facilities']
+  readonly peerServices: NodeParts['peerServices']
   readonly trust: NodeParts['trust']
   readonly tokens: TokenNode
   readonly ownerLink: OwnerLink
@@ -86,6 +89,9 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
     this.upgrade = parts.upgrade
     this.people = parts.people
     this.projects = parts.projects
+    this.mandates = parts.mandates
+    this.facilities = parts.facilities
+    this.peerServices = parts.peerServices
     this.trust = parts.trust
     this.tokens = parts.tokens
     this.ownerLink = parts.ownerLink
@@ -137,6 +143,7 @@ export class RunningNode extends RequesterSide implements Node.SwarmNode {
       connectedPeers: p2p.peers().filter(({ connected }) => connected).length,
       provider,
       activeJobs: jobs.filter(({ phase }) => phase !== 'ended').map(({ job }) => job),
+      ...(this.parts.trail.pending.size > 0 && { pendingDeletions: this.parts.trail.pending.size }),
       waitingJobs: jobs.filter(({ phase }) => phase === 'waiting' || phase === 'offered').map(({ job }) => job),
       paidJobs: paidJobs(this.parts.interpreter.state.requester),
       warnings: [
