@@ -18,6 +18,8 @@ export const MAX_DIRECT_OFFERS = 20
 export const BID_WINDOW_MS = 3_000
 /** How long bidding stays open once there is a matching bid for every requested node. */
 export const BID_GRACE_MS = 100
+/** How long to wait for the bid, and for the grant, of a friend's or member's machine that may be fuller. */
+export const PACKING_GRACE_MS = 300
 /** The minimum bidding window while there are too few matching bids: gossip is slower than a direct request. */
 export const GOSSIP_GRACE_MS = 1_000
 /** This many matching bids close the window early. Raised to the node count for large jobs. */
@@ -35,6 +37,8 @@ export const MAX_BUSY_MS = 60_000
  * for its lookup.
  */
 export const WAITING_MS = MAX_BUSY_MS + 10_000
+/** The lifetime of a claim: an absence of five minutes, which may begin just before the next renewal. */
+export const CLAIM_MS = 300_000 + MAX_BUSY_MS
 /** The maximum length of a provider's queue, in jobs. */
 export const MAX_WAITING = 256
 /** Caps the queues that a requester keeps track of for one job. */

@@ -1855,6 +1855,9 @@ export namespace swarm {
         /** Turn claimInMs. */
         claimInMs?: (number|null);
 
+        /** Turn withdrawsClaim. */
+        withdrawsClaim?: (boolean|null);
+
         /**
          * Encodes the specified Turn message. Does not implicitly {@link swarm.Turn.verify|verify} messages.
          * @param message Turn message or plain object to encode
@@ -1904,6 +1907,9 @@ export namespace swarm {
 
             /** Turn claimInMs */
             claimInMs?: (number|null);
+
+            /** Turn withdrawsClaim */
+            withdrawsClaim?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -2143,6 +2149,9 @@ export namespace swarm {
         /** Bid largerGpuBusy. */
         largerGpuBusy?: (boolean|null);
 
+        /** Bid gpusLeft. */
+        gpusLeft?: (number|null);
+
         /** Bid absence. */
         absence?: (swarm.AbsencePolicy.$Properties|null);
 
@@ -2243,6 +2252,9 @@ export namespace swarm {
 
             /** Bid largerGpuBusy */
             largerGpuBusy?: (boolean|null);
+
+            /** Bid gpusLeft */
+            gpusLeft?: (number|null);
 
             /** Bid absence */
             absence?: (swarm.AbsencePolicy.$Properties|null);

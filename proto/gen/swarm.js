@@ -3713,12 +3713,19 @@ Turn.prototype.queuedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.sinceAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 Turn.prototype.inUse = 0;
 Turn.prototype.claimInMs = null;
+Turn.prototype.withdrawsClaim = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Turn.prototype, "_claimInMs", {
 get: $util.oneOfGetter($oneOfFields = ["claimInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Turn.prototype, "_withdrawsClaim", {
+get: $util.oneOfGetter($oneOfFields = ["withdrawsClaim"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -3737,6 +3744,8 @@ if (message.inUse != null && $Object.hasOwnProperty.call(message, "inUse") && me
 writer.uint32(24).uint32(message.inUse);
 if (message.claimInMs != null && $Object.hasOwnProperty.call(message, "claimInMs"))
 writer.uint32(32).uint64(message.claimInMs);
+if (message.withdrawsClaim != null && $Object.hasOwnProperty.call(message, "withdrawsClaim"))
+writer.uint32(40).bool(message.withdrawsClaim);
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -3804,6 +3813,13 @@ message.claimInMs = reader.uint64();
 message._claimInMs = "claimInMs";
 continue;
 }
+case 5: {
+if (wireType !== 0)
+break;
+message.withdrawsClaim = reader.bool();
+message._withdrawsClaim = "withdrawsClaim";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -3865,6 +3881,8 @@ else if (typeof message.claimInMs === "number")
 object.claimInMs = options.longs === $String ? $String(message.claimInMs) : message.claimInMs;
 else
 object.claimInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.claimInMs) : options.longs === $Number ? new $util.LongBits(message.claimInMs.low >>> 0, message.claimInMs.high >>> 0).toNumber(true) : message.claimInMs;
+if (message.withdrawsClaim != null && $Object.hasOwnProperty.call(message, "withdrawsClaim"))
+object.withdrawsClaim = message.withdrawsClaim;
 return object;
 };
 
@@ -4159,6 +4177,7 @@ Bid.prototype.volumes = $util.emptyArray;
 Bid.prototype.heldArchiveBytes = null;
 Bid.prototype.dataRoomMib = null;
 Bid.prototype.largerGpuBusy = null;
+Bid.prototype.gpusLeft = null;
 Bid.prototype.absence = null;
 Bid.prototype.payment = null;
 
@@ -4179,6 +4198,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_largerGpuBusy", {
 get: $util.oneOfGetter($oneOfFields = ["largerGpuBusy"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_gpusLeft", {
+get: $util.oneOfGetter($oneOfFields = ["gpusLeft"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4234,6 +4259,8 @@ for (let i = 0; i < message.speeds.length; ++i)
 writer.uint32(114).bytes(message.speeds[i]);
 if (message.imageBytes != null && $Object.hasOwnProperty.call(message, "imageBytes") && (typeof message.imageBytes === "object" ? message.imageBytes.low || message.imageBytes.high : message.imageBytes !== 0))
 writer.uint32(120).uint64(message.imageBytes);
+if (message.gpusLeft != null && $Object.hasOwnProperty.call(message, "gpusLeft"))
+writer.uint32(128).uint32(message.gpusLeft);
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 writer.uint32(560).uint64(message.heldArchiveBytes);
 if (message.volumes != null && message.volumes.length)
@@ -4438,6 +4465,13 @@ message.largerGpuBusy = reader.bool();
 message._largerGpuBusy = "largerGpuBusy";
 continue;
 }
+case 16: {
+if (wireType !== 0)
+break;
+message.gpusLeft = reader.uint32();
+message._gpusLeft = "gpusLeft";
+continue;
+}
 case 135: {
 if (wireType !== 2)
 break;
@@ -4581,6 +4615,8 @@ else if (typeof message.imageBytes === "number")
 object.imageBytes = options.longs === $String ? $String(message.imageBytes) : message.imageBytes;
 else
 object.imageBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.imageBytes) : options.longs === $Number ? new $util.LongBits(message.imageBytes.low >>> 0, message.imageBytes.high >>> 0).toNumber(true) : message.imageBytes;
+if (message.gpusLeft != null && $Object.hasOwnProperty.call(message, "gpusLeft"))
+object.gpusLeft = message.gpusLeft;
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
 object.heldArchiveBytes = typeof message.heldArchiveBytes === "number" ? $BigInt(message.heldArchiveBytes) : $util.Long.fromBits(message.heldArchiveBytes.low >>> 0, message.heldArchiveBytes.high >>> 0, true).toBigInt();

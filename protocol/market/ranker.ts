@@ -3,7 +3,7 @@ import { toString } from 'uint8arrays/to-string'
 import { fromString } from 'uint8arrays/from-string'
 import { neighboursOf } from '../fit/slots.ts'
 import type { Hash } from '../messages/envelope.ts'
-import type { JobId, Requirements } from '../messages/messages.ts'
+import type { JobId, PeerId, Requirements } from '../messages/messages.ts'
 import { type JobVolume, MIN_REFILL_MS, refillTimes } from './volumes.ts'
 import { type ReceivedBid, unitsPerNode } from './bid.ts'
 import { estimateRuns, type RunTime } from './run-time.ts'
@@ -52,6 +52,8 @@ export interface MarketView {
   withinMs?: number | undefined
   /** The volumes that the job would get at a bidder. */
   volumesAt?: (row: ReceivedBid) => JobVolume[]
+  /** Whether a bidder is an own machine, a friend or a member. Only their word on how full they are counts. */
+  isTrusted?: (peer: PeerId) => boolean
 }
 
 /** The default view: no measurements, and a preference for speed. */
@@ -72,7 +74,8 @@ export function transferMs(archiveBytes: number, bytesPerSecond: number): number
 
 /**
  * Ranks by expected completion (start wait + archive transfer + refilling the volumes that the provider lacks + run),
- * then by price, then by a hash of job and peer, so that jobs spread over equal providers.
+ * then by price, then by the fewest GPUs left, so that small jobs leave whole machines to large ones. A hash of job and
+ * peer spreads jobs over providers that are still equal.
  * @param estimateSpeed estimates how fast a provider runs a program, from earlier runs. Simulations in which all
  * providers are equally fast pass `() => EQUAL_SPEED`
  */
@@ -95,13 +98,28 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
         const scale = scaleOf(row)
         return { ...values, priceMicroPerHour: priceMicroPerHour * scale, order: orderOf(values, view, scale) }
       })
-      rows.sort((a, b) => byOrder(a, b) || ((tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1))
+      const gpusLeft = (row: ReceivedBid): number => gpusLeftOf(row, needs, view.isTrusted) ?? Number.MAX_SAFE_INTEGER
+      const byHash = (a: ReceivedBid, b: ReceivedBid): number =>
+        (tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1
+      rows.sort((a, b) => byOrder(a, b) || gpusLeft(a) - gpusLeft(b) || byHash(a, b))
       const mayExplore = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
       const explored = mayExplore ? exploreFirst(rows, needs) : rows
       // Exploration is not worth refilling a volume.
       return explored[0] && rows[0] && refillMs(explored[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : explored
     }
   }
+}
+
+/**
+ * The GPUs that a bidder would have left, if that counts for this job. A service's replicas spread instead, so that
+ * they do not fail together.
+ */
+export function gpusLeftOf(
+  { peer, bid }: ReceivedBid,
+  needs: Requirements,
+  isTrusted: MarketView['isTrusted']
+): number | undefined {
+  return needs.isService !== true && isTrusted?.(peer) === true ? bid.gpusLeft : undefined
 }
 
 /**
@@ -151,7 +169,7 @@ const LATE_PENALTY = 1e15
  */
 const NEIGHBOUR_PENALTY = 1e9
 
-/** Whether two bids are equally good. Only a hash orders them then, so there is no reason to wait for the first one. */
+/** Whether two bids are equally good in time and price. */
 export function isTie(a: Estimate, b: Estimate): boolean {
   if (a.payment?.currency !== b.payment?.currency) return false
   return completionSeconds(a) === completionSeconds(b) && a.priceMicroPerGpuHour === b.priceMicroPerGpuHour

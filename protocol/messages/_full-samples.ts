@@ -93,6 +93,7 @@ function full(body: Message): Message {
         heldArchiveBytes: 12_000,
         dataRoomMib: 20_480,
         largerGpuBusy: true,
+        gpusLeft: 3,
         absence,
         payment
       }
@@ -102,7 +103,7 @@ function full(body: Message): Message {
         needs: fullNeeds(body.needs),
         asksPrice: true,
         isInquiry: true,
-        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4 }
+        turn: { queuedAt: 1, sinceAt: 2, inUse: 3, claimInMs: 4, withdrawsClaim: true }
       }
     case 'refusal':
       return {

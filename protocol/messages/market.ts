@@ -74,6 +74,8 @@ export interface Turn {
   inUse: number
   /** Asks the provider to have the units free after this time. Such an offer gets no response. */
   claimInMs?: number
+  /** The requester withdraws this claim if it moves it, so the provider may keep it through an absence. */
+  withdrawsClaim?: boolean
 }
 
 /** How a provider treats a job whose requester is offline. Providers up to 0.5.0 send none. */
@@ -117,6 +119,8 @@ export interface Bid extends AttemptRef {
   dataRoomMib?: number
   /** For a split: the provider has a larger GPU than the one in this bid. It is busy, but worth waiting for. */
   largerGpuBusy?: boolean
+  /** How many of the provider's GPUs would stay free beside this job. Strangers are not told. */
+  gpusLeft?: number
   absence?: AbsencePolicy
   /** Absent: the price is in credits. */
   payment?: Payment
@@ -213,6 +217,8 @@ export interface QueuePlace {
 
 /** A job leaves a queue by refusing `free` with this `field`. Sent only to providers that reported a queue position. */
 export const LEAVES_QUEUE_FIELD = 'queue'
+/** A job withdraws its claim, and stays in the queue, by refusing `free` with this `field`. */
+export const WITHDRAWS_CLAIM_FIELD = 'claim'
 
 /**
  * Notifies a queued requester that units are reserved for its job for 2 s. It responds with an offer, or with a Refusal

@@ -2,7 +2,7 @@
  * The queue of requesters that were refused as busy, and the units reserved for them (README, section 5.1). It is lost
  * on restart; requesters that are still waiting retry within a minute.
  */
-import { MAX_WAITING, WAITING_MS } from '../limits.ts'
+import { CLAIM_MS, MAX_WAITING, WAITING_MS } from '../limits.ts'
 import type { LeaseKey } from '../effects.ts'
 import type { JobOffer, PeerId, Requirements } from '../messages/messages.ts'
 import type { Attempt } from './bids.ts'
@@ -68,6 +68,11 @@ export function isFresh({ at }: QueueView, { askedMono }: Waiting): boolean {
   return at.monoMs - askedMono < WAITING_MS
 }
 
+/** Whether a claim still holds. Older requesters leave claims behind, so theirs expire like queue entries. */
+export function isClaimFresh(view: QueueView, claim: Waiting): boolean {
+  return claim.turn?.withdrawsClaim === true ? view.at.monoMs - claim.askedMono < CLAIM_MS : isFresh(view, claim)
+}
+
 /**
  * Queues a refused job or refreshes its entry. Returns false for a first attempt whose offer lacks `waits`, the
  * flag that the requester is willing to wait. Older versions never set `waits`, so they are queued from their second
@@ -124,7 +129,7 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
   const remaining = waiting.filter((entry) => isFresh(transition, entry) && !absentRequesters.includes(entry.requester))
   const hasLease = (claim: Waiting): boolean =>
     rows(transition).some((row) => isSameJob(row, claim) && row.attempt >= claim.attempt && isLive(row.phase))
-  dropClaims(transition, (claim) => !isFresh(transition, claim) || hasLease(claim))
+  dropClaims(transition, (claim) => !isClaimFresh(transition, claim) || hasLease(claim))
   if (remaining.length < waiting.length || expired.length > 0)
     updateQueue(transition, {
       waiting: remaining,

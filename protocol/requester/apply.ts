@@ -228,11 +228,12 @@ function applyVolatile(state: RequesterState, record: RequesterVolatile): Reques
  */
 function resetOnStateEntry(live: JobLive, job: Job): JobLive {
   if (job.state === JobState.offered) {
-    const { waits, queuedAt, introducing, demanded, turnSinceAt, foundBusy, parked } = live
+    const { waits, queuedAt, claimedAt, introducing, demanded, turnSinceAt, foundBusy, parked } = live
     return {
       ...emptyLive(),
       ...(waits && { waits }),
       ...(queuedAt && { queuedAt }),
+      ...(claimedAt && { claimedAt }),
       ...(foundBusy && { foundBusy }),
       ...(parked && { parked }),
       ...(turnSinceAt && { turnSinceAt }),

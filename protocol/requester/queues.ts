@@ -77,7 +77,7 @@ export function leaveQueues(transition: Transition, job: Job, except: readonly P
   const { queuedAt } = transition.live(job.job)
   if (queuedAt === undefined) return
   for (const peer of queuedAt) if (!except.includes(peer)) leaveQueue(transition, job, peer)
-  transition.updateLive(job.job, { queuedAt: undefined })
+  transition.updateLive(job.job, { queuedAt: undefined, claimedAt: undefined })
 }
 
 /** A job leaves a queue by sending a refusal of Free, the message with which a provider announces available units. */

@@ -82,6 +82,8 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   turnSinceAt?: number
   /** The providers that have reported a queue position for the job. Kept across offers. */
   queuedAt?: PeerId[] | undefined
+  /** The providers at which the job has a claim. Kept across offers. */
+  claimedAt?: PeerId[] | undefined
   /** For which requirements, when (wall clock) and despite how many bids the job last queued. Kept across offers. */
   foundBusy?: { fitKey: string; at: number; bids: number }
   /** Kept across offers, until a search begins. */

@@ -1,9 +1,10 @@
 import test from 'ava'
-import { WAITING_MS } from '../../limits.ts'
+import { CLAIM_MS, MAX_BUSY_MS, WAITING_MS } from '../../limits.ts'
 import { refusal } from '../../messages/make.ts'
-import { type JobOffer, LEAVES_QUEUE_FIELD, type Turn } from '../../messages/messages.ts'
+import { type JobOffer, LEAVES_QUEUE_FIELD, type Turn, WITHDRAWS_CLAIM_FIELD } from '../../messages/messages.ts'
 import { Bench } from '../_bench.ts'
 import { alice, awardOf, commitOf, gpu, named, NEEDS, SETTINGS, TERMS } from '../_fixtures.ts'
+import { queuePositionsOf } from './places.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -97,6 +98,38 @@ for (const network of ['private', 'friends'] as const) {
     t.true(claimed().wait(WAITING_MS).bidsFor('fay/0'))
   })
 
+  test(`${network}: a claim survives five minutes without its requester, and short jobs still pass it`, (t) => {
+    const gang = { gpus: 4, nodes: 2, claimInMs: 2 * HOUR_MS, withdrawsClaim: true }
+    const silentFor = (ms: number): Machine => new Machine(network).claim('eva/gang', gang).wait(ms)
+    const machine = silentFor(MAX_BUSY_MS + 299_000)
+    const at = { monoMs: machine.mono, wallMs: machine.wall }
+    const queued = queuePositionsOf({ state: machine.state, options: { self: alice }, at })
+    t.like([...queued.keys()], [{ requester: 'eva' }])
+    t.false(machine.bidsFor('fay/long', { hours: 20 }))
+    t.true(machine.bidsFor('fay/short', { hours: 1 }))
+    t.true(silentFor(CLAIM_MS).bidsFor('fay/long', { hours: 20 }))
+  })
+
+  test(`${network}: GPUs that become free while the requester is away are hers when she returns`, (t) => {
+    const machine = claimed({ withdrawsClaim: true })
+    machine.end('dan/0')
+    t.false(machine.wait(240_000).bidsFor('fay/long'))
+    t.true(machine.bidsFor('eva/large', { gpus: 4 }))
+  })
+
+  test(`${network}: a withdrawal ends only the claim, and not that of a later attempt`, (t) => {
+    const withdrawn = (machine: Machine, attempt = 1): Machine => {
+      const request = { ...machine.offerOf('eva/large'), attempt }
+      return machine.hear('eva', refusal('free', request, { code: 'superseded', field: WITHDRAWS_CLAIM_FIELD }))
+    }
+    t.true(withdrawn(claimed()).bidsFor('fay/0'))
+    t.false(withdrawn(claimed(), 0).bidsFor('fay/0'))
+    t.deepEqual(withdrawn(claimed()).end('dan/0'), ['eva'])
+    const called = claimed()
+    called.end('dan/0')
+    t.false(withdrawn(called).bidsFor('fay/0'))
+  })
+
   test(`${network}: a freed GPU goes to the one who holds the fewest`, (t) => {
     const machine = new Machine(network).run('dan/0', { gpus: 3 }).run('eva/0')
     t.deepEqual(machine.ask('dan/1', { inUse: 3 }).ask('eva/1', { inUse: 1 }).end('eva/0'), ['eva'])
@@ -129,6 +162,12 @@ test('a claim beyond the horizon keeps nothing free', (t) => {
   const passes = (hours: number): boolean =>
     new Machine().run('dan/0', { hours }).claim('eva/large', { gpus: 4 }).bidsFor('fay/0', { hours: 168 })
   t.deepEqual([72, 73].map(passes), [false, true])
+})
+
+test('a bid says how many GPUs stay free, except to a stranger', (t) => {
+  const gpusLeft = (network: 'private' | 'friends' | 'open'): number | undefined =>
+    new Machine(network).run('dan/0').ask('eva/0', { gpus: 2 }).sent('bid')[0]?.body.gpusLeft
+  t.deepEqual([gpusLeft('private'), gpusLeft('friends'), gpusLeft('open')], [1, 1, undefined])
 })
 
 test('a stranger cannot claim, and learns no times', (t) => {

@@ -15,7 +15,7 @@ import type { Waiting } from '../queue-state.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows, orphanInMs } from '../units.ts'
-import { isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
+import { isClaimFresh, isFresh, isSameJob, queueOf, type QueueView, updateQueue } from '../waiting.ts'
 import { dayMsOf, inServingOrder, isTrusted, wallMsOf } from './fair-share.ts'
 import { type UnitInUse, isSlot } from '../../fit/slots.ts'
 import { largerJobsAhead } from './waiting-order.ts'
@@ -24,7 +24,7 @@ import { hoursProblem } from '../hours.ts'
 /** A claim that starts later than this keeps nothing free. */
 const HORIZON_DAYS = 3
 
-/** Records or renews a claim. It expires like a queue entry, so an absent requester blocks nobody. */
+/** Records or renews a claim. It expires, so a requester that stays away blocks nobody. */
 export function noteClaim(transition: Transition, claim: Waiting): void {
   if (!isTrusted(transition, claim)) return
   const others = queueOf(transition).claims.filter((each) => !isSameJob(each, claim))
@@ -35,10 +35,10 @@ export function noteClaim(transition: Transition, claim: Waiting): void {
 export function claimsOf(view: QueueView): Waiting[] {
   const { waiting, claims } = queueOf(view)
   const implied = waiting.filter(
-    (entry) => claimsUnasked(view, entry) && !claims.some((each) => isSameJob(each, entry))
+    (entry) => isFresh(view, entry) && claimsUnasked(view, entry) && !claims.some((each) => isSameJob(each, entry))
   )
-  return [...claims, ...implied].filter(
-    (claim) => isFresh(view, claim) && !isAtSlotLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
+  return [...claims.filter((claim) => isClaimFresh(view, claim)), ...implied].filter(
+    (claim) => !isAtSlotLimit(view, claim) && mayClaimAt(view, claim, claimMono(view, claim))
   )
 }
 

@@ -12,6 +12,7 @@ import { isolationMismatch, olderRequesterMismatch } from '../../fit/isolation.t
 import { mismatch } from '../../fit/mismatch.ts'
 import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
+  type Bid,
   type JobOffer,
   type MessageOf,
   type PeerId,
@@ -25,7 +26,7 @@ import { driverMismatch, needsAtPool } from '../../fit/nvidia.ts'
 import { closedText, closureFor, fitsIn, hoursProblem } from '../hours.ts'
 import { MAX_VOLUMES_PER_REQUESTER } from '../../market/volumes.ts'
 import { udpReport } from '../../fit/udp.ts'
-import { selectUnits, unitMismatch } from '../../fit/units.ts'
+import { isGpu, selectUnits, unitMismatch } from '../../fit/units.ts'
 import { isFull, ncclLimit, takenUnits, usableUnits } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
@@ -33,7 +34,7 @@ import type { LeaseRow } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Transition } from '../transition.ts'
 import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
-import { dequeue, entryOf } from '../waiting.ts'
+import { dequeue, entryOf, queueOf } from '../waiting.ts'
 import { isOwnerOrFriend } from './waiting-order.ts'
 import { reservedMs, unitsFor, queueRefused, queuesGossip } from './reservations.ts'
 import { type RefusalReason, refusal } from '../../messages/make.ts'
@@ -52,6 +53,7 @@ import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { noteClaim, outlookOf } from './backfill.ts'
+import { isTrusted } from './fair-share.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -170,6 +172,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     addrs: settings.addrs,
     ...udpReport(settings),
     ...absenceFor(transition, from),
+    ...gpusLeftField(transition, settings, request, units),
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
@@ -183,6 +186,19 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     bids: withBid(transition.state.live.bids, { requester: from, bid, entry, mono: transition.at.monoMs })
   })
   transition.send(from, bid)
+}
+
+/** Tells the owner, friends and members how full this machine would be, so that their small jobs share one. */
+function gpusLeftField(
+  transition: Transition,
+  settings: ProviderSettings,
+  request: Attempt,
+  units: readonly UnitOffer[]
+): Pick<Bid, 'gpusLeft'> {
+  if (!units.some(isGpu) || !isTrusted(transition, request) || !hasRevision(transition.options, Revision.current))
+    return {}
+  const taken = new Set([...takenUnits(transition, queueOf(transition).reservations), ...units].map(({ unit }) => unit))
+  return { gpusLeft: settings.units.filter((each) => isGpu(each) && !taken.has(each.unit)).length }
 }
 
 /** The price to include in a response other than a bid, if the requester asked for it. */

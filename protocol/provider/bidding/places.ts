@@ -5,7 +5,7 @@ import { type QueuePlace, type Refusal, RefusalCode } from '../../messages/messa
 import type { Waiting } from '../queue-state.ts'
 import type { ProviderLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
-import { countWaiting, queueOf, updateQueue, isFresh, isSameJob, type QueueView } from '../waiting.ts'
+import { countWaiting, queueOf, updateQueue, isClaimFresh, isFresh, isSameJob, type QueueView } from '../waiting.ts'
 import { inServingOrder, isTrusted } from './fair-share.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { outlookOf } from './backfill.ts'
@@ -40,8 +40,10 @@ export function queuePositionsOf(view: QueueView): Map<Waiting, QueuePlace> {
 
 function queuedJobs(view: QueueView): Waiting[] {
   const { waiting, claims } = queueOf(view)
-  const claimsWithBid = claims.filter((claim) => !waiting.some((entry) => isSameJob(entry, claim)))
-  return [...waiting, ...claimsWithBid].filter((entry) => isFresh(view, entry))
+  const entries = waiting.filter((entry) => isFresh(view, entry))
+  // A job has only its claim while it has a bid, or while its requester is away.
+  const onlyClaims = claims.filter((claim) => !entries.some((entry) => isSameJob(entry, claim)))
+  return [...entries, ...onlyClaims.filter((claim) => isClaimFresh(view, claim))]
 }
 
 function wantsGpus({ needs }: Waiting): boolean {

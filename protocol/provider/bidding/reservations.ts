@@ -8,6 +8,7 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { isSlot } from '../../fit/slots.ts'
 import {
   LEAVES_QUEUE_FIELD,
+  WITHDRAWS_CLAIM_FIELD,
   type MessageOf,
   type Refusal,
   type Requirements,
@@ -117,11 +118,14 @@ function reserve(
 }
 
 /**
- * Called when a requester declines its reservation or the bid for it, or leaves the queue. The next requester is
- * notified at the end of this transition.
+ * Called when a requester declines its reservation or the bid for it, withdraws its claim, or leaves the queue. The
+ * next requester is notified at the end of this transition.
  */
 export function onFreeRefused(transition: Transition, { from, body }: MessageOf<'refusal'>): void {
   const request = { requester: from, job: body.job }
+  // A withdrawal may arrive after the claim of a later attempt, or after the job was called.
+  if (body.field === WITHDRAWS_CLAIM_FIELD)
+    return dropClaims(transition, (claim) => isSameJob(claim, request) && claim.attempt <= body.attempt)
   if (body.field === LEAVES_QUEUE_FIELD) dequeue(transition, request)
   dropClaims(transition, (claim) => isSameJob(claim, request))
   const { reservations } = queueOf(transition)

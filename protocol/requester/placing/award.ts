@@ -5,7 +5,7 @@
  */
 import { comparePrices } from '../../fit/price.ts'
 import { neighboursOf } from '../../fit/slots.ts'
-import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS } from '../../limits.ts'
+import { ENDING_SOON_MS, GOSSIP_GRACE_MS, GRANT_GRACE_MS, PACKING_GRACE_MS } from '../../limits.ts'
 import { backoffMs } from '../../market/backoff.ts'
 import { bidFault } from '../../market/bid.ts'
 import { isTie } from '../../market/ranker.ts'
@@ -15,6 +15,7 @@ import { EndCause, RefusalCode } from '../../messages/messages.ts'
 import { failAttempt, release, retryAttempt } from '../attempt.ts'
 import { seeksCheapest } from './cheapest.ts'
 import { commitGang, onCommitRefused } from './commit.ts'
+import { isFuller } from './packing.ts'
 import { type Job, memberOf, type PlanRow } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { chosenNodes, fewestNodes, restartsOf } from '../losses.ts'
@@ -123,10 +124,13 @@ function commitWhenReady(transition: Transition, job: Job, graceOver: boolean): 
       .some((peer) => group.some(({ from }) => isMoreExpensiveSpare(transition, job, from, peer)))
   )
     return
+  const awaitedAhead = job.awards.slice(0, job.awards.indexOf(worst)).filter(isAwaited)
+  const awaitsFullerGrant = awaitedAhead.some((peer) => isFuller(transition, job, peer, worst))
   const awaitsBetterGrant = group.some(({ body }) => neighboursOf(body.units) > 0)
     ? job.awards.some(isAwaited)
-    : job.awards.slice(0, job.awards.indexOf(worst)).some((peer) => isAwaited(peer) && isBetter(job, peer, worst))
-  const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : GRANT_GRACE_MS
+    : awaitsFullerGrant || awaitedAhead.some((peer) => isBetter(job, peer, worst))
+  const usualGraceMs = awaitsFullerGrant ? PACKING_GRACE_MS : GRANT_GRACE_MS
+  const graceMs = hasPreferredMembers(job) ? GOSSIP_GRACE_MS : usualGraceMs
   if (awaitsBetterGrant && !graceOver) return transition.timer(graceMs, job.job, 'grants')
   const hasChoice = job.attempt === 1 && job.plan.length > nodes && mayWait(transition, job)
   if (!hasChoice || group.every((grant) => newNeighbours(job, grant) === 0))

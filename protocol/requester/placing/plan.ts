@@ -36,6 +36,7 @@ import { isUnproven, unprovenLast } from '../../payment/trust.ts'
 import type { Transition } from '../transition.ts'
 import { earlierStages, isSplit } from '../split.ts'
 import { plannedAdvance, withAbsence } from './absence.ts'
+import { trustTest } from './packing.ts'
 import { splitOf } from './split.ts'
 import { tokenRate } from '../../market/token-rate.ts'
 import { isPaid } from '../payment/accounts.ts'
@@ -157,6 +158,7 @@ export function viewFor({ state, at, context }: Transition, { spec }: Job, bids:
   return {
     speeds,
     prefer,
+    isTrusted: trustTest(state),
     withinMs: doneBy === undefined ? undefined : doneBy - at.wallMs,
     volumesAt: ({ peer, bid }) => volumesAt(spec, state.contacts, { peer, versions: bid.versions })
   }
