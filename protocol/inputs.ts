@@ -54,6 +54,8 @@ export type Command =
   | { type: 'refuseDeferred'; job: JobId; detail: string }
   | { type: 'confirmPlan'; job: JobId; accept: boolean }
   | { type: 'stopJob'; job: JobId }
+  /** Lets a queued job wait for at least `waitMs` from now. */
+  | { type: 'extendWait'; job: JobId; waitMs: number }
   /** Replaces `peer` with another provider, either `now` or after the program's next checkpoint. */
   | { type: 'replaceMember'; job: JobId; peer: PeerId; now: boolean }
   /** Removes an ended job from the state, if nothing about it can change any more. */

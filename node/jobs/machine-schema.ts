@@ -76,7 +76,7 @@ const ReportedJobSchema = z.object({
   ...all(Span, 'maxTimeMs', 'ageMs'),
   leftMs: Span.optional().describe('absent if it waits'),
   yielded: z.array(Count).max(MAX_ROWS).optional().describe('the GPUs that maps are expected to return for it'),
-  ...all(z.boolean().optional(), 'isReserved', 'isService'),
+  ...all(z.boolean().optional(), 'isReserved', 'isService', 'isYielding'),
   backfillMs: Span.optional()
 })
 
@@ -114,6 +114,7 @@ const QueueMachineSchema = z.object({
   gpus: Count,
   unknown: z.enum(['offline', 'no-answer', 'outdated', 'not-shared']).optional().describe('why its jobs are missing'),
   omitted: Count.optional().describe('how many jobs at the end of a long queue are missing'),
+  hasFreeGpu: z.literal(true).optional().describe('it has an idle GPU that no reservation limits'),
   backfillMs: Count.optional().describe('it has idle, reserved GPUs; a job with at most this time limit starts now')
 })
 
@@ -125,12 +126,22 @@ const QueueJobSchema = z.object({
     .optional()
     .describe('only for jobs of this node'),
   user: z.string().optional().describe('only in a private network, if the user agreed and the job is not restricted'),
+  hosted: z
+    .object({
+      ...all(z.string(), 'job', 'requester'),
+      user: z.string().optional().describe('the name under which this node knows the requester'),
+      isVerified: z.boolean().describe("whether that is a friend's name, or one that an admin has signed")
+    })
+    .optional()
+    .describe('only for jobs that run or wait on this machine'),
   gpus: Count.describe('on all nodes together; 0 for a CPU job'),
   nodes: Count,
   maxTimeMs: Count,
   queuedAt: Count.optional(),
   startAt: Count.optional().describe('for a waiting job, an estimate from time limits; absent if there is none'),
   untilAt: Count.optional().describe('when its time limit ends'),
+  givesUpAt: Count.optional().describe('for an own waiting job: when its `--wait` ends'),
+  isYielding: z.literal(true).optional().describe("a map's worker, which returns its units to jobs that go before it"),
   isReserved: z.boolean().describe('whether providers keep GPUs for this waiting job'),
   backfillMs: Count.optional().describe('for an own job: it would start now with at most this time limit'),
   machines: z

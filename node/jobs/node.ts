@@ -226,6 +226,8 @@ export interface SwarmNode {
     options?: { follow?: boolean; offset?: number; marks?: boolean; signal?: AbortSignal }
   ): AsyncIterable<LogChunk>
   stop(job: JobId): Promise<void>
+  /** Lets a queued job wait for at least `waitMs` from now. It keeps its place. */
+  extendWait(job: JobId, waitMs: number): Promise<void>
   confirm(job: JobId, accept: boolean): Promise<void>
   /** Confirms every plan that a waiting job gets, also after a restart. */
   acceptPlans(job: JobId): Promise<void>

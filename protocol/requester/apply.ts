@@ -6,7 +6,14 @@ import { type Gang, type Job, applyAlternative, applyFallback } from './job.ts'
 import { endKey } from './job.ts'
 import { withLosses, withFormerStay } from './losses.ts'
 import { JobState, nextJobState } from './job-states.ts'
-import type { Accounted, Judged, RequesterDurable, RequesterRecord, RequesterVolatile } from './records.ts'
+import type {
+  Accounted,
+  Judged,
+  RequesterDurable,
+  RequesterRecord,
+  RequesterVolatile,
+  WaitExtended
+} from './records.ts'
 import { RECORD_EVENTS } from './records.ts'
 import { emptyLive, type JobLive, liveOf, type RequesterState } from './state.ts'
 import { asSplit, asUnsplit, isSplit } from './split.ts'
@@ -61,8 +68,12 @@ export function applyAllRequester(state: RequesterState, records: readonly Reque
  */
 function changeOf(
   { jobs }: Pick<RequesterState, 'jobs'>,
-  record: RequesterDurable
+  record: RequesterDurable | WaitExtended
 ): { id: JobId; job: Job | undefined } | undefined {
+  if (record.type === 'requester/waitExtended') {
+    const job = jobs[record.id]
+    return job && { id: record.id, job: { ...job, spec: { ...job.spec, waitMs: record.waitMs } } }
+  }
   const id = record.job
   if (record.type === 'requester/submitted')
     return { id, job: { ...newJob(record), ...(record.readyAt !== undefined && { readyAt: record.readyAt }) } }

@@ -10,7 +10,7 @@ import type { Transition } from './transition.ts'
 /** Caps the `job:queue-moved` events that providers can cause between two offers. */
 const MAX_MOVES = 64
 /** The states in which a job has no leases yet, and keeps its queue positions. */
-const PLACING_STATES: readonly JobState[] = [
+export const PLACING_STATES: readonly JobState[] = [
   JobState.waiting,
   JobState.offered,
   JobState.planned,

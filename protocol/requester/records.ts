@@ -140,7 +140,12 @@ export type RequesterVolatile = {
 /** Updates some of the payment accounts. It is journaled, and belongs to no job. */
 export type Accounted = { type: 'requester/accounted' } & Partial<Accounts>
 
-export type RequesterRecord = RequesterDurable | Accounted | RequesterVolatile
+/**
+ * Replaces a job's `JobSpec.waitMs`. It is journaled. After a downgrade, 0.7.0 skips it because it has no field `job`.
+ */
+export type WaitExtended = { type: 'requester/waitExtended'; id: JobId; waitMs: number }
+
+export type RequesterRecord = RequesterDurable | Accounted | WaitExtended | RequesterVolatile
 
 /** The event of `JOB_TRANSITIONS` that a record stands for. Other records do not change a job's state. */
 export const RECORD_EVENTS: Readonly<Partial<Record<RequesterRecord['type'], JobEvent>>> = Object.freeze({

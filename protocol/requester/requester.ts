@@ -46,6 +46,7 @@ import { replaceMember } from './running/replace.ts'
 import { onFasterCandidates, onQuickerBid, onStepsMeasured } from './running/slow-member.ts'
 import { repeatStop, stopJob } from './running/stop.ts'
 import { Transition } from './transition.ts'
+import { extendWait } from './waiting.ts'
 import { nextAttempt } from './placing/next-attempt.ts'
 import { onScalars } from './running/scalars.ts'
 import { onSyncStatus } from './running/sync.ts'
@@ -123,6 +124,8 @@ function onCommand(transition: Transition, command: Command): void {
       return onConfirm(transition, command.job, command.accept)
     case 'stopJob':
       return stopJob(transition, command.job)
+    case 'extendWait':
+      return extendWait(transition, command.job, command.waitMs)
     case 'replaceMember':
       return replaceMember(transition, command.job, command.peer, command.now)
     case 'forgetJob':

@@ -9,7 +9,7 @@ import { retryAttempt } from './attempt.ts'
 import { type Job, memberOf, queuedAt } from './job.ts'
 import { fewestNodes, restartsOf } from './losses.ts'
 import { priceFields } from './payment/prices.ts'
-import { bestQueue } from './queues.ts'
+import { bestQueue, PLACING_STATES } from './queues.ts'
 import type { WaitForBusy } from './state.ts'
 import type { Transition } from './transition.ts'
 import { hasRevision, Revision } from '../revision.ts'
@@ -30,6 +30,27 @@ const MAX_OPENS_IN_MS = 366 * 86_400_000
 export function waitLeftMs(transition: Transition, job: Job, isBusy = wasBusyLately(transition, job)): number {
   const leftMs = job.spec.waitMs - Math.max(0, transition.at.wallMs - queuedAt(job))
   return isBusy ? Math.max(leftMs, longWaitLeftMs(transition, job)) : leftMs
+}
+
+/** Why a job's wait cannot be extended. Undefined if it can. */
+export function extensionObstacle(job: Job): 'not-queued' | 'deferred' | 'workload' | undefined {
+  if (!PLACING_STATES.includes(job.state) || job.stopAsked) return 'not-queued'
+  if (job.waitsFor !== undefined) return 'deferred'
+  return job.spec.waitsWhileBusy === true ? 'workload' : undefined
+}
+
+/** Never shortens the wait. Providers are not told: they order their queues by `queuedAt`, which stays. */
+export function extendWait(transition: Transition, id: JobId, leftMs: number): void {
+  const job = transition.state.jobs[id]
+  if (job === undefined || extensionObstacle(job) !== undefined) return
+  const { wallMs } = transition.at
+  const waitMs = Math.ceil(Math.max(0, wallMs - queuedAt(job)) + leftMs)
+  if (waitMs <= job.spec.waitMs) return
+  transition.record({ type: 'requester/waitExtended', id, waitMs })
+  const { waits } = transition.live(id)
+  const untilAt = Math.max(waits?.untilAt ?? 0, wallMs + leftMs)
+  if (waits !== undefined) transition.updateLive(id, { waits: { ...waits, untilAt } })
+  transition.emit(job, 'job:wait-extended', { ...waits, untilAt })
 }
 
 /** What is left of the day for which a restart, a trial or a replica outwaits busy providers. */

@@ -23,6 +23,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   'job apply': [[`${ENDED_JOB} --yes`, /no record|never ran/]],
   'job stop': [[`${ENDED_JOB} other`, /other/]],
   'job again': [[`${ENDED_JOB} --name two --only nobody`, NO_FRIEND]],
+  'job extend': [[`${ENDED_JOB} --wait 1h`, NOT_RUNNING]],
   'job replace': [[`${ENDED_JOB} anna --now`, NOT_RUNNING]],
   'job copy': [[`${ENDED_JOB}:model.pt new/model.pt`, NOT_RUNNING]],
   'consent forget': [['other', /no answers/]],

@@ -141,6 +141,7 @@ export const ROUTE_ROWS: Readonly<Record<string, readonly RouteRow[]>> = {
   'POST /v1/jobs/:job/again': [{ param: ENDED_JOB, body: { flags: { name: 'two', cpus: 'many' } }, error: /many/ }],
   'POST /v1/jobs/:job/stop': [{ param: ENDED_JOB, error: NOT_RUNNING }],
   'POST /v1/jobs/:job/confirm': [{ param: ENDED_JOB, body: { accept: true }, error: /confirm|ended/ }],
+  'POST /v1/jobs/:job/extend': [{ param: ENDED_JOB, body: { waitMs: 60_000 }, error: NOT_RUNNING }],
   'POST /v1/jobs/:job/replace': [{ param: ENDED_JOB, body: { provider: 'anna', now: true }, error: NOT_RUNNING }],
   'POST /v1/jobs/:job/result': [
     { param: ENDED_JOB, body: { output: `${WORK}/new/copy`, uploadTo: { url: 'bucket' } }, error: /uploadTo/ }

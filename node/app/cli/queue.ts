@@ -4,11 +4,25 @@ import type { Invocation } from '../command/command.ts'
 import { ensureNode } from '../connection/background.ts'
 import { findNode } from '../connection/connect.ts'
 import { machineName, peerText, notOfferedText } from '../format/machines.ts'
-import { backfillHints, gapLines, relativeTime, userText } from '../format/queue.ts'
-import { printTable } from '../format/table.ts'
+import { giveUpLines, giveUpWarnings } from '../format/give-up.ts'
+import {
+  backfillHints,
+  gapLines,
+  relativeTime,
+  stateText,
+  totalText,
+  userText,
+  userTotals,
+  YIELDING_NOTE
+} from '../format/queue.ts'
+import { type ColumnOf, printTable, wrapped } from '../format/table.ts'
 import { count, duration } from '../format/units.ts'
 import { responseJson } from '../http/client.ts'
-import { type Output, printJson } from '../terminal/output.ts'
+import { type Output, printJson, type Sink } from '../terminal/output.ts'
+
+/** Below this width, job IDs leave room for only one time in each row. */
+const WIDE_COLUMNS = 100
+const JOB_ID_CHARS = 18
 
 export async function showQueue(invocation: Invocation<object>): Promise<void> {
   const { flags, output, env } = invocation
@@ -22,29 +36,57 @@ export async function showQueue(invocation: Invocation<object>): Promise<void> {
   if (!output.json) return printQueue(output, queue)
   // Up to 0.6.0 this command was a synonym of `swarm ps`, whose fields it keeps.
   const { jobs, next } = await responseJson(client.jobs.$get({ query: {} }))
-  printJson(output, { queue, jobs, next })
+  printJson(output, { queue, totals: userTotals(queue), jobs, next })
 }
 
 function printQueue({ out, err }: Output, queue: NetworkQueue): void {
-  const { at, jobs, machines } = queue
-  const names = new Map(machines.map((machine) => [machine.peer, machineName(machine)]))
-  const where = (job: QueueJob): string => job.machines.map(({ peer }) => names.get(peer)).join(', ')
-  if (jobs.length > 0)
-    printTable(out, jobs, [
-      { head: 'USER', least: 9, cell: userText },
-      { head: 'JOB', least: 8, cell: ({ own }) => peerText(own?.name ?? '') },
-      { head: 'STATE', cell: ({ state, isReserved }) => (isReserved ? 'reserved' : state) },
-      { head: 'GPUS', right: true, cell: gpusText },
-      { head: 'LIMIT', leaveOut: 1, cell: ({ maxTimeMs }) => duration(maxTimeMs) },
-      { head: 'START', cell: ({ startAt }) => (startAt === undefined ? 'unknown' : relativeTime(startAt, at)) },
-      { head: 'END', cell: ({ untilAt }) => (untilAt === undefined ? '' : relativeTime(untilAt, at)) },
-      { head: 'MACHINES', least: 8, leaveOut: 2, cell: where }
+  const { jobs, machines } = queue
+  if (jobs.length > 0) {
+    printTable(out, jobs, columnsOf(out, queue))
+    err.line()
+    printTable(err, userTotals(queue), [
+      { head: 'TOTAL', least: 9, cell: ({ user }) => user },
+      { head: 'RUNNING', cell: ({ running }) => totalText(running) },
+      { head: 'WAITING', cell: ({ waiting }) => totalText(waiting) }
     ])
-  for (const line of [...backfillHints(queue), ...gapLines(queue)]) err.line(line)
+    err.line()
+  }
+  for (const line of giveUpLines(giveUpWarnings(queue))) err.line(err.colors.yellow(line))
+  if (jobs.some(({ isYielding }) => isYielding)) err.line(YIELDING_NOTE)
+  for (const line of [...backfillHints(queue), ...gapLines(queue)])
+    err.line(err.isTerminal ? wrapped(line, err.width) : line)
   for (const machine of machines)
     if (machine.unknown === undefined && machine.notOffered !== undefined)
       err.line(`${machineName(machine)}: ${peerText(notOfferedText(machine.notOffered))}`)
   err.line(err.colors.dim(summaryLine(queue)))
+}
+
+function columnsOf(out: Sink, { at, jobs, machines }: NetworkQueue): Array<ColumnOf<QueueJob>> {
+  const names = new Map(machines.map((machine) => [machine.peer, machineName(machine)]))
+  const where = (job: QueueJob): string => job.machines.map(({ peer }) => names.get(peer)).join(', ')
+  const start = ({ startAt }: QueueJob): string => (startAt === undefined ? 'unknown' : relativeTime(startAt, at))
+  const end = ({ untilAt }: QueueJob): string => (untilAt === undefined ? '' : relativeTime(untilAt, at))
+  const hasIds = jobs.some(({ own, hosted }) => own === undefined && hosted !== undefined)
+  const times =
+    hasIds && out.isTerminal && out.width < WIDE_COLUMNS
+      ? [{ head: 'START/END', cell: (job: QueueJob) => (job.state === 'running' ? `ends ${end(job)}` : start(job)) }]
+      : [
+          { head: 'START', cell: start },
+          { head: 'END', cell: end }
+        ]
+  return [
+    { head: 'USER', least: 9, cell: userText },
+    {
+      head: 'JOB',
+      least: hasIds ? JOB_ID_CHARS : 8,
+      cell: ({ own, hosted }) => peerText(own?.name ?? hosted?.job ?? '')
+    },
+    { head: 'STATE', cell: stateText },
+    { head: 'GPUS', right: true, cell: gpusText },
+    { head: 'LIMIT', leaveOut: 1, cell: ({ maxTimeMs }) => duration(maxTimeMs) },
+    ...times,
+    { head: 'MACHINES', least: 8, leaveOut: 2, cell: where }
+  ]
 }
 
 function gpusText({ gpus, nodes }: QueueJob): string {

@@ -2227,6 +2227,8 @@ export interface Operations {
         unknown?: 'offline' | 'no-answer' | 'outdated' | 'not-shared' | undefined
         /** how many jobs at the end of a long queue are missing */
         omitted?: number | undefined
+        /** it has an idle GPU that no reservation limits */
+        hasFreeGpu?: true | undefined
         /** it has idle, reserved GPUs; a job with at most this time limit starts now */
         backfillMs?: number | undefined
       }>
@@ -2244,6 +2246,17 @@ export interface Operations {
           | undefined
         /** only in a private network, if the user agreed and the job is not restricted */
         user?: string | undefined
+        /** only for jobs that run or wait on this machine */
+        hosted?:
+          | {
+              job: string
+              requester: string
+              /** the name under which this node knows the requester */
+              user?: string | undefined
+              /** whether that is a friend's name, or one that an admin has signed */
+              isVerified: boolean
+            }
+          | undefined
         /** on all nodes together; 0 for a CPU job */
         gpus: number
         nodes: number
@@ -2253,6 +2266,10 @@ export interface Operations {
         startAt?: number | undefined
         /** when its time limit ends */
         untilAt?: number | undefined
+        /** for an own waiting job: when its `--wait` ends */
+        givesUpAt?: number | undefined
+        /** a map's worker, which returns its units to jobs that go before it */
+        isYielding?: true | undefined
         /** whether providers keep GPUs for this waiting job */
         isReserved: boolean
         /** for an own job: it would start now with at most this time limit */
@@ -3942,6 +3959,15 @@ export interface Operations {
       accept: boolean
       /** with `accept`: confirm every plan that the job gets from now on */
       inAdvance?: boolean | undefined
+    }
+    answer: JobState
+  }
+  /** Let a queued job wait for at least `waitMs` from now, in the same place */
+  'POST /v1/jobs/:job/extend': {
+    params: { job: string }
+    body: {
+      /** counted from now */
+      waitMs: number
     }
     answer: JobState
   }

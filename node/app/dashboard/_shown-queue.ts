@@ -34,14 +34,14 @@ export function shownQueue(theirText?: string): NetworkQueue {
     })
   }
   add(lanes.slice(0, 2), 9, { own: { job: 'j-0000000000000000', name: 'train-vit' } })
-  add(lanes.slice(2, 5), 3)
-  add(lanes.slice(6, 10), 2.5)
+  add(lanes.slice(2, 5), 3, { hosted: { job: 'j-00000000000000aa', requester: 'peer', isVerified: false } })
+  add(lanes.slice(6, 10), 2.5, { isYielding: true })
   for (const [index, lane] of lanes.slice(10).entries()) add([lane], 4 + ((index * 5) % 17))
   add(lanes.slice(2, 10), 12, { isReserved: true })
   const own = { job: 'j-0000000000000001', name: 'ablation' }
   for (let index = 0; index < 39; index++) {
     const firstFree = lanes.toSorted((a, b) => a.freeAt - b.freeAt).slice(0, 1)
-    add(firstFree, 1 + ((index * 7) % 24), index === 2 ? { own, backfillMs: 3 * HOUR_MS } : {})
+    add(firstFree, 1 + ((index * 7) % 24), index === 2 ? { own, backfillMs: 3 * HOUR_MS, givesUpAt: at + HOUR_MS } : {})
   }
   const machines = Object.entries(GPUS).map(([peer, gpus]) => ({ peer, name: peer, gpus }))
   return { at, jobs, machines: [...machines, { peer: 'ws-4', name: 'ws-4', gpus: 2, unknown: 'outdated' }] }

@@ -30,6 +30,7 @@ export const DASHBOARD_OPERATIONS: readonly string[] = [
   'GET /v1/jobs/:job/file',
   'POST /v1/jobs/:job/stop',
   'POST /v1/jobs/:job/again',
+  'POST /v1/jobs/:job/extend',
   'POST /v1/jobs/:job/replace',
   'GET /v1/receipts/sum',
   'GET /v1/earnings',

@@ -2,7 +2,8 @@ import test from 'ava'
 import { HOUR_MS, parseDuration } from '../../core/text/duration.ts'
 import { busyText, maxTimeFlag } from '../../core/text/waiting-for-busy.ts'
 import type { QueueJob } from '../../jobs/machine-schema.ts'
-import { backfillHints, userText } from './queue.ts'
+import { giveUpLines, giveUpWarnings } from './give-up.ts'
+import { backfillHints, userText, userTotals } from './queue.ts'
 
 const JOB: QueueJob = { id: 'a', state: 'waiting', gpus: 1, nodes: 1, maxTimeMs: 1, isReserved: false, machines: [] }
 
@@ -25,4 +26,52 @@ test('the queue and the waiting line say which time limit would start now', (t) 
 
 test('a member cannot pass for the viewer', (t) => {
   t.not(userText({ ...JOB, user: 'you' }), 'you')
+})
+
+test('no time limit is advised beside a free GPU', (t) => {
+  const machines = [
+    { peer: 'p', name: 'reserved', gpus: 2, backfillMs: HOUR_MS },
+    { peer: 'q', name: 'free', gpus: 1, hasFreeGpu: true as const }
+  ]
+  t.deepEqual(backfillHints({ at: 0, machines, jobs: [JOB] }), [])
+})
+
+const LATE = { ...JOB, own: { job: 'j-1', name: 'large' }, givesUpAt: HOUR_MS, startAt: 2.5 * HOUR_MS }
+const linesOf = (...jobs: QueueJob[]): string[] => giveUpLines(giveUpWarnings({ at: 0, machines: [], jobs }))
+
+test('a job that gives up before its start gets a command that covers the estimate', (t) => {
+  t.deepEqual(linesOf(LATE), [
+    'large gives up in 1 h, before its estimated start in 2 h 30 min',
+    '  to keep its place: swarm job extend j-1 --wait 4h'
+  ])
+  t.is(linesOf(...Array.from({ length: 10 }, () => LATE)).at(-1), 'the same holds for 7 more jobs')
+})
+
+for (const [title, changes] of Object.entries<Partial<QueueJob>>({
+  'waits long enough': { givesUpAt: 3 * HOUR_MS },
+  'has no estimate': { startAt: undefined },
+  'has no deadline': { givesUpAt: undefined },
+  'starts now': { startAt: 0, givesUpAt: -1 },
+  runs: { state: 'running' }
+}))
+  test(`a job that ${title} gets no warning`, (t) => {
+    t.deepEqual(linesOf({ ...LATE, ...changes }), [])
+  })
+
+test('each name has a total, and all unnamed jobs share one', (t) => {
+  const running = { ...JOB, state: 'running', gpus: 2 } as const
+  const jobs = [JOB, JOB, { ...running, user: 'dan' }, { ...running, user: 'dan' }, { ...JOB, user: 'dan' }, LATE]
+  const none = { jobs: 0, gpus: 0 }
+  t.deepEqual(userTotals({ at: 0, machines: [], jobs }), [
+    { user: 'dan', running: { jobs: 2, gpus: 4 }, waiting: { jobs: 1, gpus: 1 } },
+    { user: 'anonymous', running: none, waiting: { jobs: 2, gpus: 2 } },
+    { user: 'you', running: none, waiting: { jobs: 1, gpus: 1 } }
+  ])
+})
+
+test('an owner sees a verified name instead of a chosen one', (t) => {
+  const hosted = { job: 'j-1', requester: 'peer', user: 'member:ben', isVerified: true }
+  t.is(userText({ ...JOB, user: 'anna', hosted }), 'member:ben')
+  t.is(userText({ ...JOB, user: 'anna', hosted: { ...hosted, user: '"laptop"', isVerified: false } }), 'anna')
+  t.not(userText({ ...JOB, hosted: { ...hosted, user: undefined, isVerified: false } }), 'anonymous')
 })

@@ -3,7 +3,7 @@ import { MINUTE_MS } from '../../core/text/duration.ts'
 import { maxTimeFlag } from '../../core/text/waiting-for-busy.ts'
 import type { NetworkQueue, QueueJob, QueueMachine } from '../../jobs/machine-schema.ts'
 import { machineName, peerText } from './machines.ts'
-import { count, duration } from './units.ts'
+import { count, duration, shortPeer } from './units.ts'
 
 const UNKNOWN_TEXTS = {
   offline: 'offline',
@@ -12,10 +12,46 @@ const UNKNOWN_TEXTS = {
   'not-shared': 'status not shared'
 }
 
-export function userText({ own, user = '' }: QueueJob): string {
-  if (own !== undefined) return 'you'
-  const name = peerText(user).trim()
+export const YIELDING_NOTE = "yielding: a map's worker, which returns its GPUs to jobs that go before it"
+
+export function userText(job: QueueJob): string {
+  if (job.own !== undefined) return 'you'
+  const name = peerText(nameOf(job)).trim()
   return /^(?:you|anonymous)$/i.test(name) ? `"${name}"` : name || 'anonymous'
+}
+
+/** A verified name goes before the one that the user chose, because an owner bans by it. */
+function nameOf({ user, hosted }: QueueJob): string {
+  if (hosted === undefined) return user ?? ''
+  return (hosted.isVerified ? hosted.user : user || hosted.user) ?? shortPeer(hosted.requester)
+}
+
+export function stateText({ state, isReserved, isYielding }: QueueJob): string {
+  if (isYielding === true) return 'yielding'
+  return isReserved ? 'reserved' : state
+}
+
+export interface UserTotal extends Record<QueueJob['state'], { jobs: number; gpus: number }> {
+  /** As in the rows: `you`, a name, or `anonymous` for all unnamed jobs. */
+  user: string
+}
+
+/** Who holds the most GPUs comes first. */
+export function userTotals({ jobs }: NetworkQueue): UserTotal[] {
+  const totals = Array.from(Map.groupBy(jobs, userText), ([user, rows]) => {
+    const totalOf = (state: QueueJob['state']): UserTotal['running'] => {
+      const some = rows.filter((row) => row.state === state)
+      return { jobs: some.length, gpus: some.reduce((sum, { gpus }) => sum + gpus, 0) }
+    }
+    return { user, running: totalOf('running'), waiting: totalOf('waiting') }
+  })
+  return totals.sort((a, b) => b.running.gpus - a.running.gpus || a.user.localeCompare(b.user))
+}
+
+/** `2 jobs, 5 GPUs`, or empty. */
+export function totalText({ jobs, gpus }: UserTotal['running']): string {
+  if (jobs === 0) return ''
+  return gpus === 0 ? count(jobs, 'job') : `${count(jobs, 'job')}, ${count(gpus, 'GPU')}`
 }
 
 /** Why a machine's jobs are unknown, or empty. */
@@ -30,13 +66,14 @@ export function relativeTime(at: number, nowAt: number): string {
   return at > nowAt ? `in ${duration(ms)}` : `${duration(ms)} ago`
 }
 
-/** Which time limit would start now: for the first of the user's jobs that has one, or else for a new job. */
+/** Which time limit would start now: for the first of the user's jobs that has one, or else for a new job that needs one. */
 export function backfillHints({ jobs, machines }: NetworkQueue): string[] {
   for (const { own, gpus, backfillMs } of jobs) {
     const flag = maxTimeFlag(backfillMs)
     if (own && flag)
       return [`idle ${gpus > 0 ? 'GPUs' : 'cores'} are reserved; ${peerText(own.name)} would start now with ${flag}`]
   }
+  if (machines.some(({ hasFreeGpu }) => hasFreeGpu)) return []
   const longestFirst = machines.toSorted((a, b) => (b.backfillMs ?? 0) - (a.backfillMs ?? 0))
   return longestFirst.slice(0, 1).flatMap((machine) => {
     const flag = maxTimeFlag(machine.backfillMs)

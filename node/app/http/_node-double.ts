@@ -230,6 +230,9 @@ export function createNodeDouble(): NodeDouble {
       node.calls.push(['confirm', job, accept])
       node.onConfirm(accept)
     },
+    async extendWait(job, waitMs) {
+      node.calls.push(['extendWait', job, waitMs])
+    },
     async replaceProvider(job, provider, now) {
       node.calls.push(['replaceProvider', job, provider, now])
     },

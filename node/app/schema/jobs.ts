@@ -4,6 +4,7 @@ import { EnvironmentAliases } from '../../lease/environment/aliases.ts'
 import { Declarations } from '../../lease/environment/check/declarations.ts'
 import { CondaSpec, isTooLarge } from '../../lease/environment/conda/spec.ts'
 import * as z from 'zod'
+import { DAY_MS } from '../../core/text/duration.ts'
 import { type EarlierSubmission, SINGLE_JOB_FIELDS, type SingleJobField } from '../../jobs/job.ts'
 import { commaList } from '../../core/text/comma-list.ts'
 import { MAX_SCRIPT_CHARS, plainName } from '../../jobs/fields/kinds.ts'
@@ -331,6 +332,13 @@ export const ConfirmSchema = z.object({
   inAdvance: z.boolean().optional().describe('with `accept`: confirm every plan that the job gets from now on')
 })
 /** `provider` is a member's name or peer id. */
+export const ExtendSchema = z.object({
+  waitMs: z
+    .int()
+    .min(1)
+    .max(365 * DAY_MS)
+    .describe('counted from now')
+})
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })
 /** `address` and `token` are for Ray's clients, such as `ray job submit`. */

@@ -102,3 +102,27 @@ test('only the worker that yields ends early', (t) => {
     [0, 24, 1]
   )
 })
+
+const FREE_GPU_CASES: Record<string, [ReceivedQueue, boolean]> = {
+  'an idle GPU': [queue('a', [runs('r', [0], 1)]), true],
+  'busy GPUs': [queue('a', [runs('r', [0, 1], 1)]), false],
+  'an idle GPU that is reserved': [queue('a', [runs('r', [0], 1), X], { backfillMs: HOUR_MS }), false],
+  'a closed provider': [queue('a', [], { opensInMs: HOUR_MS }), false],
+  'a provider that closes soon': [queue('a', [], { closesInMs: HOUR_MS }), false]
+}
+
+for (const [title, [report, isFree]] of Object.entries(FREE_GPU_CASES))
+  test(`any job would ${isFree ? '' : 'not '}start on ${title}`, (t) => {
+    const gpu = { model: 'rtx4090', memoryGb: 24, claimed: false }
+    const { machines } = mergeQueues([machine('a', { units: [gpu, gpu] })], [report], [], NOW)
+    t.is(machines[0]?.hasFreeGpu === true, isFree)
+  })
+
+test('a row says that it yields, and when an own waiting job gives up', (t) => {
+  const jobs = [{ ...runs(rowIdOf('j-1'), [0], 1), isYielding: true }, waits(rowIdOf('j-2'), 2, 1)]
+  const own = ['j-1', 'j-2'].map((job) => ({ job, name: '', needs: NO_REQUIREMENTS, isWaiting: true, givesUpAt: NOW }))
+  t.like(mergeQueues([machine('a')], [queue('a', jobs)], own, NOW).jobs, [
+    { isYielding: true, givesUpAt: undefined },
+    { isYielding: undefined, givesUpAt: NOW }
+  ])
+})

@@ -1,4 +1,5 @@
 /** Merges the providers' reports into one row for each job. */
+import { DEFAULT_TERM_MS } from '../../../protocol/limits.ts'
 import type { JobId, Requirements } from '../../../protocol/messages/messages.ts'
 import { omitUndefined } from '../../core/given.ts'
 import type { MachineView, NetworkQueue, QueueJob, QueueMachine, ReportedJob } from '../machine-schema.ts'
@@ -10,6 +11,7 @@ export interface OwnJob {
   name: string
   needs: Requirements
   isWaiting: boolean
+  givesUpAt?: number | undefined
 }
 
 /** A job as one provider reports it. */
@@ -28,10 +30,10 @@ export function mergeQueues(
   const rows = new Map<string, QueueJob>()
   for (const [id, same] of Map.groupBy(parts, ({ id }) => id))
     rows.set(id, { ...rowOf(same, [...slots.values()]), ...slots.get(id) })
-  for (const { job, name, needs, isWaiting } of ownJobs) {
+  for (const { job, name, needs, isWaiting, givesUpAt } of ownJobs) {
     const id = rowIdOf(job)
     const row = rows.get(id) ?? (isWaiting ? unreportedRow(id, needs) : undefined)
-    if (row !== undefined) rows.set(id, { ...row, own: { job, name } })
+    if (row !== undefined) rows.set(id, asOwn(row, { job, name }, givesUpAt))
   }
   const timeOf = (job: QueueJob): number => (job.state === 'running' ? job.untilAt : job.startAt) ?? Number.MAX_VALUE
   return {
@@ -39,6 +41,10 @@ export function mergeQueues(
     machines: machines.flatMap((machine) => machineOf(machine, queues) ?? []),
     jobs: [...rows.values()].sort((a, b) => a.state.localeCompare(b.state) || timeOf(a) - timeOf(b))
   }
+}
+
+export function asOwn(row: QueueJob, own: NonNullable<QueueJob['own']>, givesUpAt: number | undefined): QueueJob {
+  return { ...row, own, ...(row.state === 'waiting' && omitUndefined({ givesUpAt })) }
 }
 
 function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
@@ -51,7 +57,8 @@ function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   if (leases.length > 0) {
     const untilAt = Math.max(...leases.map((lease) => endOf(lease, slots)))
     const machines = leases.map(({ peer, gpus }) => ({ peer, gpus }))
-    return { ...row, state: 'running', startAt: since(leases), untilAt, isReserved: false, machines }
+    const yielding = leases.some(({ isYielding }) => isYielding) && { isYielding: true as const }
+    return { ...row, state: 'running', startAt: since(leases), untilAt, isReserved: false, ...yielding, machines }
   }
   const backfillMs = parts.flatMap((part) => part.backfillMs ?? []).sort((a, b) => b - a)[nodes - 1]
   const isReserved = parts.some((part) => part.isReserved)
@@ -87,7 +94,16 @@ function machineOf(machine: MachineView, queues: readonly ReceivedQueue[]): Queu
   const gpus = units.filter(({ model }) => model !== 'cpu').length
   const unknown = queue === undefined ? whyUnknown(machine) : undefined
   const { omitted, backfillMs } = queue ?? {}
-  return { peer, name, gpus, ...omitUndefined({ notOffered, unknown, omitted, backfillMs }) }
+  const free = queue !== undefined &&
+    notOffered === undefined &&
+    hasFreeGpu(queue, gpus) && { hasFreeGpu: true as const }
+  return { peer, name, gpus, ...free, ...omitUndefined({ notOffered, unknown, omitted, backfillMs }) }
+}
+
+/** Whether a job with the default time limit would find a GPU. A provider reports `backfillMs` if all are reserved. */
+function hasFreeGpu({ jobs, opensInMs, closesInMs = Infinity, backfillMs }: ReceivedQueue, gpus: number): boolean {
+  const held = new Set(jobs.flatMap((job) => (job.leftMs === undefined ? [] : job.gpus.filter((gpu) => gpu < gpus))))
+  return held.size < gpus && backfillMs === undefined && opensInMs === 0 && closesInMs >= DEFAULT_TERM_MS
 }
 
 function whyUnknown({ isOnline, notOffered, warnings, use }: MachineView): QueueMachine['unknown'] {

@@ -15,7 +15,7 @@ import { omitUndefined } from '../../core/given.ts'
 import { MAX_ROWS, MAX_SPAN_MS, type QueueReport, type ReportedJob } from '../machine-schema.ts'
 import type { MemberNames } from '../people/member-names.ts'
 import type { LeaseRow } from '../../../protocol/provider/state.ts'
-import { yieldsTo } from '../../../protocol/provider/bidding/precedence.ts'
+import { isDivisible, yieldsTo } from '../../../protocol/provider/bidding/precedence.ts'
 
 /** The same at every provider, so that their reports can be merged. */
 export function rowIdOf(job: JobId): string {
@@ -53,6 +53,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
       count: row.grant.units.filter(isGpu).length,
       gpus: held(row),
       ...(row.needs.isService === true && isLive(row.phase) && { isService: true }),
+      ...(isDivisible(row) && { isYielding: true }),
       ageMs: span(monoMs - (row.startedMono ?? row.heldMono)),
       leftMs: span(Math.min(limitMono(view, row) - monoMs, (leasesEndAt ?? Infinity) - wallMs))
     })

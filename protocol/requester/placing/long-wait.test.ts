@@ -85,3 +85,29 @@ test('a queued job still asks a provider that has closed and withdrawn its adver
   script.receive('p1', { ...PAUSED, attempt: script.job().attempt, closure: { isPaused: false, opensAt } }).pass(3_000)
   t.deepEqual(script.state.live[JOB]?.waits?.closed, { paused: 0, outsideHours: 1, opensAt })
 })
+
+const extend = (script: Script, minutes: number): Script =>
+  script.input({ type: 'command', command: { type: 'extendWait', job: JOB, waitMs: minutes * MINUTE_MS } })
+
+for (const { title, spec, minutes, restarts, left } of [
+  { title: 'counts from now', spec: {}, minutes: 120, restarts: false, left: 120 },
+  { title: 'survives a restart of the node', spec: {}, minutes: 120, restarts: true, left: 120 },
+  { title: 'never shortens the wait', spec: {}, minutes: 5, restarts: false, left: 30 },
+  { title: 'leaves a trial alone', spec: TRIAL, minutes: 2000, restarts: false, left: DAY_MINUTES - 30 }
+])
+  test(`an extension ${title}`, (t) => {
+    const script = submitted({ waitMs: 60 * MINUTE_MS, ...spec })
+    answer(script, BUSY, 30)
+    const { submittedAt } = script.job()
+    extend(script, minutes)
+    if (restarts) nextOffer(script.restart())
+    const waited = answer(script, BUSY)
+    t.true(waited >= left - 1 && waited <= left, `${waited} min`)
+    t.like(script.job(), { submittedAt, readyAt: undefined })
+  })
+
+test('a running job has no wait to extend', (t) => {
+  const script = new Script().running(['p0'], specOf({}, { minNodes: 1 }))
+  const { spec } = script.job()
+  t.deepEqual(extend(script, 2000).job().spec, spec)
+})

@@ -7,6 +7,7 @@ import { placeText } from '../../format/place.ts'
 import { plain, shellWord } from '../../format/text.ts'
 import { ago, metricsText } from '../../format/units.ts'
 import { outcomeText } from '../../job-text/outcome.ts'
+import { GiveUpNotices, useGiveUpWarnings } from '../parts/give-up.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { State, Table, UntrustedText } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
@@ -29,53 +30,57 @@ const MAX_SHOWN_SCALARS = 3
 export function JobTable({ label, jobs }: { label: string; jobs: readonly PlacedRow[] }): JSX.Element {
   const hasCost = jobs.some(({ cost }) => cost !== undefined)
   const hasDeputy = jobs.some(({ deputy }) => deputy !== undefined)
+  const warnings = useGiveUpWarnings(jobs.flatMap((row) => (isWorkload(row) ? [] : row)))
   return (
-    <Table
-      label={label}
-      heads={[
-        'Job',
-        ...(hasDeputy ? ['Where'] : []),
-        'State',
-        'Providers',
-        'Duration',
-        ...(hasCost ? ['Cost'] : []),
-        'Submitted'
-      ]}
-      rows={jobs.map((row) => [
-        <>
-          {row.deputy === undefined ? (
-            <a href={`#/jobs/${positionOf(row).job}`}>
-              <UntrustedText>{row.name}</UntrustedText>
-            </a>
-          ) : (
-            <UntrustedText>{row.name}</UntrustedText>
-          )}
-          {isWorkload(row) && <span class="muted"> {row.kind}</span>}
-          <Excerpt text={commandPlaceholder(row) ?? commandText(commandOf(row))} isCode />
-        </>,
-        ...(hasDeputy ? [<Place of={row} />] : []),
-        isWorkload(row) ? (
+    <>
+      <GiveUpNotices warnings={warnings} />
+      <Table
+        label={label}
+        heads={[
+          'Job',
+          ...(hasDeputy ? ['Where'] : []),
+          'State',
+          'Providers',
+          'Duration',
+          ...(hasCost ? ['Cost'] : []),
+          'Submitted'
+        ]}
+        rows={jobs.map((row) => [
           <>
-            <WorkloadState of={row} />
-            <Excerpt text={row.note} />
-          </>
-        ) : (
-          <>
-            {workerEndText(row) === undefined ? (
-              <JobState job={row} />
+            {row.deputy === undefined ? (
+              <a href={`#/jobs/${positionOf(row).job}`}>
+                <UntrustedText>{row.name}</UntrustedText>
+              </a>
             ) : (
-              <span class="state">{workerEndText(row)}</span>
+              <UntrustedText>{row.name}</UntrustedText>
             )}
-            <Excerpt text={stateText(row)} />
-            <Excerpt text={errorLine(row)} isCode />
-          </>
-        ),
-        <Providers names={providersOf(row)} />,
-        <span class="unbroken">{elapsedText(row) || '–'}</span>,
-        ...(hasCost ? [<Cost of={row} />] : []),
-        <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
-      ])}
-    />
+            {isWorkload(row) && <span class="muted"> {row.kind}</span>}
+            <Excerpt text={commandPlaceholder(row) ?? commandText(commandOf(row))} isCode />
+          </>,
+          ...(hasDeputy ? [<Place of={row} />] : []),
+          isWorkload(row) ? (
+            <>
+              <WorkloadState of={row} />
+              <Excerpt text={row.note} />
+            </>
+          ) : (
+            <>
+              {workerEndText(row) === undefined ? (
+                <JobState job={row} />
+              ) : (
+                <span class="state">{workerEndText(row)}</span>
+              )}
+              <Excerpt text={stateText(row)} />
+              <Excerpt text={errorLine(row)} isCode />
+            </>
+          ),
+          <Providers names={providersOf(row)} />,
+          <span class="unbroken">{elapsedText(row) || '–'}</span>,
+          ...(hasCost ? [<Cost of={row} />] : []),
+          <span class="unbroken">{ago(row.submittedAt, Date.now())}</span>
+        ])}
+      />
+    </>
   )
 }
 

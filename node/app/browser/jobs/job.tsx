@@ -10,6 +10,7 @@ import { nameOf } from '../../job-text/text.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { apiRequest, useLive } from '../api.tsx'
 import { DialogButton, Button, ConfirmButton, Field, formFlags } from '../parts/controls.tsx'
+import { GiveUpNotices, useGiveUpWarnings } from '../parts/give-up.tsx'
 import { JobState } from '../parts/job-state.tsx'
 import { Card, Facts, ErrorNotice, UntrustedText, LocalOnly } from '../parts/layout.tsx'
 import { commandText } from './command.ts'
@@ -38,6 +39,7 @@ export function Job({ job }: { job: string }): JSX.Element {
     view === undefined ? undefined : `jobs/${job}/road?at=${stateKey}`,
     TIMELINE_POLL_MS
   )
+  const warnings = useGiveUpWarnings(view === undefined ? [] : [view])
   if (view === undefined) return <ErrorNotice failure={failure} />
   return (
     <>
@@ -49,6 +51,7 @@ export function Job({ job }: { job: string }): JSX.Element {
       {timeline?.idle !== undefined && (
         <p class="notice warn">{idleText(timeline.idle, (peer) => nameOf(view, peer))}</p>
       )}
+      <GiveUpNotices warnings={warnings} isOwnNode />
       <NoProviderCard view={view} />
       {timeline !== undefined && <Timeline road={timeline} view={view} />}
       <Reports view={view} />

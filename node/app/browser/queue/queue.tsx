@@ -2,10 +2,20 @@
 import type { JSX } from 'preact'
 import type { NetworkQueue, QueueJob } from '../../../jobs/machine-schema.ts'
 import { machineName, peerText } from '../../format/machines.ts'
-import { backfillHints, gapLines, relativeTime, userText } from '../../format/queue.ts'
+import { giveUpWarnings } from '../../format/give-up.ts'
+import {
+  backfillHints,
+  gapLines,
+  relativeTime,
+  totalText,
+  userText,
+  userTotals,
+  YIELDING_NOTE
+} from '../../format/queue.ts'
 import { capitalised } from '../../format/text.ts'
 import { count, duration } from '../../format/units.ts'
 import { useLive } from '../api.tsx'
+import { GiveUpNotices } from '../parts/give-up.tsx'
 import { Card, Empty, ErrorNotice, Table, UntrustedText } from '../parts/layout.tsx'
 import { QueueTimeline } from './timeline.tsx'
 
@@ -24,10 +34,12 @@ export function Queue(): JSX.Element {
       <ErrorNotice failure={failure} />
       {queue !== undefined && (
         <>
+          <GiveUpNotices warnings={giveUpWarnings(queue)} />
           {[...backfillHints(queue), ...gapLines(queue)].map((line) => (
             <p class="notice note">{capitalised(line)}.</p>
           ))}
           {queue.machines.some(({ gpus }) => gpus > 0) && <QueueTimeline queue={queue} />}
+          {queue.jobs.length > 0 && <Totals queue={queue} />}
           <JobTable queue={queue} state="waiting" />
           <JobTable queue={queue} state="running" />
         </>
@@ -45,6 +57,22 @@ function summaryOf({ at, jobs, machines }: NetworkQueue): string {
   return `${count(jobs.length - waiting.length, 'job')} running, ${waiting.length} waiting.${turn}`
 }
 
+function Totals({ queue }: { queue: NetworkQueue }): JSX.Element {
+  return (
+    <Card title="Totals">
+      <Table
+        label="Totals by user"
+        heads={['User', 'Running', 'Waiting']}
+        rows={userTotals(queue).map(({ user, running, waiting }) => [
+          <UntrustedText>{user}</UntrustedText>,
+          totalText(running) || '–',
+          totalText(waiting) || '–'
+        ])}
+      />
+    </Card>
+  )
+}
+
 function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['state'] }): JSX.Element {
   const jobs = queue.jobs.filter((job) => job.state === state)
   const isWaiting = state === 'waiting'
@@ -59,16 +87,19 @@ function JobTable({ queue, state }: { queue: NetworkQueue; state: QueueJob['stat
           <>
             <UntrustedText>{userText(job)}</UntrustedText>{' '}
             {job.own && <a href={`#/jobs/${job.own.job}`}>{peerText(job.own.name) || job.own.job}</a>}
+            {!job.own && job.hosted && <code>{peerText(job.hosted.job)}</code>}
           </>,
           job.gpus || 'CPU',
           <>
             <UntrustedText>{job.machines.map(({ peer }) => names.get(peer)).join(', ') || '–'}</UntrustedText>{' '}
             {job.isReserved && <span class="state warn">reserved</span>}
+            {job.isYielding && <span class="state">yielding</span>}
           </>,
           duration(job.maxTimeMs),
           timeText(isWaiting ? job.startAt : job.untilAt)
         ])}
       />
+      {jobs.some(({ isYielding }) => isYielding) && <p class="muted">{capitalised(YIELDING_NOTE)}.</p>}
       {jobs.length === 0 && <Empty>No machine reports a {state} job.</Empty>}
     </Card>
   )

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { DAY_MS, HOUR_MS } from '../../../core/text/duration.ts'
 import type { NetworkQueue } from '../../../jobs/machine-schema.ts'
 import { machineName, notOfferedText, peerText } from '../../format/machines.ts'
-import { unknownText, userText } from '../../format/queue.ts'
+import { stateText, unknownText, userText } from '../../format/queue.ts'
 import { count, dateTime } from '../../format/units.ts'
 import { Card, UntrustedText } from '../parts/layout.tsx'
 import { type Bar, barsOn, ticksOf } from './bars.ts'
@@ -79,9 +79,9 @@ function Slot({ job, lane, lanes, leftPct, widthPct }: Bar): JSX.Element {
     <bdi
       class={`slot ${kind} ${job.own === undefined ? '' : 'yours'}`}
       style={{ left: `${leftPct}%`, width: `${widthPct}%`, '--lane': lane, '--lanes': lanes }}
-      title={`${label}, ${count(job.gpus, 'GPU')}, ${kind}: ${times.join(' to ')}`}
+      title={`${label}, ${count(job.gpus, 'GPU')}, ${stateText(job)}: ${times.join(' to ')}`}
     >
-      {label}
+      {job.isYielding ? `${label} (yielding)` : label}
     </bdi>
   )
 }

@@ -85,6 +85,11 @@ export function addJobCommands(program: Command): void {
       'after',
       '\nFlags override those of the earlier job. Environment variables that did not come\nfrom a file must be passed again.'
     )
+  add('extend', 'let a queued job wait longer, without losing its place')
+    .runs(() => import('./extend.ts'), 'extendWait')
+    .usage('<job> --wait <TIME>')
+    .addArgument(JOB_ARGUMENT)
+    .option('--wait <TIME>', 'stay queued for up to this long from now, like 4h or 2d')
   add('replace', 'replace a slow provider in a running job')
     .runs(loadManage, 'replaceProvider')
     .addArgument(JOB_ARGUMENT)

@@ -6,6 +6,7 @@ import { JOB_STATES, matchesQuery, isDryRun } from '../../../jobs/history/query.
 import type { JobQuery, JobView, ListedJob } from '../../../jobs/job.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
+import { printGiveUpWarnings } from '../../connection/give-up.ts'
 import { isJobId } from '../../connection/resolve-job.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { type ColumnOf, printTable } from '../../format/table.ts'
@@ -84,6 +85,7 @@ export async function listJobs(invocation: Invocation<ListFlags>): Promise<void>
     for (const workload of parentWorkloads) out.line(headline(out, workload))
     if (page.jobs.length + (page.workloads ?? []).length === 0) err.line(emptyText(query, parent, isGrouped))
     else printPage(output, page, deputy !== undefined)
+    await printGiveUpWarnings(client, err, page.jobs)
   }
   deputy?.printNotes(err, page.isIncomplete !== true)
 }

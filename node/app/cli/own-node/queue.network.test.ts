@@ -2,6 +2,8 @@ import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { swarmVersion } from '../../../core/installation.ts'
 import { saveNetworkSecret, newSecret } from '../../../core/networks/networks.ts'
+import { HOUR_MS } from '../../../core/text/duration.ts'
+import type { JobView } from '../../../jobs/job.ts'
 import type { SwarmNode } from '../../../jobs/node.ts'
 import { needs, TestNetwork } from '../../../jobs/running/_network.ts'
 import { until } from '../../../machine/privileged/host/wait.ts'
@@ -59,8 +61,17 @@ for (const kind of ['friends', 'members'])
     t.like(JSON.parse(json), { view: { waiting: { queue: { peer: lab.peer, resource: 'cpu', jobs: 4, place: 2 } } } })
     t.false(json.includes(bens))
 
+    const extended = JSON.parse(await atAnna(`job extend ${second} --wait 2h --json`)) as JobView
+    t.true((extended.waiting?.untilAt ?? 0) > Date.now() + HOUR_MS)
+    t.is(extended.waiting?.queue?.place, 2)
+    await t.throwsAsync(anna.extendWait(jobs[0] ?? '', HOUR_MS), { code: 'ERR_NOT_QUEUED' })
+    await t.throwsAsync(anna.extendWait(canceled, HOUR_MS), { message: /swarm job again/ })
+    t.false((await atAnna('queue --json')).includes(bens))
+
     await soon(() => lab.provider.view().queue?.every(({ knownAs }) => knownAs !== undefined) === true)
-    const status = await (await cliOf(t, lab))('status')
+    const atLab = await cliOf(t, lab)
+    t.regex(await atLab('queue'), new RegExp(`^"?ben.* ${bens} +(waiting|reserved)`, 'm'))
+    const status = await atLab('status')
     t.regex(status, new RegExp(`queue +${bens} for "?ben.*: has waited .* for the CPU\\n +${second} for "?anna`))
 
     gate.resolve(0)

@@ -18,7 +18,7 @@ export interface Naming {
 
 /** These commands know the names of workloads, if only to say which command to use. */
 const JOB_OR_WORKLOAD = /^(?:logs|job (?:show|logs|wait|result|apply|again))$/
-const JOB = /^(?:exec|job (?:replace|exec|debug))$/
+const JOB = /^(?:exec|job (?:extend|replace|exec|debug))$/
 const STOP = /^(?:cancel|job stop)$/
 const LOCAL_ONLY = /^(?:ssh|job (?:forward|dashboard|pipe))$/
 const WORKLOAD = /^(map|tune|pipeline) (?:show|watch|stop|resume|remove)$/

@@ -40,6 +40,7 @@ import { liftVariables } from '../../submit/job/runner-options.ts'
 import { createSteps } from '../../format/steps.ts'
 import type { RunFlags, Submission } from '../../submit/job/submission.ts'
 import { printJobDetached } from '../../job-text/summary.ts'
+import { warnDetached } from './progress/give-up.ts'
 import { watchJob, type WatchOptions } from './progress/watch.ts'
 import { offerShell } from '../../connection/shell/offer.ts'
 import { chooseAllowedProviders, confirmSecrets, warnOfUpload } from '../../connection/strangers.ts'
@@ -199,6 +200,8 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     if ((submission.waitMs ?? 0) === 0) err.line(err.colors.dim(NOT_QUEUED_NOTE))
     printJobDetached(err, job)
     inPlace?.printCommand()
+    // The providers' answers take a second, which a script that submits many jobs must not pay for each.
+    if ((submission.waitMs ?? 0) > 0 && out.isTerminal) await warnDetached(handover.client, err, job)
     return ExitCode.ok
   }
   if (err.isBrief !== true) err.line(`job ${err.colors.bold(job)}`)

@@ -21,6 +21,7 @@ import {
   AgainSchema,
   AttachQuery,
   ConfirmSchema,
+  ExtendSchema,
   ForecastAskSchema,
   ForwardSchema,
   LogsQuery,
@@ -136,6 +137,10 @@ export function jobRoutes(context: ApiContext) {
       const { accept: isAccepted, inAdvance } = c.req.valid('json')
       await (isAccepted && inAdvance === true ? node.acceptPlans(id) : node.confirm(id, isAccepted))
       return c.json(await node.findJob(id))
+    })
+    .post('/:job/extend', job, accept('json', ExtendSchema), async (c) => {
+      await node.extendWait(c.req.valid('param').job, c.req.valid('json').waitMs)
+      return c.json(await node.findJob(c.req.valid('param').job))
     })
     .post('/:job/replace', job, accept('json', ReplaceSchema), async (c) => {
       const { provider, now } = c.req.valid('json')

@@ -7,6 +7,7 @@ import { Hono } from 'hono'
 import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { webStream } from '../../../core/web-stream.ts'
 import { withDeputyJobs } from '../../../deputies/own/queue-rows.ts'
+import { withHostedJobs } from '../../../jobs/machines/hosted-rows.ts'
 import type { ApiContext } from '../context.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { ApiError } from '../../schema/errors.ts'
@@ -43,7 +44,8 @@ export function nodeRoutes(context: ApiContext) {
     .get('/peers', (c) => c.json({ peers: node.peers() }))
     .get('/queue', async (c) => {
       const [queue, deputy] = await Promise.all([node.machines.queue(), context.deputy.view(DEPUTY_WAIT_MS)])
-      return c.json(withDeputyJobs(queue, deputy?.report))
+      const { leases, queue: queued = [] } = node.provider.view()
+      return c.json(withHostedJobs(withDeputyJobs(queue, deputy?.report), [...leases, ...queued]))
     })
     .get('/machines', async (c) => {
       const machines = await node.machines.list()

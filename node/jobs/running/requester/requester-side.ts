@@ -43,6 +43,8 @@ import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
 import { mostNodes } from '../../../../protocol/messages/roster.ts'
+import { extensionObstacle } from '../../../../protocol/requester/waiting.ts'
+import { formatDuration } from '../../../core/text/duration.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {
@@ -51,6 +53,12 @@ function phaseIndex(phase: Job.JobPhase): number {
 
 /** The number of recent jobs that a forecast searches for earlier runs. */
 const JOBS_COMPARED = 500
+
+const NOT_EXTENDED = {
+  'not-queued': 'is no longer queued; only its wait for a provider can be extended, not its time limit',
+  deferred: 'still waits for other jobs, and its --wait starts after them; extend it then',
+  workload: 'belongs to a service, map or study, which decides how long it waits; `swarm ps` shows which'
+}
 
 /** Implements the job methods of `SwarmNode`. `RunningNode` adds the rest. */
 export class RequesterSide {
@@ -298,6 +306,19 @@ export class RequesterSide {
     if ((await this.findJob(job)).phase === 'ended')
       throw new NodeError(NodeErrorCode.jobNotRunning, `job ${job} has already ended`)
     this.parts.interpreter.input({ type: 'command', command: { type: 'stopJob', job } })
+    await this.parts.interpreter.written()
+  }
+
+  async extendWait(job: JobId, waitMs: number): Promise<void> {
+    if ((await this.findJob(job)).phase === 'ended')
+      throw new NodeError(
+        NodeErrorCode.jobNotRunning,
+        `job ${job} has already ended; to queue it again: swarm job again ${job} --wait ${formatDuration(waitMs)}`
+      )
+    const found = this.#state.requester.jobs[job]
+    const obstacle = found === undefined ? 'not-queued' : extensionObstacle(found)
+    if (obstacle !== undefined) throw new NodeError(NodeErrorCode.notQueued, `job ${job} ${NOT_EXTENDED[obstacle]}`)
+    this.parts.interpreter.input({ type: 'command', command: { type: 'extendWait', job, waitMs } })
     await this.parts.interpreter.written()
   }
 

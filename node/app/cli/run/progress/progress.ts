@@ -114,7 +114,8 @@ export function createProgress(context: ProgressContext): (event: LogEvent, view
       for (const line of currentPriceLines(event as Priced)) context.steps.note(line)
     const eventToShow = arePricesShown ? { ...event, prices: [] } : event
     arePricesShown ||= event['prices'] !== undefined
-    if (event.event === 'job:waiting' || event.event === 'job:queue-moved')
+    const isExtended = event.event === 'job:wait-extended' && event['busy'] !== undefined
+    if (event.event === 'job:waiting' || event.event === 'job:queue-moved' || isExtended)
       return showWaiting(context, printedWaitTopics, event, view)
     if (event.event === 'job:offered' && printedWaitTopics.size > 0) {
       // A queued job repeats its offer. Report that only if no provider is busy any more.

@@ -14,6 +14,7 @@ import { createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
+import { GiveUpWatch } from './give-up.ts'
 import { hasWholeEnvironment, isSharedDifferenceNote } from './local-differences.ts'
 import { jobLogPrinter, type LogPrinter, logPrinter } from '../../../job-text/labels.ts'
 import { byStream, programOutput, StdoutGaps } from './program-output.ts'
@@ -83,6 +84,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   }
   const deferral = new Deferral({ ...options, steps })
   using outage = new Outage({ ...options, steps })
+  using giveUp = new GiveUpWatch({ ...options, steps })
   try {
     const view = await followJob({
       client,
@@ -100,7 +102,9 @@ export async function watchJob(options: WatchOptions): Promise<number> {
       onOverdue: (error) => outage.onOverdue(error),
       onEvent: async (event, view, promptSignal) => {
         breakpoints.printAbove(() => progress(event, view))
+        giveUp.pause()
         if (PROMPT_EVENTS.has(event.event) && options.asks) await confirm(event, view, promptSignal)
+        giveUp.show(view)
         options.onEvent?.(event, view)
       }
     }).finally(() => breakpoints.close())
