@@ -15,6 +15,7 @@ import { DialQueue } from './dial-queue.ts'
 import type { ReceivedQueue } from './forecast.ts'
 import { type KnownMachines, withoutLiveFields } from './known-machines.ts'
 import { mergeQueues, type OwnJob } from './merge-queues.ts'
+import { rowIdOf } from './queue-report.ts'
 import { advertReport } from './report.ts'
 import {
   type MachineView,
@@ -32,9 +33,9 @@ const SAVE_INTERVAL_MS = 10 * MINUTE_MS
 const LIST_TIMEOUT_MS = 3_000
 /**
  * How long a response is cached. `online` and `offline` apply to such machines while the list is being viewed, and
- * `unwatched` applies while nobody views it.
+ * `unwatched` applies while nobody views it. `incomplete` applies to a queue that lacks a job of this node.
  */
-const CACHE_TTL_MS = { online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
+const CACHE_TTL_MS = { incomplete: 250, online: 2_000, offline: 2 * MINUTE_MS, unwatched: HOUR_MS }
 /** A network member or join-token machine is dropped from the list after being offline for this long. */
 const RETENTION_MS = 90 * DAY_MS
 
@@ -90,9 +91,9 @@ export class Machines {
   }
 
   /** This machine comes first. The others are sorted by relation and name. */
-  async list(waitMs = LIST_TIMEOUT_MS): Promise<MachineView[]> {
+  async list(waitMs = LIST_TIMEOUT_MS, ttlMs = CACHE_TTL_MS.online): Promise<MachineView[]> {
     const { p2p, ownReport, now } = this.#options
-    await settleWithin(waitMs, this.#refresh())
+    await settleWithin(waitMs, this.#refresh(ttlMs))
     const connected = this.#connected()
     const { attested = {} } = this.#options.people.contacts
     const others = [...this.#relations(connected)].map(([peer, relation]) => ({
@@ -118,7 +119,9 @@ export class Machines {
 
   /** The running and waiting jobs of the listed machines. */
   async queue(): Promise<NetworkQueue> {
-    const machines = await this.list()
+    const reported = new Set([...this.#queues.values()].flatMap(({ jobs }) => jobs.map(({ id }) => id)))
+    const lacksOwnJob = this.#options.ownJobs().some(({ job, isWaiting }) => isWaiting && !reported.has(rowIdOf(job)))
+    const machines = await this.list(LIST_TIMEOUT_MS, lacksOwnJob ? CACHE_TTL_MS.incomplete : CACHE_TTL_MS.online)
     return mergeQueues(machines, [...this.#queues.values()], this.#options.ownJobs(), this.#options.now())
   }
 
@@ -144,11 +147,11 @@ export class Machines {
    * Queries every machine whose cached response is stale. In a private network, providers' adverts reveal network
    * members that this node is not connected to.
    */
-  async #refresh(): Promise<void> {
+  async #refresh(ttlMs: number): Promise<void> {
     const { known, isPrivate, people, p2p } = this.#options
     const connected = this.#connected()
     const listed = [...this.#relations(connected).keys()]
-    const stale = listed.filter((peer) => connected.has(peer) && this.#isStale(peer, CACHE_TTL_MS.online))
+    const stale = listed.filter((peer) => connected.has(peer) && this.#isStale(peer, ttlMs))
     const disconnected = listed.filter((peer) => !connected.has(peer) && this.#responses.get(peer)?.isOnline === true)
     // Without a connection, a machine counts as offline until it responds again.
     for (const peer of disconnected) this.#responses.delete(peer)

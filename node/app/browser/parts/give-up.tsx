@@ -19,12 +19,13 @@ export function useGiveUpWarnings(jobs: ReadonlyArray<Pick<JobView, 'job' | 'wai
 }
 
 /** @param isOwnNode whether this node manages the jobs. A deputy's job is extended by the command. */
-export function GiveUpNotices(props: { warnings: readonly GiveUpWarning[]; isOwnNode?: boolean }): JSX.Element {
+export function GiveUpNotices(props: { warnings: readonly GiveUpWarning[]; isOwnNode?: boolean }): JSX.Element | null {
   const { warnings, isOwnNode = false } = props
+  if (warnings.length === 0) return null
   return (
-    <>
+    <div class="notice warn give-up">
       {warnings.slice(0, MAX_GIVE_UP_WARNINGS).map(({ job, text, waitMs, command }) => (
-        <div class="notice warn" key={job}>
+        <div key={job}>
           <UntrustedText>{text}</UntrustedText>.{' '}
           {isOwnNode && !IS_REMOTE_VIEWER ? (
             <Button onClick={async () => await apiRequest('POST', `jobs/${job}/extend`, { waitMs })}>
@@ -38,8 +39,8 @@ export function GiveUpNotices(props: { warnings: readonly GiveUpWarning[]; isOwn
         </div>
       ))}
       {moreGiveUpLines(warnings).map((line) => (
-        <p class="notice warn">{capitalised(line)}.</p>
+        <p>{capitalised(line)}.</p>
       ))}
-    </>
+    </div>
   )
 }

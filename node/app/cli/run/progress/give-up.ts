@@ -7,8 +7,8 @@ import { type ApiClient, responseJson } from '../../../http/client.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import type { DeferralOptions } from './deferral.ts'
 
-/** The node caches the providers' queues for two seconds, so an earlier list may lack the job. */
-const CHECK_DELAY_MS = 2500
+/** Events come in bursts, which need only one check. */
+const CHECK_DELAY_MS = 1000
 /** How long `--detach` waits for the providers' answers. */
 const DETACH_TIMEOUT_MS = 4000
 const POLL_MS = 100
