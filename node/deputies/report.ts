@@ -10,10 +10,14 @@ export const UncollectedSchema = z.object({
 })
 export type Uncollected = z.infer<typeof UncollectedSchema>
 
+export const NamedWorkSchema = UncollectedSchema.omit({ deletesAt: true })
+
 export const DeputyReportSchema = z.object({
   at: Count.describe("when the deputy wrote it, by the host's clock"),
   peer: z.string().max(128).describe("the deputy's peer ID"),
   isBusy: z.boolean().describe('whether work waits or runs'),
+  unfinished: z.array(NamedWorkSchema).optional().describe('the work that waits or runs'),
+  nextDeletionAt: Count.optional().describe('when the next result is due, collected or not'),
   uncollected: z
     .array(UncollectedSchema)
     .describe('results that have not been downloaded, or were deleted before that'),

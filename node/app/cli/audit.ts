@@ -59,7 +59,7 @@ export async function whereData(invocation: Invocation<{ csv?: true }>): Promise
   }
   await printDeputyNotes(invocation, trail, deputy)
   const problem = trail.deputy?.problem
-  if (problem === undefined) return ExitCode.ok
+  if (problem === undefined) return isComplete(trail) ? ExitCode.ok : ExitCode.badResult
   warn(output.err, `${problem}, so the list lacks that host and the deputy's jobs; try again later`)
   return ExitCode.badResult
 }
@@ -81,12 +81,16 @@ export async function forgetData(invocation: Invocation<object>): Promise<number
       `${problem}, so that host and the deputy's providers may still have ${name}; repeat this command later`
     )
   const unconfirmed = trail.holders.filter((holder) => !isFinal(holder))
-  if (unconfirmed.length === 0) return problem === undefined ? ExitCode.ok : ExitCode.badResult
+  if (unconfirmed.length === 0) return isComplete(trail) ? ExitCode.ok : ExitCode.badResult
   const next = unconfirmed.some((holder) => holder.deputy !== undefined)
     ? 'Repeat this command later.'
     : `This node keeps asking whenever it runs; check with: swarm data where ${name}`
   output.err.line(`${unconfirmed.length} of ${trail.holders.length} deletions are not confirmed. ${next}`)
   return ExitCode.badResult
+}
+
+function isComplete({ deputy }: Trail): boolean {
+  return deputy?.problem === undefined && deputy?.deletedAt === undefined
 }
 
 /** @param isForgetting requests the deletion too */
@@ -101,7 +105,11 @@ async function requestTrail(
   const param = { name }
   const request = async (): Promise<DatasetTrailJson> =>
     await (isForgetting ? responseJson(route.forget.$post({ param })) : responseJson(route.$get({ param })))
-  if (deputy === undefined) return await request()
+  if (deputy === undefined)
+    return await request().catch(async (error: unknown) => {
+      await warnOfRemovedDeputy(invocation)
+      throw error
+    })
   const { orUnknownName, withDeputyTrail } = await import('./places/trails.ts')
   return await withDeputyTrail(deputy, name, await request().catch(orUnknownName), isForgetting)
 }
@@ -112,20 +120,27 @@ async function printDeputyNotes(
   deputy: DeputyWork | undefined
 ): Promise<void> {
   const { err } = invocation.output
-  if (deputy === undefined) {
-    if (await hadDeputy(invocation)) warn(err, 'the list lacks the jobs of a deputy that you have removed')
-    return
-  }
+  if (deputy === undefined) return await warnOfRemovedDeputy(invocation)
   const hasResults = holders.some(({ role }) => role === 'host')
   const results = hasResults ? ` Their results and logs stay on ${deputy.host} until it deletes them.` : ''
   err.line(err.colors.dim(`Your deputy's jobs are listed if they got the dataset under this name.${results}`))
   deputy.printWarnings(err)
+  const { deletedAt } = deputy.view
+  if (deletedAt === undefined) return
+  const deletion = `your deputy on ${deputy.host} and its audit trail were deleted by ${dateTime(deletedAt)}`
+  warn(err, `${deletion}, so this answer is incomplete: it lacks the providers of that deputy's jobs`)
+}
+
+async function warnOfRemovedDeputy(invocation: Invocation<object>): Promise<void> {
+  if (await hadDeputy(invocation))
+    warn(invocation.output.err, 'the list lacks the jobs of a deputy that you have removed')
 }
 
 function printTrail(output: Output, trail: Trail): void {
   if (output.json) return printJson(output, trail)
   const { out, err } = output
-  if (trail.holders.length === 0) err.line(`no recorded job has sent ${trail.name} to a provider`)
+  const jobs = isComplete(trail) ? 'recorded job' : 'job whose record is available'
+  if (trail.holders.length === 0) err.line(`no ${jobs} has sent ${trail.name} to a provider`)
   else
     printTable(out, trail.holders, [
       { head: 'PROVIDER', least: 10, cell: providerText },

@@ -267,3 +267,18 @@ test('the uploads of ended work make room, and those of waiting work do not', as
   await retention().admit(project(40_000))
   t.deepEqual(globSync(join(root, 'cache/*')), [])
 })
+
+test('the report names unfinished work, and says when a collected result is due', async (t) => {
+  const { node, retention, addJob, addMap, collect } = await deputy(t)
+  await collect(addJob('train', 10))
+  node.now += DAY_MS
+  addMap('render', 10, 'running')
+  t.deepEqual(await retention().review(), {
+    isBusy: true,
+    unfinished: [{ kind: 'map', id: 'render', name: 'render' }],
+    nextDeletionAt: START_AT + 14 * DAY_MS,
+    uncollected: []
+  })
+  node.now = START_AT + 14 * DAY_MS
+  t.is((await retention().review()).nextDeletionAt, START_AT + 28 * DAY_MS)
+})

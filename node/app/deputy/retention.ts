@@ -67,7 +67,9 @@ export class Retention {
    * Deletes what is due, and says what is left. Called for each report.
    * @param keepsUntil nothing is due before this time
    */
-  async review(keepsUntil = 0): Promise<Pick<DeputyReport, 'isBusy' | 'uncollected'>> {
+  async review(
+    keepsUntil = 0
+  ): Promise<Pick<DeputyReport, 'isBusy' | 'unfinished' | 'nextDeletionAt' | 'uncollected'>> {
     return await this.#change(async (ledger, save) => {
       const now = this.#now()
       const all = await this.#work.list()
@@ -76,7 +78,15 @@ export class Retention {
       const due = folders.filter(({ deletesAt, isInUse }) => deletesAt <= now && !isInUse)
       for (const folder of due) await this.#delete(folder, ledger, save)
       if (due.length > 0) await this.#sweepSnapshots()
-      return { isBusy: await this.#isBusy(all), uncollected: uncollectedIn(ledger, folders, now) }
+      const deletions = folders.filter((folder) => !due.includes(folder)).map((folder) => deletionTime(folder, now))
+      return {
+        isBusy: await this.#isBusy(all),
+        unfinished: all
+          .filter(({ endedAt }) => endedAt === undefined)
+          .map(({ kind, id, name }) => ({ kind, id, name })),
+        nextDeletionAt: deletions.toSorted((a, b) => a - b)[0],
+        uncollected: uncollectedIn(ledger, folders, now)
+      }
     })
   }
 
@@ -267,6 +277,11 @@ function isUncollected({ collectedAt }: Result): boolean {
   return collectedAt === undefined
 }
 
+/** A time in the past would say that the folder is gone. */
+function deletionTime({ deletesAt, isInUse }: Folder, now: number): number {
+  return isInUse ? Math.max(deletesAt, now + DAY_MS) : deletesAt
+}
+
 function uncollectedIn({ results }: Ledger, folders: readonly Folder[], now: number): Uncollected[] {
   const folderOf = new Map(folders.flatMap((folder) => folder.results.map((result) => [result, folder])))
   return Object.values(results)
@@ -277,8 +292,7 @@ function uncollectedIn({ results }: Ledger, folders: readonly Folder[], now: num
         return now < deletedAt + REPORT_DELETED_MS
           ? { kind, id, name, deletesAt: Math.min(deletedAt, endedAt + KEEP_MS) }
           : []
-      const { deletesAt = endedAt + KEEP_MS, isInUse = false } = folderOf.get(result) ?? {}
-      // A time in the past would tell the user that the result is gone.
-      return { kind, id, name, deletesAt: isInUse ? Math.max(deletesAt, now + DAY_MS) : deletesAt }
+      const folder = folderOf.get(result)
+      return { kind, id, name, deletesAt: folder === undefined ? endedAt + KEEP_MS : deletionTime(folder, now) }
     })
 }

@@ -1,10 +1,11 @@
 /** Submits work through the user's deputy, or finds why it must stay on this machine. */
+import { DeputyErrorCode } from '../../deputies/errors.ts'
 import type { DeputyView } from '../../deputies/own/schema.ts'
 import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import type { Invocation } from '../command/command.ts'
-import { internalError, UsageError } from '../command/errors.ts'
+import { describeFailure, internalError, UsageError } from '../command/errors.ts'
 import type { NodeLocation } from '../connection/connect.ts'
-import { plain } from '../format/text.ts'
+import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, apiClient } from '../http/client.ts'
 import type { Sink } from '../terminal/output.ts'
 import { DEPUTY } from './commands.ts'
@@ -81,7 +82,7 @@ export async function submitToDeputy<T>(
       const problem = `your deputy on ${host} did not confirm the submission, but may have accepted it`
       throw internalError('ERR_HOST_LOST', problem, 'see `swarm ps` before you submit it again', { cause })
     }
-    if (ties.deputy !== undefined) throw cause
+    if (ties.deputy !== undefined) throw explainOutage(cause, host, work, ties.deputy)
     // If the work itself is at fault, the submission on this machine fails too, and says why.
     const { failure = cause } = proxy ?? {}
     if (failure instanceof DeputyObstacleError) return { reason: failure.reason }
@@ -90,12 +91,46 @@ export async function submitToDeputy<T>(
   }
 }
 
+/** Adds to an error of the host why the work does not fall back to this machine. Other errors stay as they are. */
+function explainOutage(cause: unknown, host: string, work: NewWork, tie: string): unknown {
+  const { code, message } = describeFailure(cause)
+  if (code !== DeputyErrorCode.unreachable && code !== DeputyErrorCode.refused) return cause
+  const wayOut =
+    earlierNames(work).length > 0
+      ? 'replace --after and job:NAME by the path of downloaded results'
+      : 'give it another name'
+  return internalError(
+    code,
+    `${plain(message)}, and this work cannot stay on this machine: it ${plain(tie)}, which your deputy on ${host} manages`,
+    `submit it again when \`swarm deputy\` shows that the host is back; to run it here now, ${wayOut}`,
+    { cause }
+  )
+}
+
 /** Most jobs name no earlier work, and so do not wait for the deputy's report. */
 async function tiesOf({ node, invocation }: Context, work: NewWork): Promise<Ties> {
-  const resumes = invocation.flags.noDeputy !== true && work.kind !== 'job'
-  if (!resumes && earlierNames(work).length === 0) return {}
+  if (work.kind === 'job' && earlierNames(work).length === 0) return {}
   using deputy = await openDeputyWork(node, invocation)
-  return deputy === undefined ? {} : await findTies(deputy, work, resumes, invocation.output.err)
+  if (deputy === undefined) return {}
+  const { noDeputy = false, dryRun = false } = invocation.flags
+  if (work.kind !== 'job' && noDeputy && !dryRun) await checkNotRunning(deputy, work)
+  return await findTies(deputy, work, work.kind !== 'job' && !noDeputy, invocation.output.err)
+}
+
+/** @throws UsageError if the deputy runs a workload of this name, since both would write to one directory */
+export async function checkNotRunning(
+  deputy: DeputyWork,
+  { kind, name }: Pick<NewWork, 'kind' | 'name'>
+): Promise<void> {
+  const { atDeputy } = await findNamed(deputy, [kind], name)
+  if (atDeputy?.isRunning !== true) return
+  const stop = `swarm --on ${DEPUTY} ${kind === 'study' ? 'tune' : kind} stop ${shellWord(plain(name))}`
+  throw new UsageError(
+    `your deputy on ${deputy.host} still runs the ${kind} ${plain(name)}, and a second one here would mix their results`,
+    deputy.isReachable
+      ? `give this one another name, or first run: ${stop}`
+      : `${deputy.problem}; give this one another name`
+  )
 }
 
 /** @param resumes whether a workload continues an earlier one of its name in either place */

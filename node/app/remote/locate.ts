@@ -20,6 +20,8 @@ export interface Work {
   id: string
   submittedAt: number
   isDryRun?: boolean
+  /** Set for workloads. */
+  isRunning?: boolean
 }
 
 /** Reads one of the deputy's lists, of which only the rows that fit `query` are needed. */
@@ -140,12 +142,12 @@ function matchingJobs(jobs: readonly ListedJob[], text: string): Work[] {
 
 function matchingWorkloads(
   kind: WorkKind,
-  views: ReadonlyArray<{ name: string; openedAt: number }>,
+  views: ReadonlyArray<{ name: string; openedAt: number; state?: string }>,
   text: string
 ): Work[] {
   return views
     .filter(({ name }) => name === text.normalize())
-    .map(({ name, openedAt }) => ({ kind, id: name, submittedAt: openedAt }))
+    .map(({ name, openedAt, state }) => ({ kind, id: name, submittedAt: openedAt, isRunning: state === 'running' }))
 }
 
 /** As on one node, real work comes before a later dry run. */

@@ -29,6 +29,7 @@ class Bench {
   readonly calls: string[] = []
   readonly sandboxes = new Set<{ crash: (reason: string) => void }>()
   friends = ['anna']
+  friendNames: Record<string, string> = {}
   banned: string[] = []
   removed: string[] = []
   level = 'full'
@@ -40,7 +41,7 @@ class Bench {
   onFault = (error: unknown): void => this.#t.fail(String(error))
   isOnline = false
   startError: string | undefined
-  work: Pick<DeputyReport, 'isBusy' | 'uncollected'> = { isBusy: false, uncollected: [] }
+  work: Pick<DeputyReport, 'isBusy' | 'uncollected' | 'nextDeletionAt'> = { isBusy: false, uncollected: [] }
   host: DeputyHost
   readonly #t: ExecutionContext
   #service: PeerService = () => {}
@@ -92,7 +93,12 @@ class Bench {
 
   #start(): DeputyHost {
     const capabilities = async () => ({ bubblewrap: true, cgroup: 'v2' })
-    const contacts = () => ({ friends: {}, banned: this.banned, isPrivate: true, members: { ben: 'member:ben' } })
+    const contacts = () => ({
+      friends: this.friendNames,
+      banned: this.banned,
+      isPrivate: true,
+      members: { ben: 'member:ben' }
+    })
     const node = {
       facilities: {
         config: this.config,
@@ -304,6 +310,8 @@ test('a failed start tells the user why, and is retried ever less often', async 
 const ENDINGS: Array<[string, string, (bench: Bench) => unknown, 'deleted' | 'stopped']> = [
   ['its user removes it', 'anna', async (bench) => await bench.ask('remove'), 'deleted'],
   ['the owner removes it', 'anna', async (bench) => await bench.host.remove('anna'), 'deleted'],
+  ['the owner names the member', 'ben', async (bench) => await bench.host.remove('ben'), 'deleted'],
+  ['the owner names member:NAME', 'ben', async (bench) => await bench.host.remove('member:ben'), 'deleted'],
   ['the friend is removed', 'anna', (bench) => bench.friends.pop(), 'deleted'],
   ['the member is removed', 'ben', (bench) => bench.removed.push('ben'), 'deleted'],
   ['the member is banned', 'ben', (bench) => bench.banned.push('ben'), 'deleted'],
@@ -362,4 +370,26 @@ test('a damaged record costs no files', async (t) => {
   await bench.restart()
   await bench.pass(DAY_MS)
   t.is(await bench.refusal('session'), undefined)
+})
+
+test('a name that fits a friend and a member removes neither deputy', async (t) => {
+  const bench = new Bench(t)
+  bench.friendNames = { anna: 'ben' }
+  for (const user of ['anna', 'ben']) await bench.ask('use', user)
+  await t.throwsAsync(bench.host.remove('ben'), { message: /fits ben and member:ben; choose one/ })
+  t.true(bench.has('anna') && bench.has('ben'))
+})
+
+test('an idle deputy wakes once to delete a collected result', async (t) => {
+  const bench = new Bench(t)
+  bench.work.nextDeletionAt = 5 * DAY_MS
+  await bench.use()
+  await bench.pass(10 * MINUTE_MS)
+  await bench.pass(4 * DAY_MS)
+  t.is(bench.sandboxes.size, 0)
+  await bench.pass(DAY_MS)
+  t.is(bench.sandboxes.size, 1)
+  await bench.pass(10 * MINUTE_MS)
+  await bench.pass(2 * DAY_MS)
+  t.is(bench.sandboxes.size, 0)
 })

@@ -110,12 +110,20 @@ export class DeputyHost {
    */
   async remove(who: string): Promise<HostedDeputyView[]> {
     const found = (await this.list()).deputies.filter(
-      ({ user, name }) => nameKey(name) === nameKey(who) || (who.length >= SHORT_ID_CHARS && user.endsWith(who))
+      ({ user, name }) =>
+        [nameKey(who), `member:${nameKey(who)}`].includes(nameKey(name)) ||
+        (who.length >= SHORT_ID_CHARS && user.endsWith(who))
     )
     if (found.length === 0)
       throw new DeputyError(
         DeputyErrorCode.unknown,
         `${who} has no deputy here; \`swarm provider deputies\` lists them`
+      )
+    const names = new Set(found.map(({ name }) => name))
+    if (names.size > 1)
+      throw new DeputyError(
+        DeputyErrorCode.refused,
+        `${who} fits ${[...names].join(' and ')}; choose one by its peer ID: ${found.map(({ user, name }) => `${user} (${name})`).join(', ')}`
       )
     await Promise.all(found.map(async ({ user }) => await this.#remove(user)))
     return found

@@ -10,7 +10,7 @@ import { type Mandate, needsRestart } from '../../jobs/projects/mandate.ts'
 import { deleteFolder } from '../../machine/privileged/host/remove-folder.ts'
 import { ControlPath, type Start, type Usage } from '../control.ts'
 import { diskUsage } from '../disk-usage.ts'
-import { DeputyReportSchema } from '../report.ts'
+import { type DeputyReport, DeputyReportSchema } from '../report.ts'
 import { KEEP_DAYS } from '../wire.ts'
 import { type DeputyRecord, pathsIn, readRecord, writeRecord } from './record.ts'
 import type { DeputySandbox, SandboxOptions } from './sandbox.ts'
@@ -174,7 +174,7 @@ export class HostedDeputy {
     if (this.#isOutdated) await this.#stop(STOP_GRACE_MS)
     if (this.#sandbox === undefined) {
       const { isActive, report } = this.#record
-      const isDue = report?.uncollected.some(({ deletesAt }) => deletesAt > report.at && deletesAt <= now()) === true
+      const isDue = report !== undefined && hasDueResults(report, now())
       if ((isActive || isDue) && monoMs() >= (this.#failure?.retryAt ?? 0)) await this.#start()
       return
     }
@@ -304,6 +304,10 @@ export class HostedDeputy {
       this.#record = { ...this.#record, ...changes }
     }
   }
+}
+
+function hasDueResults({ at, nextDeletionAt = Infinity, uncollected }: DeputyReport, now: number): boolean {
+  return [nextDeletionAt, ...uncollected.map(({ deletesAt }) => deletesAt)].some((time) => time > at && time <= now)
 }
 
 function lastDeletion(report: DeputyRecord['report']): number {

@@ -7,6 +7,7 @@ import test, { type ExecutionContext } from 'ava'
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine, readOneLine } from '../../jobs/people/one-line.ts'
+import { until } from '../../machine/privileged/host/wait.ts'
 import type { DeputyReport } from '../report.ts'
 import type { HostRequest, HostResponse } from '../wire.ts'
 import { OwnDeputy } from './own-deputy.ts'
@@ -114,4 +115,28 @@ test('a host that did not confirm the deputy loses its key, and is told to delet
   world.isOnline = true
   await deputy.use('tower')
   t.deepEqual(world.log, ['revoke', 'remove', 'use'])
+})
+
+test('lost work is listed until the user confirms it, and the deletion is remembered', async (t) => {
+  const { world, deputy, restart } = setUp(t)
+  const queued = { kind: 'map', id: 'render', name: 'render' }
+  world.report = reportWith({ isBusy: true, unfinished: [queued], uncollected: [RESULT] })
+  await deputy.use('tower')
+  Object.assign(world, { exists: false, now: 7, report: reportWith({ peer: 'second' }) })
+  await deputy.view(WAIT_MS)
+  t.deepEqual((await restart().view(WAIT_MS))?.lost, [
+    { ...queued, hasEnded: false },
+    { kind: 'job', id: 'j-1', name: 'train', hasEnded: true }
+  ])
+  await deputy.use('tower')
+  t.like(await deputy.view(), { lost: undefined, deletedAt: 7 })
+})
+
+test('a former host is told within seconds of its return', async (t) => {
+  const { world, deputy } = setUp(t)
+  await deputy.use('tower')
+  world.isOnline = false
+  await deputy.remove()
+  world.isOnline = true
+  t.true(await until(() => !world.exists, 60_000))
 })

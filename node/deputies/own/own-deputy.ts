@@ -13,16 +13,19 @@ import { askHost, type HostReply } from './host-request.ts'
 import { askOffer, findHost, findOffers } from './hosts.ts'
 import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
 import type { DeputyView, Host, HostOffer } from './schema.ts'
-import { expiryWarnings, lossWarning } from './warnings.ts'
+import { expiryWarnings, lossWarning, lostWork } from './warnings.ts'
 
 const SYNC_INTERVAL_MS = 5 * MINUTE_MS
 /** A new ban should reach the deputy soon after its host is back. */
 const RETRY_MS = 15_000
+/** A removed deputy runs its jobs until its host hears of the removal. */
+const REMOVAL_RETRY_MS = 5000
 const REQUEST_TIMEOUT_MS = 20_000
 /** Includes the start of the deputy's node on a busy host. */
 const SESSION_TIMEOUT_MS = 90_000
 
-interface Chosen extends Pick<DeputyView, 'host' | 'since' | 'seenAt' | 'terms' | 'usedBytes' | 'report'> {
+interface Chosen
+  extends Pick<DeputyView, 'host' | 'since' | 'seenAt' | 'terms' | 'usedBytes' | 'report' | 'deletedAt' | 'lost'> {
   /** Whether a session may have submitted work since the report. */
   hasNewerWork?: boolean
   /** What was lost when the host deleted the deputy. */
@@ -50,6 +53,8 @@ export class OwnDeputy {
   #status: Pick<DeputyView, 'state' | 'why'> = { state: 'silent', why: 'has not responded yet' }
   #syncing: Promise<void> | undefined
   #timer: NodeJS.Timeout | undefined
+  #removalTimer: NodeJS.Timeout | undefined
+  #telling: Promise<unknown> | undefined
 
   constructor({ node, dataDir, now = Date.now }: OwnDeputyOptions) {
     this.#node = node
@@ -69,6 +74,7 @@ export class OwnDeputy {
   close(): void {
     this.#closing.abort()
     clearTimeout(this.#timer)
+    clearTimeout(this.#removalTimer)
   }
 
   /**
@@ -107,6 +113,8 @@ export class OwnDeputy {
   /** Has the host create the deputy. The caller has obtained the user's consent. @throws DeputyError */
   async use(hostName: string): Promise<void> {
     const host = await findHost(this.#node, hostName)
+    // A late removal must not delete the new deputy.
+    await this.#telling
     const { deputy: earlier, untold } = this.#saved
     if (earlier !== undefined && earlier.host.peer !== host.peer)
       throw new DeputyError(
@@ -114,10 +122,13 @@ export class OwnDeputy {
         `your deputy is on ${earlier.host.name}; collect its results, and then run: swarm deputy remove`
       )
     // The former deputy has a revoked key.
-    if (untold.includes(host.peer)) await this.#ask(host, { type: 'remove' })
+    if (untold.includes(host.peer)) {
+      await this.#ask(host, { type: 'remove' })
+      this.#markTold(host.peer)
+    }
     const response = await this.#create(host)
     this.#save({
-      deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined },
+      deputy: { since: this.#now(), seenAt: this.#now(), ...earlier, host, loss: undefined, lost: undefined },
       untold: untold.filter((peer) => peer !== host.peer)
     })
     this.#record(host, response)
@@ -137,6 +148,7 @@ export class OwnDeputy {
       // Without a response, the host may have created the deputy.
       if (response === undefined) this.#save({ untold: [...new Set([...this.#saved.untold, host.peer])] })
       await mandates.revoke()
+      this.#scheduleRemovals()
       throw error
     }
   }
@@ -199,9 +211,11 @@ export class OwnDeputy {
     if (deputy?.host.peer !== host.peer) return
     const isGone = refusal?.code === 'unknown' || refusal?.code === 'not-allowed'
     const isReplaced = report !== undefined && deputy.report !== undefined && report.peer !== deputy.report.peer
-    if (isGone || isReplaced) {
+    const hasRun = deputy.report !== undefined || deputy.hasNewerWork === true
+    if ((isGone || isReplaced) && hasRun) {
       const loss = lossWarning(host, deputy.report, deputy.hasNewerWork === true) ?? deputy.loss
-      this.#update({ loss, report: undefined, usedBytes: undefined, hasNewerWork: false })
+      const lost = [...(deputy.lost ?? []), ...lostWork(deputy.report)]
+      this.#update({ loss, lost, deletedAt: this.#now(), report: undefined, usedBytes: undefined, hasNewerWork: false })
     }
     const isRefused = refusal !== undefined && refusal.code !== 'unknown'
     this.#status = isRefused ? { state: 'refused', why: refusal.message } : { state: isRunning ? 'running' : 'idle' }
@@ -230,19 +244,32 @@ export class OwnDeputy {
 
   #schedule(): void {
     clearTimeout(this.#timer)
-    const { deputy, untold } = this.#saved
-    if (this.#closing.signal.aborted || (deputy === undefined && untold.length === 0)) return
-    const isSilent = deputy !== undefined && this.#status.state === 'silent'
+    this.#scheduleRemovals()
+    if (this.#closing.signal.aborted || this.#saved.deputy === undefined) return
+    const isSilent = this.#status.state === 'silent'
     this.#timer = setTimeout(() => void this.#sync(), isSilent ? RETRY_MS : SYNC_INTERVAL_MS).unref()
+  }
+
+  #scheduleRemovals(): void {
+    clearTimeout(this.#removalTimer)
+    if (this.#closing.signal.aborted || this.#saved.untold.length === 0) return
+    const retry = (): void => {
+      this.#telling = this.#tellFormerHosts().then(() => this.#scheduleRemovals())
+    }
+    this.#removalTimer = setTimeout(retry, REMOVAL_RETRY_MS).unref()
   }
 
   async #tellFormerHosts(): Promise<void> {
     const tell = async (peer: PeerId): Promise<void> => {
       const { response } = await this.#ask({ peer, name: peer }, { type: 'remove' })
       if (response.refusal?.code === 'failed') return
-      this.#save({ ...this.#saved, untold: this.#saved.untold.filter((each) => each !== peer) })
+      this.#markTold(peer)
     }
     await Promise.allSettled(this.#saved.untold.map(tell))
+  }
+
+  #markTold(host: PeerId): void {
+    this.#save({ ...this.#saved, untold: this.#saved.untold.filter((peer) => peer !== host) })
   }
 
   #chosen(): Chosen {

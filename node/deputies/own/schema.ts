@@ -1,11 +1,14 @@
 /** The API schemas of this user's deputy. */
 import * as z from 'zod'
 import { Count } from '../../core/schema.ts'
-import { DeputyReportSchema } from '../report.ts'
+import { DeputyReportSchema, NamedWorkSchema } from '../report.ts'
 import { TermsSchema } from '../wire.ts'
 
 const HostSchema = z.object({ peer: z.string(), name: z.string() })
 export type Host = z.infer<typeof HostSchema>
+
+const LostWorkSchema = NamedWorkSchema.extend({ hasEnded: z.boolean().describe('whether only its result was lost') })
+export type LostWork = z.infer<typeof LostWorkSchema>
 
 export const DeputySchema = z.object({
   host: HostSchema,
@@ -18,6 +21,10 @@ export const DeputySchema = z.object({
   terms: TermsSchema.optional(),
   usedBytes: Count.optional(),
   report: DeputyReportSchema.optional(),
+  deletedAt: Count.optional().describe(
+    'when this node last found that the host had deleted the deputy and its audit trail'
+  ),
+  lost: z.array(LostWorkSchema).optional().describe('what was deleted with it, until the user chooses the host again'),
   warnings: z.array(z.string()).describe('about results that will be deleted soon, and work that was lost')
 })
 export type DeputyView = z.infer<typeof DeputySchema>

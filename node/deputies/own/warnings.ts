@@ -1,7 +1,7 @@
 /** What the user must hear about her deputy before results are gone, and afterwards. */
 import { DAY_MS } from '../../core/text/duration.ts'
 import type { DeputyReport, Uncollected } from '../report.ts'
-import type { Host } from './schema.ts'
+import type { Host, LostWork } from './schema.ts'
 
 const WARN_BEFORE_MS = 7 * DAY_MS
 const MAX_NAMED = 3
@@ -29,15 +29,24 @@ export function expiryWarnings(host: Host, report: DeputyReport | undefined, now
   return warnings
 }
 
+/** The work that is lost if the deputy is deleted after this report. */
+export function lostWork(report: DeputyReport | undefined): LostWork[] {
+  return [
+    ...(report?.unfinished ?? []).map((work) => ({ ...work, hasEnded: false })),
+    ...(report?.uncollected ?? []).map(({ kind, id, name }) => ({ kind, id, name, hasEnded: true }))
+  ]
+}
+
 /** Undefined if the deputy had nothing to lose. */
 export function lossWarning(host: Host, report: DeputyReport | undefined, hasNewerWork: boolean): string | undefined {
   const uncollected = report?.uncollected ?? []
   const lost = [
-    ...(hasNewerWork || report?.isBusy === true ? ['its unfinished work'] : []),
+    ...(report?.isBusy === true ? ['its unfinished work'] : []),
+    ...(hasNewerWork ? ['any work since its last report'] : []),
     ...(uncollected.length > 0 ? [`the results of ${namesOf(uncollected)}`] : [])
   ]
   if (lost.length === 0) return undefined
-  return `your deputy on ${host.name} was deleted, with ${lost.join(' and ')}; submit the work again, and clear this warning: swarm deputy use ${host.name}`
+  return `your deputy on ${host.name} was deleted, with ${lost.join(' and ')}; submit again what \`swarm deputy\` lists, and clear this warning: swarm deputy use ${host.name}`
 }
 
 function namesOf(results: readonly Uncollected[]): string {

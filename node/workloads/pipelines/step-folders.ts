@@ -14,6 +14,7 @@ import type { SavedStep } from './setup.ts'
  */
 const FOLDER_OWNER = 'folder'
 const LOG_OWNER = 'log'
+const LOG_PATTERN = /^log(-\d+)?\.txt$/
 
 export class StepFolders {
   readonly #dir: string
@@ -83,11 +84,16 @@ export class StepFolders {
       await rmdir(manifest.pathOf(folder)).catch(async () => {
         if (folder.split('/').length === 2) await manifest.moveToBackup(folder)
       })
+    let { warnings } = manifest
     // Back up unrecorded results: those of 0.3.0, of a stopped job, or of a removed pipeline.
     for (const folder of new Set([name, relative(this.#output, output ?? this.folderOf(name))]))
-      for (const entry of await unrecordedIn(manifest.pathOf(folder))) await manifest.moveToBackup(join(folder, entry))
+      for (const entry of await unrecordedIn(manifest.pathOf(folder))) {
+        await manifest.moveToBackup(join(folder, entry))
+        // The log of a lost attempt is worth keeping, but it is no result.
+        if (!LOG_PATTERN.test(entry)) warnings = manifest.warnings
+      }
     await rm(this.#manifestPath(name), { force: true })
-    return manifest.warnings
+    return warnings
   }
 
   /**
@@ -126,5 +132,5 @@ export class StepFolders {
 async function unrecordedIn(folder: string): Promise<string[]> {
   if (!existsSync(join(folder, LOG_NAME))) return []
   const entries = await readdir(folder, { withFileTypes: true })
-  return entries.filter((entry) => entry.isDirectory() || /^log(-\d+)?\.txt$/.test(entry.name)).map(({ name }) => name)
+  return entries.filter((entry) => entry.isDirectory() || LOG_PATTERN.test(entry.name)).map(({ name }) => name)
 }

@@ -279,6 +279,16 @@ test('the retry of a step whose provider left keeps what the step had saved', as
   t.deepEqual(globSync('**/checkpoint', { cwd: top }), ['results/earlier-1/train/amber/checkpoint'])
 })
 
+test('the retry of a step that left only a log keeps it without a warning', async (t) => {
+  const { top, begin, until, end } = setUp(t)
+  await begin('train')
+  await until('running')
+  writeFileSync(join(top, 'results/train/log.txt'), '')
+  end('train', 'withdrawn')
+  const { warnings = [] } = await until('running', 2)
+  t.deepEqual([warnings, readdirSync(join(top, 'results/earlier-1/train'))], [[], ['log.txt']])
+})
+
 test('a later step gets the dataset and the earlier job of the submission', async (t) => {
   const { node, steps, top, until, end } = setUp(t)
   let content = 'first'

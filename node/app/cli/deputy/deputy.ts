@@ -1,5 +1,5 @@
 /** `swarm deputy`, `hosts`, `use` and `remove`. */
-import type { DeputyView, HostOffer } from '../../../deputies/own/schema.ts'
+import type { DeputyView, HostOffer, LostWork } from '../../../deputies/own/schema.ts'
 import { KEEP_DAYS } from '../../../deputies/wire.ts'
 import type { Invocation } from '../../command/command.ts'
 import { CliError, UsageError } from '../../command/errors.ts'
@@ -24,12 +24,13 @@ export async function showDeputy(invocation: Invocation<object>): Promise<void> 
   const deputy = await fetchDeputy(await connectToNetwork(invocation))
   if (output.json) return printJson(output, { deputy })
   if (deputy === undefined) return output.err.line('you have no deputy; `swarm deputy hosts` lists who would run one')
-  const { host, report, terms, usedBytes = 0 } = deputy
+  const { host, report, terms, usedBytes = 0, lost = [] } = deputy
   printFields(output.out, {
     host: `${plain(host.name)} (${shortPeer(host.peer)})`,
     state: stateText(deputy),
     results: `${report?.uncollected.filter(({ deletesAt }) => deletesAt > Date.now()).length ?? 0} not collected`,
-    ...(terms && { disk: `${bytes(usedBytes)} of ${bytes(terms.quotaBytes)}` })
+    ...(terms && { disk: `${bytes(usedBytes)} of ${bytes(terms.quotaBytes)}` }),
+    lost: lost.map(lostText).join('\n')
   })
   for (const warning of deputy.warnings) warn(output.err, plain(warning))
 }
@@ -99,6 +100,11 @@ function lossesOf({ host, state, report }: DeputyView): string[] {
     ...(report?.isBusy === true ? ['your deputy has unfinished work, which would be cancelled'] : []),
     ...(results.length > 0 ? [`${count(results.length, 'uncollected result')} would be deleted: ${names}`] : [])
   ]
+}
+
+function lostText({ kind, id, name, hasEnded }: LostWork): string {
+  const title = name === '' || name === id ? id : `${name} (${id})`
+  return plain(`${kind} ${title}, ${hasEnded ? 'not collected' : 'unfinished'}`)
 }
 
 function stateText({ state, why = '', report, seenAt }: DeputyView): string {

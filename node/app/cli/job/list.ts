@@ -171,7 +171,7 @@ function emptyText(query: JobQuery, parent: string | undefined, isGrouped: boole
   return 'no jobs yet; run one: swarm run --nodes 2 -- python train.py\njobs that this node runs for others: swarm status'
 }
 
-function columnsOf(out: Sink, rows: readonly Row[], hasDeputy: boolean): Array<ColumnOf<Row>> {
+export function columnsOf(out: Sink, rows: readonly Row[], hasDeputy: boolean): Array<ColumnOf<Row>> {
   return [
     { head: 'JOB', cell: (row) => (isWorkload(row) ? row.kind : row.job) },
     // A workload has no ID, so the name column may be dropped for lack of space (`leaveOut`) only if there are no
@@ -184,11 +184,13 @@ function columnsOf(out: Sink, rows: readonly Row[], hasDeputy: boolean): Array<C
     // Show only the largest time unit: `2 d ago`.
     {
       head: 'SUBMITTED',
+      ...(hasDeputy && { leaveOut: 5 }),
       cell: ({ submittedAt }) => ago(submittedAt, Date.now()).replace(/^(\d+ \w+) \d+ \w+ ago$/, '$1 ago')
     },
     { head: 'RAN', right: true, leaveOut: 3, cell: elapsedText },
     ...costColumn(rows),
-    { head: 'COMMAND', least: 12, cell: commandCell }
+    // The WHERE column takes its space from this one.
+    { head: 'COMMAND', ...(hasDeputy ? { least: 8, leaveOut: 6 } : { least: 12 }), cell: commandCell }
   ]
 }
 

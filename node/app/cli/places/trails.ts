@@ -17,8 +17,8 @@ export type Holder = Omit<ProviderHolder, 'role'> & DeputyMark & { role: Provide
 
 export interface Trail extends Omit<DatasetTrailJson, 'holders'> {
   holders: Holder[]
-  /** Set if the user has a deputy. `problem` says why its holders are missing. */
-  deputy?: { host: string; problem?: string }
+  /** Set if the user has a deputy. `problem` says why its holders are missing. `deletedAt` is set if some are lost for good. */
+  deputy?: { host: string; problem?: string; deletedAt?: number }
 }
 
 /** A trail, or the error of a node that does not know the name. */
@@ -41,12 +41,17 @@ export async function withDeputyTrail(
 ): Promise<Trail> {
   const { holders, problem } = await askHolders(deputy, name, isForgetting)
   const isUnknown = own instanceof NodeAnswerError
-  if (isUnknown && holders === undefined && problem === undefined) throw own
+  const { host, deletedAt } = deputy.view
+  if (isUnknown && holders === undefined && problem === undefined && deletedAt === undefined) throw own
   const trail = isUnknown ? { name, sinceAt: deputy.view.since, holders: [] } : own
   return {
     ...trail,
     holders: [...trail.holders, ...(holders ?? [])].sort((a, b) => a.fromAt - b.fromAt),
-    deputy: { host: deputy.view.host.name, ...(problem !== undefined && { problem }) }
+    deputy: {
+      host: host.name,
+      ...(problem !== undefined && { problem }),
+      ...(deletedAt !== undefined && { deletedAt })
+    }
   }
 }
 

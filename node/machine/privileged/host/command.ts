@@ -76,12 +76,19 @@ export interface CommandResult {
 }
 
 /**
- * Runs a tool to completion and returns its result, whatever the exit code. Rejects only if the tool cannot be started.
+ * Runs a tool to completion and returns its result, whatever the exit code. Rejects only if the tool cannot be started,
+ * or if the signal aborts, which ends it.
  */
-export function runUnchecked([file, ...args]: [string, ...string[]], input = ''): Promise<CommandResult> {
+export function runUnchecked(
+  [file, ...args]: [string, ...string[]],
+  input = '',
+  signal?: AbortSignal
+): Promise<CommandResult> {
   return new Promise((resolve, reject) => {
-    const options = { cwd: '/', env: TOOL_ENVIRONMENT, maxBuffer: Infinity }
+    const options = { cwd: '/', env: TOOL_ENVIRONMENT, maxBuffer: Infinity, signal }
     const child = execFile(tool(file), args, options, (error, stdout, stderr) => {
+      if (error?.name === 'AbortError')
+        return reject(new PrivilegedError('tool-failed', `${file} did not finish in time`, error))
       const code = error === null ? 0 : (error.code ?? null)
       if (typeof code !== 'string') return resolve({ code, stdout, stderr })
       reject(new PrivilegedError('tool-failed', `cannot start ${file}: ${error?.message}`, error))
