@@ -122,7 +122,8 @@ async function hasFirstStages(backupSince: number): Promise<boolean> {
     )
   const isSafe = ({ name, job, phase }: (typeof jobs)[number]): boolean =>
     name === 'restart' ? hasBackup(job) : !['job', 'tuning'].includes(name) || phase === 'ended'
-  return maps.every(({ done }) => done > 0) && jobs.every(isSafe)
+  const hasPiece = rows.every(({ name }) => name !== 'map') || maps.some(({ done }) => done > 0)
+  return hasPiece && jobs.every(isSafe)
 }
 
 async function isUncollected({ name }: Row): Promise<boolean> {

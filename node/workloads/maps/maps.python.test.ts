@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { until } from '../../machine/privileged/host/wait.ts'
 import { needs, setUp } from './_maps.ts'
 import { WorkloadFolder } from '../base/workload-folder.ts'
 import type { MapSetup } from './setup.ts'
@@ -92,6 +93,31 @@ test('a map goes on after a restart of the node, with the jobs that it has', asy
   t.is(
     readFileSync(join(stage.output, 'results.txt'), 'utf8'),
     Array.from({ length: 40 }, (_, at) => `${at + 1}\n`).join('')
+  )
+})
+
+test('after a restart of the node, the pieces of a worker that reports late do not run again', async (t) => {
+  const stage = setUp(t)
+  const starts = join(stage.dir, '..', 'starts')
+  const gate = join(stage.dir, '..', 'gate')
+  const program = `echo $1 >> ${starts}; timeout 60 sh -c 'until [ -e ${gate} ]; do sleep 0.05; done'; echo $1`
+  const started = (): string[] => (existsSync(starts) ? readFileSync(starts, 'utf8').trim().split('\n') : [])
+  await stage.begin(['1..4'], ['sh', '-c', program, '_', '{}'])
+  t.true(await until(() => started().length === 2, 20_000, 20), 'both workers run a piece')
+  const running = started()
+  const [late = ''] = stage.node.running
+  await stage.maps.close()
+  stage.node.away.add(late)
+  writeFileSync(gate, '')
+  stage.maps = stage.open()
+  await stage.maps.open()
+  await stage.until(({ done }) => done > 0)
+  stage.node.away.delete(late)
+  t.like(await stage.ended(), { state: 'completed', done: 4 })
+  // The last pieces of a map may also be started elsewhere.
+  t.deepEqual(
+    started().filter((piece) => running.includes(piece)),
+    running
   )
 })
 

@@ -21,12 +21,14 @@ import { type DownloadedResult, WorkerLink, type WorkerLinkOptions } from './wor
 import { ReplicaState } from '../../base/replicas/state.ts'
 import { CREDITS } from '../../../../protocol/payment/money.ts'
 import type { Billing } from '../../base/replicas/budget.ts'
-import type { JobSubmission } from '../../../jobs/job.ts'
+import { JobPhase, type JobSubmission } from '../../../jobs/job.ts'
 
 /** The worker's port inside the sandbox. Other programs rarely use it. */
 const PORT = 20_070
 /** The startup timeout. A worker only has to start Python. */
 const STARTUP_TIMEOUT_MS = 120_000
+/** How long pieces are held back after a node restart for a worker that has not reported. */
+const REPORT_WAIT_MS = 60_000
 const CRASHED_JOB_REASON = 'it crashed the worker job that ran it, perhaps because it needs more than --memory'
 const WRONG_RESULTS_REASON = 'its results were wrong'
 /** The map fails after this many consecutive workers were dropped. */
@@ -94,8 +96,9 @@ export class Workers {
   /** Provider names, keyed by peer ID. */
   readonly #names = new Map<PeerId, string>()
   readonly #linked = new Map<JobId, ConnectedWorker>()
-  /** Jobs from before a node restart that have not yet reported which pieces they hold. */
+  /** Jobs from before a node restart that have not yet reported their pieces and delivered their results. */
   readonly #resumedJobs = new Set<JobId>()
+  #resumedAt = 0
   /** All jobs whose workers have run. */
   readonly #started = new Set<JobId>()
   /** The workers that the dispatcher had when pieces were last assigned. */
@@ -188,6 +191,7 @@ export class Workers {
   /** Adopts the jobs that were started before this node restarted. */
   resume(): void {
     this.#replicas.resume()
+    this.#resumedAt = this.#options.now()
     for (const { id } of this.#replicas.all) this.#resumedJobs.add(id)
   }
 
@@ -201,7 +205,7 @@ export class Workers {
       else if (linked.replica.state === ReplicaState.leaving) dispatcher.drain(linked.replica.id)
     }
     for (const { worker, pieces } of dispatcher.cancelFinished()) this.#linked.get(worker)?.link.drop(pieces)
-    const paused = this.#returnWorkers()
+    const paused = this.#awaitsResumedJobs() ? dispatcher.workers : this.#returnWorkers()
     for (const { worker, pieces } of dispatcher.assignPieces(now(), paused))
       this.#linked.get(worker)?.link.assign(pieces)
     for (const linked of this.#linked.values()) this.#updateInFlight(linked)
@@ -236,6 +240,13 @@ export class Workers {
   async ended(limitMs: number): Promise<void> {
     const signal = AbortSignal.timeout(limitMs)
     await Promise.allSettled([...this.#started].map(async (job) => await this.#options.node.wait(job, { signal })))
+  }
+
+  /** Until a resumed worker has reported its pieces, others would run them a second time. */
+  #awaitsResumedJobs(): boolean {
+    const { node, now } = this.#options
+    if (this.#resumedJobs.size === 0 || now() - this.#resumedAt > REPORT_WAIT_MS) return false
+    return this.#replicas.all.some(({ id }) => this.#resumedJobs.has(id) && node.job(id).phase === JobPhase.running)
   }
 
   /** Stops workers between pieces for the jobs that wait for them. Returns those that must get no more pieces. */
@@ -279,7 +290,7 @@ export class Workers {
       onHello: (reportedPieces) => {
         // Trust the reported list only from a resumed worker. Any other can hold only what it was assigned, and might
         // falsely claim every piece.
-        const allowedPieces = this.#resumedJobs.delete(replica.id) ? reportedPieces : dispatcher.has(replica.id)
+        const allowedPieces = this.#resumedJobs.has(replica.id) ? reportedPieces : dispatcher.has(replica.id)
         dispatcher.leave(replica.id)
         dispatcher.join(
           replica.id,
@@ -290,10 +301,12 @@ export class Workers {
         onChange()
       },
       onAnswers: async (answers) => {
-        if (answers.length === 0) return
-        this.#droppedInARow = 0
-        await onAnswers({ job: replica.id, provider }, answers)
-        linked.done += answers.filter(({ exit }) => exit === 0).length
+        if (answers.length > 0) {
+          this.#droppedInARow = 0
+          await onAnswers({ job: replica.id, provider }, answers)
+          linked.done += answers.filter(({ exit }) => exit === 0).length
+        }
+        this.#resumedJobs.delete(replica.id)
       }
     })
     const linked: ConnectedWorker = { link, replica, provider, disconnect, done: 0, inFlight: undefined }
