@@ -4354,6 +4354,17 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** the work that waits or runs */
+                  unfinished?:
+                    | Array<{
+                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        /** the job's ID, or the workload's name */
+                        id: string
+                        name: string
+                      }>
+                    | undefined
+                  /** when the next result is due, collected or not */
+                  nextDeletionAt?: number | undefined
                   /** results that have not been downloaded, or were deleted before that */
                   uncollected: Array<{
                     kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -4366,6 +4377,19 @@ export interface Operations {
                   /** its newest jobs and workloads, unchecked, since it may have another release */
                   list: unknown
                 }
+              | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
               | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
@@ -4414,6 +4438,17 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** the work that waits or runs */
+                  unfinished?:
+                    | Array<{
+                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        /** the job's ID, or the workload's name */
+                        id: string
+                        name: string
+                      }>
+                    | undefined
+                  /** when the next result is due, collected or not */
+                  nextDeletionAt?: number | undefined
                   /** results that have not been downloaded, or were deleted before that */
                   uncollected: Array<{
                     kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -4426,6 +4461,19 @@ export interface Operations {
                   /** its newest jobs and workloads, unchecked, since it may have another release */
                   list: unknown
                 }
+              | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
               | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
@@ -4474,6 +4522,19 @@ export interface Operations {
                 }
               | undefined
             usedBytes?: number | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
+              | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
           }
