@@ -4380,6 +4380,17 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** the work that waits or runs */
+                  unfinished?:
+                    | Array<{
+                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        /** the job's ID, or the workload's name */
+                        id: string
+                        name: string
+                      }>
+                    | undefined
+                  /** when the next result is due, collected or not */
+                  nextDeletionAt?: number | undefined
                   /** results that have not been downloaded, or were deleted before that */
                   uncollected: Array<{
                     kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -4392,6 +4403,19 @@ export interface Operations {
                   /** its newest jobs and workloads, unchecked, since it may have another release */
                   list: unknown
                 }
+              | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
               | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
@@ -4440,6 +4464,17 @@ export interface Operations {
                   peer: string
                   /** whether work waits or runs */
                   isBusy: boolean
+                  /** the work that waits or runs */
+                  unfinished?:
+                    | Array<{
+                        kind: 'job' | 'map' | 'study' | 'pipeline'
+                        /** the job's ID, or the workload's name */
+                        id: string
+                        name: string
+                      }>
+                    | undefined
+                  /** when the next result is due, collected or not */
+                  nextDeletionAt?: number | undefined
                   /** results that have not been downloaded, or were deleted before that */
                   uncollected: Array<{
                     kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -4452,6 +4487,19 @@ export interface Operations {
                   /** its newest jobs and workloads, unchecked, since it may have another release */
                   list: unknown
                 }
+              | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
               | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
@@ -4500,6 +4548,19 @@ export interface Operations {
                 }
               | undefined
             usedBytes?: number | undefined
+            /** when this node last found that the host had deleted the deputy and its audit trail */
+            deletedAt?: number | undefined
+            /** what was deleted with it, until the user chooses the host again */
+            lost?:
+              | Array<{
+                  kind: 'job' | 'map' | 'study' | 'pipeline'
+                  /** the job's ID, or the workload's name */
+                  id: string
+                  name: string
+                  /** whether only its result was lost */
+                  hasEnded: boolean
+                }>
+              | undefined
             /** about results that will be deleted soon, and work that was lost */
             warnings: Array<string>
           }
