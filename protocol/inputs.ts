@@ -71,6 +71,8 @@ export type Command =
   | { type: 'endLeases'; cause: EndCause; job?: JobId; requesters?: readonly PeerId[]; reasonCode?: string }
   /** Stops the guests whose units this queued job of the owner needs. */
   | { type: 'reclaim'; job: JobId }
+  /** Removes a job from this provider's queue, and refuses its further offers. */
+  | { type: 'refuseJob'; job: JobId }
 
 /**
  * What the effect interpreter reports about effects. Reports about a lease carry its key and epoch (a fencing token);

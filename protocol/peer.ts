@@ -271,5 +271,5 @@ function reportTarget(report: Report): Target {
 
 function commandTarget(command: Command): Target {
   if (command.type === 'setProvider') return 'both'
-  return ['endLeases', 'reclaim', 'eraseJob'].includes(command.type) ? 'provider' : 'requester'
+  return ['endLeases', 'reclaim', 'refuseJob', 'eraseJob'].includes(command.type) ? 'provider' : 'requester'
 }

@@ -40,6 +40,7 @@ import { OwnerLink } from './tokens/owner-link.ts'
 import { TokenNode } from './tokens/token-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
+import { IdleJobs } from './hosted/idle-jobs.ts'
 import { MeasuredProviders } from './measuring/measured-providers.ts'
 import { Trust } from './trust/trust.ts'
 import { DoubleLeases } from './double-leases/double-leases.ts'
@@ -115,7 +116,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const hosting = await openHosting(base, link, overrides.work, cleanup)
   const now = (): number => base.clock.wallMs()
   // Set later. A lease from before a restart can end while the node is still being assembled.
-  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined; mandates?: NodeMandates } = {}
+  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined; mandates?: NodeMandates; machines?: NodeParts['machines'] } = {}
   const onPeopleChange = (): void => {
     lateBound.provider?.refreshPeople()
     lateBound.mandates?.refresh()
@@ -211,6 +212,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     tickets: base.managed,
     name,
     members,
+    machineNames: () => lateBound.machines?.claimedNames ?? [],
     attested: () => attestation.verdicts,
     p2p: base.p2p,
     client: base.client
@@ -425,11 +427,14 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   })
   lateBound.provider = node.provider
   assembled.resolve(node)
+  lateBound.machines = machines
   machines.start()
   teardown.defer(async () => await machines.close())
   teardown.defer(keepAnnouncing(node, parts, overrides.host === undefined))
   alerts.start(async () => await node.facts())
   teardown.defer(() => alerts.stop())
+  const idleJobs = new IdleJobs(parts)
+  teardown.defer(() => idleJobs.close())
   hosting.keepReady()
   teardown.defer(watchClocks(interpreter, p2p))
   await projects.start()

@@ -101,6 +101,7 @@ export const ProviderSchema = z.object({
     .optional()
     .describe('set while it is paused or outside its hours'),
   hours: z.string().optional().describe('the setting `hours`; absent if it always accepts jobs'),
+  endIdleMs: z.number().optional().describe('the setting `endIdleMs`; absent if idle jobs are never ended'),
   dataHosts: z.array(z.string()).optional().describe('the setting `dataHosts`; absent up to version 0.4.0'),
   pool: PoolSchema.optional().describe('set if this node is a pool; `settings` then describes one of its providers')
 })

@@ -108,6 +108,8 @@ export type ProviderPatch = Partial<
 > & {
   /** When the machine accepts jobs, in the format of the `hours` setting. */
   hours?: string
+  /** 0 turns it off. */
+  endIdleMs?: number
   dataHosts?: string[]
   deputies?: Facilities['config']['deputies']
 }
@@ -118,6 +120,12 @@ export type ContactedView = z.infer<typeof ContactedSchema>
 
 /** Selects other requesters' jobs on this machine: one job, or all jobs of some requesters. */
 export type JobsToEnd = { job: JobId } | { requesters: readonly PeerId[] }
+
+/** The job that is being stopped, or the queued one that this machine now refuses. */
+export interface EndedJob {
+  ending: JobId[]
+  refused: JobId[]
+}
 
 /** The provider side of a running node. */
 export interface Provider {
@@ -149,7 +157,9 @@ export interface Provider {
    * ERR_JOB_UNKNOWN if no job with this ID runs here.
    */
   endJobs(selection: JobsToEnd): LeaseView[]
-  /** Makes room for the owner's only queued job, or the one whose ID begins so. Throws ERR_RECLAIM_REFUSED. */
+  /** Stops a running job or refuses a queued one, by its ID, its name or its user's. Throws ERR_JOB_UNKNOWN. */
+  endJob(name: string): EndedJob
+  /** Makes room for the owner's only queued job, or the one with this name or ID prefix. Throws ERR_RECLAIM_REFUSED. */
   reclaim(prefix?: string): Promise<Reclaimed>
   /** Ends the leases of this provider at once, as a second Ctrl+C does. Resolves when their outputs are packed. */
   endLeases(): Promise<void>

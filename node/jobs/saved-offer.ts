@@ -9,10 +9,12 @@ export function savedOffer({
   maxArchiveBytes,
   priceMicroPerGpuHour,
   currency,
+  endIdleMs,
   ...otherSettings
 }: ProviderPatch): Partial<Config> {
   return {
     ...otherSettings,
+    ...(endIdleMs !== undefined && { endIdleMs: endIdleMs || undefined }),
     ...(priceMicroPerGpuHour !== undefined && savedPrice(priceMicroPerGpuHour, currency)),
     ...omitUndefined({ offer: offering, maxArchiveMib: maxArchiveBytes && Math.ceil(maxArchiveBytes / 2 ** 20) })
   }

@@ -7,7 +7,8 @@ export const MAX_OWNER_STOPS = 20
 
 const DETAILS: Readonly<Record<string, string>> = {
   [ReasonCode.reclaimed]: 'its owner took it back to run a job',
-  [ReasonCode.paused]: 'its owner paused it'
+  [ReasonCode.paused]: 'its owner paused it',
+  [ReasonCode.gpusIdle]: 'the job left its GPUs idle while others waited, and the owner ends such jobs'
 }
 
 export function isOwnerStop(why: Pick<Reason, 'reasonCode'> | undefined): boolean {

@@ -290,6 +290,8 @@ export interface ProviderLive {
   repeats: Record<string, number>
   /** Queued requesters and their reservations. Absent until the first one is queued. */
   queue?: WaitQueue
+  /** The jobs that the owner has refused, oldest first. */
+  refusedJobs?: readonly JobId[]
   pool?: PoolState
   wallet?: WalletInfo | undefined
   /** Whether this node is in a private network. */

@@ -58,7 +58,8 @@ export function judgeLoss(transition: Transition, job: Job, outcome: Outcome): {
   if (!LOSS_CAUSES.has(outcome.cause) || outcome.reasonCode === ReasonCode.requesterRemoved)
     return { again: false, judged: {} }
   if (job.again === true) return { again: true, judged: {} }
-  if (!isRestartable) return { again: false, judged: {} }
+  // A job that left its GPUs idle would do so again.
+  if (!isRestartable || outcome.reasonCode === ReasonCode.gpusIdle) return { again: false, judged: {} }
   const ranMs = elapsedMs(transition.state, job.job, transition.at.monoMs)
   const current = headwayOf(transition, job)
   const longestMs = job.headway?.ranMs ?? 0

@@ -277,6 +277,7 @@ function addProviderCommands(program: Command): void {
       '--hours <HOURS>',
       'when to accept jobs, like 22-8 or "mon-fri 18-8, sat-sun"; `always` removes the schedule'
     )
+    .option('--end-idle <TIME>', 'end jobs whose GPUs are idle this long while others wait, like 30m, or `never`')
     .option('--power-limit <WATTS>', 'GPU power limit during jobs, like 250W; `none` leaves it unchanged')
     .option('--images <WHICH>', 'allowed container images: on, off, or registries like docker.io,ghcr.io')
     .option('--data-hosts <WHICH>', 'hosts that this node contacts for jobs: friends, on, off, or a list')
@@ -301,10 +302,10 @@ function addProviderCommands(program: Command): void {
     .argument('<WHO>', "a friend's or member's name, or the peer ID of one machine")
   add('reclaim', "take this machine's GPUs back for your queued job; guests get their grace period")
     .runs(loadPause, 'reclaim')
-    .argument('[job]', 'ID or ID prefix of your job, if several are queued')
-  add('end', "stop someone else's job on this machine, after a grace period")
+    .argument('[job]', 'name, ID or ID prefix of your job, if several are queued')
+  add('end', "stop someone else's job on this machine after a grace period, or refuse a queued one")
     .runs(loadPause, 'endJob')
-    .argument('<job>', 'job ID or ID prefix')
+    .argument('<job>', 'job ID, ID prefix, or a name from `swarm queue`')
 }
 
 function addDataCommands(program: Command): void {

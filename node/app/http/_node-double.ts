@@ -455,6 +455,7 @@ export function createNodeDouble(): NodeDouble {
         node.calls.push(['endJobs', which])
         return []
       },
+      endJob: (job) => ({ ending: [job], refused: [] }),
       reclaim: async (job = '') => ({ job, ending: [] }),
       limitShutdown() {},
       async endLeases() {

@@ -128,8 +128,8 @@ export const SECTIONS: Readonly<Record<string, Record<string, Operation>>> = {
       MissedSchema
     ],
     'POST /v1/provider/end': [
-      "Stop another user's job on this machine, after it has had time to save its work",
-      z.object({ ending: z.array(z.string()) })
+      "Stop another user's job on this machine, after it has had time to save its work, or refuse a queued one",
+      z.object({ ending: z.array(z.string()), refused: z.array(z.string()).optional() })
     ],
     'POST /v1/provider/reclaim': [
       'Stop as many guests on this machine as your queued `job` needs, and start it next',

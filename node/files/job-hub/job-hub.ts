@@ -41,6 +41,7 @@ export class JobHub implements JobApiRoute {
   readonly #catalog: Catalog
   readonly #contents: HubFileContents
   readonly #notes = new Set<string>()
+  #downloads = 0
 
   constructor(options: JobHubOptions) {
     const sharedOptions = {
@@ -52,6 +53,11 @@ export class JobHub implements JobApiRoute {
     this.#catalog = new Catalog({ ...sharedOptions, onNote: async (text) => await this.#logOnce(text) })
     this.large = new LargeFiles(sharedOptions)
     this.#contents = new HubFileContents(sharedOptions, this.#catalog, this.large)
+  }
+
+  /** Whether the program is downloading a file. */
+  get isDownloading(): boolean {
+    return this.#downloads > 0
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -72,9 +78,10 @@ export class JobHub implements JobApiRoute {
     if (hubRequest.verb === 'tree') return await sendTree(response, hubRequest, snapshot)
     const file = snapshot.files.find(({ path }) => path === hubRequest.path)
     if (file === undefined) return sendNotFound(response)
-    await this.#sendFile(response, { repository: hubRequest.repository, commit: snapshot.commit, file }).catch(
-      async (error: unknown) => await this.#fail(response, hubRequest, error)
-    )
+    this.#downloads++
+    await this.#sendFile(response, { repository: hubRequest.repository, commit: snapshot.commit, file })
+      .finally(() => this.#downloads--)
+      .catch(async (error: unknown) => await this.#fail(response, hubRequest, error))
   }
 
   #repository(name: string): Repository {

@@ -38,11 +38,11 @@ export interface LocalResources {
 
 /** The parts of a lease that peers can request. */
 export interface LocalLease {
-  readonly program: { readonly log: LiveLog | undefined }
+  readonly program: { readonly log: LiveLog | undefined; say?: (line: string) => Promise<void> }
   /** The network paths from this member to the others. */
   readonly paths: PairFeed
   /** Its GPU, CPU and memory usage. */
-  readonly usage: { readonly feed: UsageFeed }
+  readonly usage: { readonly feed: UsageFeed; idleMs?: () => number }
   /** Its datasets. Absent on a node that cannot fetch any. */
   readonly data?: { progress(): SetProgress[] }
   readonly environment: {

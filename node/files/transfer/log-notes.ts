@@ -5,6 +5,7 @@ export const NOTE = 'swarm: '
 /** Written while the program runs, so possibly in the middle of one of its lines. */
 export const SAVING_NOTE = `${NOTE}saving checkpoints: `
 export const VOLUME_NOTE = `${NOTE}volume `
+export const IDLE_NOTE = `${NOTE}idle GPUs: `
 export const HUB_NOTE = `${NOTE}model hub: `
 /** Written when a process waits at a breakpoint. `_swarm_debug` writes such lines too. */
 export const DEBUGGER_NOTE = `${NOTE}debugger: `

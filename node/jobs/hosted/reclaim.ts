@@ -27,13 +27,14 @@ const PROBLEMS: Record<ReclaimProblem, string> = {
   noRoom: 'your job would not fit even without guests; `swarm status` shows what uses this machine'
 }
 
-export async function reclaimFor({ interpreter, waiters, self, clock }: Parts, prefix = ''): Promise<Reclaimed> {
-  const queued = () => ownQueuedJobs(interpreter.state.provider, self).filter(({ job }) => job.startsWith(prefix))
+export async function reclaimFor({ interpreter, waiters, self, clock }: Parts, name = ''): Promise<Reclaimed> {
+  const isNamed = (job: string): boolean => job.startsWith(name) || interpreter.state.requester.jobs[job]?.spec.name === name
+  const queued = () => ownQueuedJobs(interpreter.state.provider, self).filter(({ job }) => isNamed(job))
   await waiters.until(() => queued()[0], AbortSignal.timeout(QUEUED_WITHIN_MS)).catch(() => {})
   const [entry, ...others] = queued()
   if (entry === undefined)
     throw refusal(
-      `no job of yours${prefix && ` with the ID ${prefix}`} is queued at this machine; queue one that fits it with \`swarm run --wait 1h\``
+      `no job of yours${name && ` with the name or ID ${name}`} is queued at this machine; queue one that fits it with \`swarm run --wait 1h\``
     )
   const { job } = entry
   if (others.length > 0)

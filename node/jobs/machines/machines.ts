@@ -117,6 +117,10 @@ export class Machines {
     return known.all.get(peer)?.report?.name || (members.all.get(peer) ?? '')
   }
 
+  get claimedNames(): Array<[PeerId, string]> {
+    return [...this.#options.known.all.keys()].map((peer) => [peer, this.nameOf(peer)])
+  }
+
   /** The running and waiting jobs of the listed machines. */
   async queue(): Promise<NetworkQueue> {
     const reported = new Set([...this.#queues.values()].flatMap(({ jobs }) => jobs.map(({ id }) => id)))

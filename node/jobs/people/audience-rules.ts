@@ -11,6 +11,7 @@ import { commaList } from '../../core/text/comma-list.ts'
 import { ANYONE, isMemberEntry, isWithin, nameKey, ONLY_KEYWORDS } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
 import type { DatasetUse, JobOrigin } from '../../files/data/dataset-use.ts'
+import { claimAdvice } from './claimed-names.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { memberAdvice, memberProblem } from './signed-names.ts'
 
@@ -31,7 +32,8 @@ export function parseRule(text: string, label: string = `--only ${text}`): Audie
  * Checks that each entry of a rule is a known keyword, friend, member or peer ID.
  * @throws PeopleError with the code `badRule`
  */
-export function checkRule(text: string, contacts: Contacts, label: string = `--only ${text}`): void {
+export function checkRule(text: string, contacts: Contacts, claimants?: RuleContext['claimants']): void {
+  const label = `--only ${text}`
   const rule = parseRule(text)
   if (rule === undefined) return
   if (commaList(text).map(nameKey).includes(ANYONE))
@@ -55,7 +57,7 @@ export function checkRule(text: string, contacts: Contacts, label: string = `--o
   if (unknown === undefined) return
   const suggestion =
     friendNames.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${friendNames.join(', ')}`
-  const advice = memberAdvice(contacts.members, unknown) ?? `use mine, friends, anyone, a peer ID, or ${suggestion}`
+  const advice = memberAdvice(contacts.members, unknown) ?? claimAdvice(claimants?.(unknown) ?? [], 'use --only') ?? `use mine, friends, anyone, a peer ID, or ${suggestion}`
   throw new PeopleError(PeopleErrorCode.badRule, `${label}: you have no friend named ${unknown}; ${advice}`)
 }
 
@@ -81,6 +83,8 @@ export interface RuleContext {
   self: PeerId
   /** Whether this node can run jobs itself. */
   isProvider: boolean
+  /** The peers that go by a name that is not verified, for advice. */
+  claimants?: (name: string) => PeerId[]
 }
 
 /**
@@ -90,10 +94,10 @@ export interface RuleContext {
  */
 export function rulesOfJob(
   { only, withinSetting = false, datasets = [], origin }: JobWithRules,
-  { contacts, setting, self, isProvider }: RuleContext
+  { contacts, setting, self, isProvider, claimants }: RuleContext
 ): AudienceRule[] {
   const workloadSetting = origin?.setting
-  if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts)
+  if (only !== undefined && workloadSetting === undefined) checkRule(only, contacts, claimants)
   const settingAtStart = only === undefined && workloadSetting !== setting ? workloadSetting : undefined
   const obeysSetting = only === undefined || (withinSetting && !isWithin(only, setting))
   const rules = [

@@ -61,6 +61,11 @@ export class MemberNames {
     return this.#names
   }
 
+  /** The names that members show in the queue. */
+  get shown(): Array<[PeerId, string]> {
+    return Array.from(this.#consents, ([peer, consent]) => [peer, consent?.name ?? ''])
+  }
+
   /** The name to show beside a job in the queue. Undefined without consent, and for a restricted job. */
   agreedName({ requester, job }: { requester: PeerId; job: JobId }): string | undefined {
     const consent = requester === this.#options.self ? this.#ownConsent() : this.#consents.get(requester)

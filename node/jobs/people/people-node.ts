@@ -21,6 +21,7 @@ import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
 import { checkRule, parseRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
+import { type ClaimedName, claimantsOf } from './claimed-names.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
 import { encodeJsonLine, readOneLine } from './one-line.ts'
 import type { MemberNames } from './member-names.ts'
@@ -34,7 +35,9 @@ const HANDSHAKE_TIMEOUT_MS = 20_000
 
 export interface PeopleNodeOptions {
   people: People
-  members: Pick<MemberNames, 'all'>
+  members: Pick<MemberNames, 'all'> & Partial<Pick<MemberNames, 'shown'>>
+  /** The names in the list of machines. */
+  machineNames?: () => readonly ClaimedName[]
   config: Pick<Config, 'dataDir' | 'only'>
   network: string
   isPrivate: boolean
@@ -235,7 +238,7 @@ export class PeopleNode {
     const { people, guests, p2p } = this.#options
     // Her next deputy would have another peer ID.
     const user = guests.userOf(who) ?? who
-    const ban = people.ban(user === p2p.self ? who : user, p2p.self)
+    const ban = people.ban(user === p2p.self ? who : user, p2p.self, this.claimants(who))
     return { ...ban, peers: [...new Set([...ban.peers, ...this.#dependentsOf(ban.peers)])] }
   }
 
@@ -311,6 +314,14 @@ export class PeopleNode {
     return new Parties({ ...names, deputies: this.deputies, self: p2p.self })
   }
 
+  /** The other peers that go by a name that is not verified. */
+  readonly claimants = (name: string): PeerId[] => {
+    const { members, machineNames, p2p } = this.#options
+    const connected = p2p.peers().map(({ peer }): ClaimedName => [peer, ''])
+    const claims = [...members.all, ...(members.shown ?? []), ...(machineNames?.() ?? []), ...connected]
+    return claimantsOf(name, claims).filter((peer) => peer !== p2p.self)
+  }
+
   /** The deputies that have shown their pass here. */
   get deputies(): Guests['deputies'] {
     return this.#options.guests.deputies
@@ -333,7 +344,7 @@ export class PeopleNode {
 
   /** Validates an `--only` value. @throws PeopleError badRule */
   checkRule(text: string): void {
-    checkRule(text, this.contacts)
+    checkRule(text, this.contacts, this.claimants)
     this.#options.people.bindNames(parseRule(text)?.names ?? [])
   }
 

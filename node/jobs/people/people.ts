@@ -6,6 +6,7 @@ import type * as z from 'zod'
 import { hash, randomBytes } from 'node:crypto'
 import { ATTESTED } from '../../../protocol/contacts.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
+import { claimAdvice } from './claimed-names.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { isMemberEntry, nameKey } from '../../core/text/only.ts'
 import { PEER_ID } from '../../core/text/peer-id.ts'
@@ -317,10 +318,11 @@ export class People {
 
   /**
    * Bans a friend or member with all their machines, or one machine by its peer ID.
+   * @param claimants the peers that call themselves `who`, for the advice
    * @throws PeopleError unknown, own
    */
-  ban(who: string, self: PeerId): Ban {
-    const { name, peers } = this.#partyToBan(who, self)
+  ban(who: string, self: PeerId, claimants: readonly PeerId[] = []): Ban {
+    const { name, peers } = this.#partyToBan(who, self, claimants)
     const existing = this.#stored.bans.find((each) => each.name === name)
     const ban = existing ?? { name, peers, sinceAt: this.#options.now() }
     const bans = [...this.#stored.bans.filter((each) => each !== existing), ban]
@@ -329,7 +331,7 @@ export class People {
     return this.#bans().find((each) => each.name === name) ?? ban
   }
 
-  #partyToBan(who: string, self: PeerId): Party {
+  #partyToBan(who: string, self: PeerId, claimants: readonly PeerId[]): Party {
     const entry = nameKey(who)
     if (isMemberEntry(entry)) {
       const peers = this.acceptMember(entry)
@@ -338,7 +340,7 @@ export class People {
     }
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
     if (friend === undefined && !PEER_ID.test(who))
-      throw this.#unknownFriendError(who, memberAdvice(this.signedNames?.current, who))
+      throw this.#unknownFriendError(who, memberAdvice(this.signedNames?.current, who) ?? claimAdvice(claimants, 'run: swarm ban'))
     if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     return { name: friend?.name ?? who, peers: friend?.machines.map(({ peer }) => peer) ?? [who] }
   }

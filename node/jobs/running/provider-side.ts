@@ -13,7 +13,7 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { MissedJobs } from '../hosted/passed-by.ts'
-import type { ContactedView, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
+import type { ContactedView, EndedJob, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { publicName } from '../../core/text/public-name.ts'
@@ -31,6 +31,8 @@ import { withDeputies } from '../projects/deputy-access.ts'
 import { narrowAudience, sandboxAudience } from '../../core/offering/sandbox.ts'
 import { replicasDir } from '../../core/config/paths.ts'
 import { checkChargeable } from '../hosted/charging.ts'
+import { findHostedJob, type HostedJob } from '../hosted/named-job.ts'
+import { queuedAttempts } from '../../../protocol/provider/reclaim/refuse.ts'
 import { type Reclaimed, reclaimFor } from '../hosted/reclaim.ts'
 
 const WINDOWS_TTL_MS = 86_400_000
@@ -100,6 +102,7 @@ export class ProviderSide implements Provider {
       ...omitUndefined({
         queue:
           queue.length === 0 ? undefined : queue.map((entry) => ({ ...entry, ...describeRequester(entry.requester) })),
+        endIdleMs: this.#parts.config.endIdleMs,
         drainsUntilAt: this.#deadline?.at,
         imageSpace,
         isolation: this.#isolation,
@@ -130,7 +133,7 @@ export class ProviderSide implements Provider {
 
   /** Changes settings. Enabling offering probes the host again if it could not run jobs before. */
   async set(patch: ProviderPatch): Promise<ProviderView> {
-    const { offering, hours, dataHosts: _, deputies: __, ...settings } = patch
+    const { offering, hours, dataHosts: _, deputies: __, endIdleMs, ...settings } = patch
     const { stopping, config, self, people } = this.#parts
     stopping.signal.throwIfAborted()
     checkChargeable(config, settings)
@@ -139,6 +142,7 @@ export class ProviderSide implements Provider {
     if (hours !== undefined) this.#times.setHours(hours)
     // Update the config too, so that components that start later see the same values as after a restart.
     Object.assign(config, omitUndefined(savedOffer(patch)), patch.name === '' ? { name: publicName(self) } : {})
+    if (endIdleMs === 0) config.endIdleMs = undefined
     if (settings.name !== undefined) settings.name = config.name
     if (settings.allow !== undefined) settings.allow = withSelf(settings.allow, self)
     if (offering === true) {
@@ -403,6 +407,23 @@ export class ProviderSide implements Provider {
       )
     this.#endLeases(which)
     return leases
+  }
+
+  endJob(name: string): EndedJob {
+    const { stopping, interpreter, people } = this.#parts
+    stopping.signal.throwIfAborted()
+    const { state } = interpreter
+    const { parties } = people
+    const hosted = (attempts: ReadonlyArray<Pick<HostedJob, 'job' | 'requester'>>, jobState: HostedJob['state']) =>
+      attempts.map(({ job, requester }) => {
+        const ownName = state.requester.jobs[job]?.spec.name
+        return { job, requester, state: jobState, ownName, user: parties.of(requester).name }
+      })
+    const jobs = [...hosted(leaseViews(state), 'running'), ...hosted(queuedAttempts(state.provider), 'queued')]
+    const found = findHostedJob(name, jobs, people.claimants(name))
+    if (found.state === 'running') return { ending: this.endJobs({ job: found.job }).map(({ job }) => job), refused: [] }
+    interpreter.input({ type: 'command', command: { type: 'refuseJob', job: found.job } })
+    return { ending: [], refused: [found.job] }
   }
 
   async reclaim(prefix?: string): Promise<Reclaimed> {

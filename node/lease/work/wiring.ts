@@ -197,7 +197,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
   const buildCache = new BuildCache({ ...context, program })
   const subdir = async (): Promise<string> => (await program.fields()).subdir
   const sources = new LeaseSourceBuilds(preparation, buildCache, signals.signal, context.root, subdir)
-  addHub(context, { jobApi, data, network, program, reports })
+  const hub = addHub(context, { jobApi, data, network, program, reports })
   let installing: Promise<OtherPython | undefined> | undefined
   const python = (): Promise<OtherPython | undefined> => (installing ??= leasePython(context))
   const lock = async (): Promise<string> => await parts.environment.lock
@@ -293,6 +293,7 @@ export function connectLeaseParts(options: LeaseWorkOptions, signals: LeaseSigna
     usage: new LeaseUsage({
       ...context,
       data: () => data?.blockingDownloads() ?? [],
+      isPreparing: () => !program.hasStarted || hub?.isDownloading === true,
       streamed: () => network.streamed,
       stepTimes: () => stepTimes.slowest(),
       onEnd: (totals) => emit('lease:used', { ...totals })

@@ -231,6 +231,8 @@ export function requestProblem(
     transition.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
     return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: expectedId }
   }
+  if (transition.state.live.refusedJobs?.includes(body.job) === true)
+    return { code: RefusalCode.notAllowed, field: 'job', asked: body.job, have: 'its owner refused this job' }
   if (settings === undefined || !settings.offering) {
     const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
     const fits = settings?.closedBy !== undefined && fitProblem(transition, settings, from, body.needs) === undefined

@@ -3,6 +3,7 @@ import { printLeases } from '../../format/node.ts'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { requestCommand, connect, nodeSelectionFlags } from '../../connection/connect.ts'
+import { findDeputy } from '../places/find-deputy.ts'
 import { untilIdle } from '../own-node/drain.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
@@ -50,22 +51,37 @@ export const resumeProvider = requestCommand((client) => client.provider.resume.
 export async function endJob(invocation: Invocation<unknown>): Promise<void> {
   const { args, output } = invocation
   const client = await connect(invocation)
-  const { leases } = await responseJson(client.provider.$get())
+  const { leases, queue = [] } = await responseJson(client.provider.$get())
   const jobPrefix = args[0] ?? ''
-  const jobs = [...new Set(leases.map(({ job }) => job))].filter((job) => job.startsWith(jobPrefix))
-  // If the prefix does not match exactly one job, send it unchanged and let the node report the error.
+  const jobs = [...new Set([...leases, ...queue].map(({ job }) => job))].filter((job) => job.startsWith(jobPrefix))
+  // Nodes up to 0.7.0 need the whole ID. Anything else is sent unchanged, for the node to resolve or report.
   const result = await responseJson(
     client.provider.end.$post({ json: { job: jobs.length === 1 ? (jobs[0] ?? jobPrefix) : jobPrefix } })
   )
   if (output.json) return printJson(output, result)
-  output.err.line(`${result.ending.join(', ')} can save a checkpoint and will then stop`)
+  output.err.line(
+    result.ending.length > 0
+      ? `${result.ending.join(', ')} can save a checkpoint and will then stop`
+      : `${result.refused.join(', ')} will not run on this machine; it keeps waiting for others that fit it`
+  )
 }
 
-export async function reclaim(invocation: Invocation<unknown>): Promise<void> {
+export async function reclaim(invocation: Invocation<object>): Promise<void> {
   const { args, output } = invocation
   const client = await connect(invocation)
-  const result = await responseJson(client.provider.reclaim.$post({ json: { job: args[0] } }))
+  const job = args[0] === undefined ? undefined : await idAtDeputy(invocation, args[0])
+  const result = await responseJson(client.provider.reclaim.$post({ json: { job: job ?? args[0] } }))
   if (output.json) return printJson(output, result)
   if (result.ending.length > 0) output.err.line(`${result.ending.join(', ')} can save a checkpoint and will then stop`)
   output.err.line(`your job ${result.job} starts next`)
+}
+
+/** The node knows the names of its own jobs only. Undefined unless the name means a job of the user's deputy. */
+async function idAtDeputy(invocation: Invocation<object>, name: string): Promise<string | undefined> {
+  const deputy = await findDeputy(invocation)
+  if (deputy === undefined) return undefined
+  const { findNamed, printMeaning } = await import('../../remote/locate.ts')
+  const named = await findNamed(deputy, ['job'], name)
+  printMeaning(invocation.output.err, deputy, named)
+  return named.place === 'deputy' ? named.atDeputy?.id : undefined
 }

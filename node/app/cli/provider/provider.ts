@@ -27,6 +27,7 @@ export interface ProviderFlags {
   region?: string
   name?: string
   maxTerm?: string
+  endIdle?: string
   hours?: string
   powerLimit?: string
   images?: string
@@ -109,6 +110,9 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
       `price: ${chargeText(view?.settings ?? { ...configuredPrice(newConfig), chargeFriends: newConfig.chargeFriends })}`
     )
   if (patch.maxTermMs !== undefined) err.line(`max term: ${duration(patch.maxTermMs)}`)
+  const { endIdleMs } = view ?? newConfig
+  if (patch.endIdleMs !== undefined)
+    err.line(`ends jobs with idle GPUs: ${endIdleMs ? `after ${duration(endIdleMs)}, while others wait` : 'never'}`)
   if (view?.closed !== undefined) err.line(`not offered now: ${plain(view.notOffered ?? '')}`)
   err.line(
     client === undefined
@@ -126,6 +130,7 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
     region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
     name: flags.name,
     maxTermMs: ifGiven(flags.maxTerm, (value) => parseWithUnit('maxTermMs', value, '--max-term')),
+    endIdleMs: ifGiven(flags.endIdle, (value) => (value === 'never' ? 0 : parseWithUnit('endIdleMs', value, '--end-idle'))),
     hours: ifGiven(flags.hours, (value) => hours('--hours', value)),
     powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
     images: ifGiven(flags.images, (value) => images('--images', value)),

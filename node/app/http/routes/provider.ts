@@ -45,10 +45,7 @@ export function providerRoutes({ node, settings, deputyHost }: ApiContext) {
       return c.json(view)
     })
     .post('/provider/pause', accept('json', PauseSchema), (c) => c.json(node.provider.pause(c.req.valid('json'))))
-    .post('/provider/end', accept('json', EndJobSchema), (c) => {
-      const ending = node.provider.endJobs(c.req.valid('json'))
-      return c.json({ ending: ending.map(({ job }) => job) })
-    })
+    .post('/provider/end', accept('json', EndJobSchema), (c) => c.json(node.provider.endJob(c.req.valid('json').job)))
     .post('/provider/reclaim', accept('json', EndJobSchema.partial()), async (c) =>
       c.json(await node.provider.reclaim(c.req.valid('json').job))
     )

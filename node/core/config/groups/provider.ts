@@ -307,6 +307,12 @@ export const provider = {
     default: 7 * DAY_MS,
     description: 'Maximum lease duration for a job on this machine'
   }),
+  endIdleMs: optional<number>({
+    name: 'end-idle',
+    kind: quantities.duration(30_000),
+    defaultText: 'never',
+    description: "End a job whose GPUs have been idle for this long, if another user's queued job needs them"
+  }),
   maxOrphanMs: optional<number>({
     kind: quantities.duration(MINUTE_MS),
     defaultText: 'none',

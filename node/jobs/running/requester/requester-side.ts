@@ -149,7 +149,8 @@ export class RequesterSide {
     // A workload waits instead, since a removal can be undone.
     const { isSelfRemoved, membership } = this.parts.managed
     if (isSelfRemoved && !isProvider && job.origin === undefined) throw new MembersError(membership?.problem ?? '')
-    const rules = rulesOfJob(job, { contacts: people.contacts, setting: people.only, self, isProvider })
+    const { contacts, only: setting, claimants } = people
+    const rules = rulesOfJob(job, { contacts, setting, self, isProvider, claimants })
     people.bindRules(rules)
     return rules
   }

@@ -13,9 +13,9 @@ const RETRY_WINDOW_MS = 60_000
 export function addHub(
   context: LeaseContext & Pick<LeaseWorkOptions, 'bulk' | 'models' | 'client' | 'privileged' | 'traffic'>,
   { jobApi, data, network, program, reports }: Pick<LeaseParts, 'jobApi' | 'data' | 'network' | 'program' | 'reports'>
-): void {
+): JobHub | undefined {
   const { self, name, requester, job, attempt, bulk, models, client, privileged, ended: signal } = context
-  if (bulk === undefined || data === undefined) return
+  if (bulk === undefined || data === undefined) return undefined
   let members: HttpSource[] | undefined
   const sourceOf = ({ peer, address }: { peer: string; address: string }): HttpSource =>
     new HttpSource({
@@ -46,4 +46,5 @@ export function addHub(
   })
   jobApi.own.add(hub)
   data.hubFiles = hub.large
+  return hub
 }

@@ -109,6 +109,11 @@ export class LeaseProgram {
     return this.#log
   }
 
+  /** Whether the setup script is over, and the program has been started. */
+  get hasStarted(): boolean {
+    return this.#driver !== undefined
+  }
+
   /** Whether this member has the log of the whole program, and not only that of its own rank. */
   get hasWholeLog(): boolean {
     return (

@@ -7,6 +7,7 @@ import type { GpuDevice, Privileged } from '../../../machine/privileged/verbs.ts
 import type { Traffic } from '../../../network/streams/framed.ts'
 import type { LeaseContext } from './context.ts'
 import { UsageFeed } from '../../../core/usage/feed.ts'
+import { IdleTime } from '../../../core/usage/idle-time.ts'
 import { Meter } from '../../../core/usage/meter.ts'
 import { roundToOneDecimal } from '../../../core/usage/series.ts'
 import type { StepTimes } from '../../../core/usage/step-times.ts'
@@ -19,6 +20,8 @@ const SAMPLE_INTERVAL_MS = 5000
 const MIN_SAMPLE_INTERVAL_MS = 200
 /** The timeout for measuring disk usage, which is slow with many files and must not delay the lease. */
 const DISK_USAGE_TIMEOUT_MS = 1000
+/** A job that receives more than this between two samples is downloading. Heartbeats and a shell need far less. */
+const DOWNLOAD_BYTES = 250_000
 
 /** The resources that a lease has used. A field is absent if this host does not measure it. */
 export interface UsedResources {
@@ -37,6 +40,8 @@ export interface LeaseUsageOptions extends Pick<LeaseContext, 'name' | 'clock'> 
   gpuSamples?: GpuSamples
   /** The download progress of the lease's datasets. */
   data: () => readonly SetProgress[]
+  /** Whether the program has yet to start, or waits for a file of a model hub. */
+  isPreparing?: () => boolean
   stepTimes?: () => StepTimes | undefined
   /**
    * Job traffic that went over libp2p streams. The node's sockets have already counted it towards the provider's
@@ -53,6 +58,7 @@ export class LeaseUsage {
   #cpu = new Meter({ unit: CPU_METER, model: 'cpu' })
   /** Keyed by GPU UUID. */
   #gpus: Map<string, Meter>
+  readonly #idleTime = new IdleTime()
   #timer: NodeJS.Timeout | undefined
   #unsubscribe = (): void => {}
   #isOver = false
@@ -84,6 +90,11 @@ export class LeaseUsage {
       this.#options.gpuSamples?.subscribe((samples) => this.#onGpuSamples(samples)) ?? this.#unsubscribe
   }
 
+  /** How long the program has left all its GPUs idle. Preparing and downloading count as use. */
+  idleMs(): number {
+    return this.#idleTime.idleMs(this.#options.clock.monoMs())
+  }
+
   /** Measures once more, so that short jobs have values too. */
   async end(): Promise<void> {
     if (this.#isOver) return
@@ -111,6 +122,10 @@ export class LeaseUsage {
       const levels = onlyFiniteValues({ utilisationPct, memoryMib, temperatureC, powerW })
       this.#gpus.get(sample.uuid)?.add(at, levels, memoryTotalMib)
     }
+    const { clock, isPreparing } = this.#options
+    const utilisationOf = (uuid: string): number | undefined => samples.find((each) => each.uuid === uuid)?.utilisationPct
+    if (isPreparing?.() === true || this.#dataPct() !== undefined) this.#idleTime.reset()
+    else this.#idleTime.add(clock.monoMs(), [...this.#gpus.keys()].map(utilisationOf))
   }
 
   /** Samples CPU utilization since the last call, and current memory use. */
@@ -119,6 +134,7 @@ export class LeaseUsage {
     const used = (await privileged.usage(name).catch(() => undefined)) ?? {}
     const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
+    if ((used.receivedBytes ?? 0) - (this.#totals.receivedBytes ?? 0) > DOWNLOAD_BYTES) this.#idleTime.reset()
     this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }
     const monoMs = clock.monoMs()
     const previous = this.#lastCpuSample
