@@ -41,6 +41,7 @@ import { TokenNode } from './tokens/token-node.ts'
 import { noLongerOffered } from '../core/notify/offered.ts'
 import { CLOSED_OUTSIDE, type Outside } from '../network/p2p/outside.ts'
 import { IdleJobs } from './hosted/idle-jobs.ts'
+import type { Machines } from './machines/machines.ts'
 import { MeasuredProviders } from './measuring/measured-providers.ts'
 import { Trust } from './trust/trust.ts'
 import { DoubleLeases } from './double-leases/double-leases.ts'
@@ -116,7 +117,12 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const hosting = await openHosting(base, link, overrides.work, cleanup)
   const now = (): number => base.clock.wallMs()
   // Set later. A lease from before a restart can end while the node is still being assembled.
-  const lateBound: { provider?: ProviderSide; poolRole?: PoolRole | undefined; mandates?: NodeMandates; machines?: NodeParts['machines'] } = {}
+  const lateBound: {
+    provider?: ProviderSide
+    poolRole?: PoolRole | undefined
+    mandates?: NodeMandates
+    machines?: Machines
+  } = {}
   const onPeopleChange = (): void => {
     lateBound.provider?.refreshPeople()
     lateBound.mandates?.refresh()

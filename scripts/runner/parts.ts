@@ -115,6 +115,7 @@ export const PARTS = {
     'testnet/sync',
     'testnet/tuning',
     ...systemFiles('testnet/local', 'finetune', 'gpu', 'gpu-together', 'model-kinds', 'split-placement'),
+    ...systemFiles('testnet/local', 'idle-gpus'),
     ...systemFiles(
       'testnet/local',
       'split-weights',

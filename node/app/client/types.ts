@@ -1837,6 +1837,8 @@ export interface ProviderState {
     | undefined
   /** the setting `hours`; absent if it always accepts jobs */
   hours?: string | undefined
+  /** the setting `endIdleMs`; absent if idle jobs are never ended */
+  endIdleMs?: number | undefined
   /** the setting `dataHosts`; absent up to version 0.4.0 */
   dataHosts?: Array<string> | undefined
   /** set if this node is a pool; `settings` then describes one of its providers */
@@ -2407,13 +2409,14 @@ export interface Operations {
       bestMicro: number
     }
   }
-  /** Stop another user's job on this machine, after it has had time to save its work */
+  /** Stop another user's job on this machine, after it has had time to save its work, or refuse a queued one */
   'POST /v1/provider/end': {
     body: {
       job: string
     }
     answer: {
       ending: Array<string>
+      refused?: Array<string> | undefined
     }
   }
   /** Stop as many guests on this machine as your queued `job` needs, and start it next */
@@ -2601,6 +2604,8 @@ export interface Operations {
       currency?: string | undefined
       allow?: Array<string> | undefined
       maxTermMs?: number | undefined
+      /** end jobs whose GPUs are idle this long while others wait; 0 turns it off */
+      endIdleMs?: number | undefined
       maxArchiveBytes?: number | undefined
       powerLimit?: string | undefined
       images?: Array<string> | undefined

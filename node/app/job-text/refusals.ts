@@ -37,7 +37,9 @@ const EXPLANATIONS: Record<
   (requesterPeer: string, fields: MismatchFields, refusal: PriceRefusal) => string
 > = {
   [RefusalCode.notAllowed]: (requesterPeer, { field }) =>
-    field === 'job' ? 'does not run this job, because its owner refused it; ask the owner why, or use another machine' : `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${requesterPeer}`,
+    field === 'job'
+      ? 'does not run this job, because its owner refused it; ask the owner why, or use another machine'
+      : `does not accept your jobs; if you are friends, its owner sees why in \`swarm status\`; otherwise the owner can allow them with: swarm provider set --allow ${requesterPeer}`,
   [RefusalCode.busy]: () => 'is busy; queue the job with --wait 10m',
   [RefusalCode.gpuModel]: () =>
     'has a different GPU model or none; list more models in --gpus (A100,H100), or specify only the memory (24GB..)',

@@ -30,7 +30,9 @@ export const ProviderPatchSchema = z
       .describe('of the price in the same request; a price without it is in credits'),
     allow: z.array(AllowEntry).max(1024),
     maxTermMs: z.number().int().positive(),
-    endIdleMs: Count.refine((ms) => ms === 0 || ms >= 30_000, 'must be 0, or at least 30000').describe('end jobs whose GPUs are idle this long while others wait; 0 turns it off'),
+    endIdleMs: Count.refine((ms) => ms === 0 || ms >= 30_000, 'must be 0, or at least 30000').describe(
+      'end jobs whose GPUs are idle this long while others wait; 0 turns it off'
+    ),
     maxArchiveBytes: z.number().int().positive(),
     powerLimit: z.string().refine((text) => parsePowerLimits(text) !== undefined, `must be ${POWER_LIMITS}`),
     images: z

@@ -28,7 +28,8 @@ const PROBLEMS: Record<ReclaimProblem, string> = {
 }
 
 export async function reclaimFor({ interpreter, waiters, self, clock }: Parts, name = ''): Promise<Reclaimed> {
-  const isNamed = (job: string): boolean => job.startsWith(name) || interpreter.state.requester.jobs[job]?.spec.name === name
+  const isNamed = (job: string): boolean =>
+    job.startsWith(name) || interpreter.state.requester.jobs[job]?.spec.name === name
   const queued = () => ownQueuedJobs(interpreter.state.provider, self).filter(({ job }) => isNamed(job))
   await waiters.until(() => queued()[0], AbortSignal.timeout(QUEUED_WITHIN_MS)).catch(() => {})
   const [entry, ...others] = queued()

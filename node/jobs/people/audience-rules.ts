@@ -57,7 +57,10 @@ export function checkRule(text: string, contacts: Contacts, claimants?: RuleCont
   if (unknown === undefined) return
   const suggestion =
     friendNames.length === 0 ? 'invite a friend with `swarm invite NAME`' : `one of ${friendNames.join(', ')}`
-  const advice = memberAdvice(contacts.members, unknown) ?? claimAdvice(claimants?.(unknown) ?? [], 'use --only') ?? `use mine, friends, anyone, a peer ID, or ${suggestion}`
+  const advice =
+    memberAdvice(contacts.members, unknown) ??
+    claimAdvice(claimants?.(unknown) ?? [], 'use --only') ??
+    `use mine, friends, anyone, a peer ID, or ${suggestion}`
   throw new PeopleError(PeopleErrorCode.badRule, `${label}: you have no friend named ${unknown}; ${advice}`)
 }
 

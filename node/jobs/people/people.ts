@@ -340,7 +340,10 @@ export class People {
     }
     const friend = this.#find(who) ?? this.#ownerOf(who) ?? this.#invitedFriend(who)
     if (friend === undefined && !PEER_ID.test(who))
-      throw this.#unknownFriendError(who, memberAdvice(this.signedNames?.current, who) ?? claimAdvice(claimants, 'run: swarm ban'))
+      throw this.#unknownFriendError(
+        who,
+        memberAdvice(this.signedNames?.current, who) ?? claimAdvice(claimants, 'run: swarm ban')
+      )
     if (who === self) throw new PeopleError(PeopleErrorCode.own, "this is this node's own peer ID")
     return { name: friend?.name ?? who, peers: friend?.machines.map(({ peer }) => peer) ?? [who] }
   }

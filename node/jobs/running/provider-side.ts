@@ -13,7 +13,16 @@ import type { PeerState } from '../../../protocol/peer.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
 import type { MissedJobs } from '../hosted/passed-by.ts'
-import type { ContactedView, EndedJob, HostedView, JobsToEnd, LeaseView, Provider, ProviderPatch, ProviderView } from '../node.ts'
+import type {
+  ContactedView,
+  EndedJob,
+  HostedView,
+  JobsToEnd,
+  LeaseView,
+  Provider,
+  ProviderPatch,
+  ProviderView
+} from '../node.ts'
 import { savedOffer } from '../saved-offer.ts'
 import { servesFriends, withSelf } from '../../core/offering/allowed.ts'
 import { publicName } from '../../core/text/public-name.ts'
@@ -421,7 +430,8 @@ export class ProviderSide implements Provider {
       })
     const jobs = [...hosted(leaseViews(state), 'running'), ...hosted(queuedAttempts(state.provider), 'queued')]
     const found = findHostedJob(name, jobs, people.claimants(name))
-    if (found.state === 'running') return { ending: this.endJobs({ job: found.job }).map(({ job }) => job), refused: [] }
+    if (found.state === 'running')
+      return { ending: this.endJobs({ job: found.job }).map(({ job }) => job), refused: [] }
     interpreter.input({ type: 'command', command: { type: 'refuseJob', job: found.job } })
     return { ending: [], refused: [found.job] }
   }

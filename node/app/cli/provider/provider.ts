@@ -130,7 +130,9 @@ async function readPatch(flags: ProviderFlags, allow: readonly string[], self: s
     region: ifGiven(flags.region, (value) => (value === '' ? '' : region('--region', value))),
     name: flags.name,
     maxTermMs: ifGiven(flags.maxTerm, (value) => parseWithUnit('maxTermMs', value, '--max-term')),
-    endIdleMs: ifGiven(flags.endIdle, (value) => (value === 'never' ? 0 : parseWithUnit('endIdleMs', value, '--end-idle'))),
+    endIdleMs: ifGiven(flags.endIdle, (value) =>
+      value === 'never' ? 0 : parseWithUnit('endIdleMs', value, '--end-idle')
+    ),
     hours: ifGiven(flags.hours, (value) => hours('--hours', value)),
     powerLimit: flags.powerLimit === 'none' ? '' : flags.powerLimit,
     images: ifGiven(flags.images, (value) => images('--images', value)),

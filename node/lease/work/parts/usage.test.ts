@@ -1,4 +1,5 @@
 import test from 'ava'
+import type { SetProgress } from '../../../files/data/progress.ts'
 import type { GpuSample } from '../../gpus/samples.ts'
 import { LeaseUsage } from './usage.ts'
 
@@ -56,3 +57,61 @@ test('a lease measures its own GPUs, and the share of its cores and its memory',
   t.deepEqual(cpu?.now, { utilisationPct: 50, memoryMib: 300 })
   t.deepEqual(taken, { cpuMs: 2500, memoryMib: 300.4, receivedBytes: 25_300, sentBytes: 47, diskMib: 12 })
 })
+
+interface Moment {
+  /** Of the second GPU. The first is always idle. */
+  sample?: Pick<GpuSample, 'utilisationPct'> | 'missing'
+  gapMs?: number
+  isPreparing?: boolean
+  haveBytes?: number
+  receivedBytes?: number
+}
+
+const INTERRUPTIONS: Array<[title: string, moment: Moment, isIdle: boolean]> = [
+  ['a few percent of use', { sample: { utilisationPct: 4 } }, true],
+  ['a little traffic', { receivedBytes: 10_000 }, true],
+  ['one busy GPU', { sample: { utilisationPct: 5 } }, false],
+  ['an unknown utilization', { sample: {} }, false],
+  ['a GPU that the driver does not list', { sample: 'missing' }, false],
+  ['a gap in the samples', { gapMs: 60_000 }, false],
+  ['a setup script, or a file from a model hub', { isPreparing: true }, false],
+  ["a dataset's download", { haveBytes: 1 }, false],
+  ["the program's own download", { receivedBytes: 5e6 }, false]
+]
+
+for (const [title, interruption, isIdle] of INTERRUPTIONS)
+  test(`${title} ${isIdle ? 'continues' : 'restarts'} the idle time`, async (t) => {
+    let now = 0
+    let moment: Moment = {}
+    let onSamples = (_: readonly GpuSample[]): void => {}
+    const uuids = ['GPU-a', 'GPU-b']
+    const usage = new LeaseUsage({
+      effect: { units: uuids.map((uuid) => unit(uuid, 'rtx4090')) },
+      name: '0123456789',
+      privileged: {
+        usage: async () => ({ cpuMs: 0, memoryMib: 1, receivedBytes: moment.receivedBytes ?? 0, sentBytes: 0 }),
+        diskUsageMib: async () => 0
+      },
+      devices: new Map(uuids.map((uuid, minor) => [uuid, { uuid, minor }])),
+      gpuSamples: {
+        latest: () => undefined,
+        subscribe(listener) {
+          onSamples = listener
+          return () => {}
+        }
+      },
+      clock: { monoMs: () => now, wallMs: () => now },
+      data: () => [{ haveBytes: moment.haveBytes ?? 2, sizeBytes: 2 } as SetProgress],
+      isPreparing: () => moment.isPreparing === true,
+      onEnd() {}
+    })
+    usage.begin()
+    for (moment of [{}, {}, interruption]) {
+      const { sample = { utilisationPct: 0 }, gapMs = 5000 } = moment
+      now += gapMs
+      const second = sample === 'missing' ? [] : [{ uuid: 'GPU-b', atMs: now, ...sample }]
+      onSamples([{ uuid: 'GPU-a', atMs: now, utilisationPct: 0 }, ...second])
+    }
+    await usage.end()
+    t.is(usage.idleMs(), isIdle ? 10_000 : 0)
+  })

@@ -123,7 +123,8 @@ export class LeaseUsage {
       this.#gpus.get(sample.uuid)?.add(at, levels, memoryTotalMib)
     }
     const { clock, isPreparing } = this.#options
-    const utilisationOf = (uuid: string): number | undefined => samples.find((each) => each.uuid === uuid)?.utilisationPct
+    const utilisationOf = (uuid: string): number | undefined =>
+      samples.find((each) => each.uuid === uuid)?.utilisationPct
     if (isPreparing?.() === true || this.#dataPct() !== undefined) this.#idleTime.reset()
     else this.#idleTime.add(clock.monoMs(), [...this.#gpus.keys()].map(utilisationOf))
   }

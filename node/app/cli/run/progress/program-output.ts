@@ -4,7 +4,14 @@
  */
 import { GAP_PATTERN, LogCursor, MAX_GAP_LINE_BYTES, MISSING_END_LINE } from '../../../../core/text/log-gap.ts'
 import { StreamSplitter } from '../../../../files/logs/log-marks.ts'
-import { DEBUGGER_NOTE, HUB_NOTE, IDLE_NOTE, NOTE, SAVING_NOTE, VOLUME_NOTE } from '../../../../files/transfer/log-notes.ts'
+import {
+  DEBUGGER_NOTE,
+  HUB_NOTE,
+  IDLE_NOTE,
+  NOTE,
+  SAVING_NOTE,
+  VOLUME_NOTE
+} from '../../../../files/transfer/log-notes.ts'
 import type { Sink } from '../../../terminal/output.ts'
 import { type LogPrinter, RANK_PREFIX } from '../../../job-text/labels.ts'
 
