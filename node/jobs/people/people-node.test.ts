@@ -39,6 +39,7 @@ async function open(t: ExecutionContext, self = ME, inviter?: PeopleNode, change
     isPrivate: false,
     tickets: { id: undefined, isNonMember: () => false },
     people,
+    members: { all: new Map() },
     config: { dataDir, only: '' },
     network: 'lab',
     name: () => 'anna',
