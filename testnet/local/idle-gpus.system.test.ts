@@ -2,13 +2,17 @@
 import test from 'ava'
 import { whyNoCompiler } from '../../node/lease/gpus/_cuda.ts'
 import { GpuMachine } from './_gpu-machine.ts'
+import { missingCommits, unpackRelease } from './_releases.ts'
 import { TIMEOUT_MS } from './_running.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import { until } from './process.ts'
 
 const hasCompiler = whyNoCompiler() === ''
-const onStage = hasCompiler ? it : test.serial.skip
-const NEEDS_GCC = `${NEEDS.slice(0, -1)}${hasCompiler ? '' : '; there is no gcc'}]`.replace('Ray', 'gcc, Ray')
+const onStage = hasCompiler && missingCommits.length === 0 ? it : test.serial.skip
+const NEEDS_GCC = `${NEEDS.slice(0, -1)}${hasCompiler ? '' : '; there is no gcc'}]`.replace(
+  'Ray',
+  'gcc, the git history, Ray'
+)
 
 /** Exits with 0 after it has used its grace period. */
 const IDLE_PROGRAM = `
@@ -23,20 +27,21 @@ time.sleep(300)
 `
 
 onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and makes room for the next`, async (t) => {
+  const released = await unpackRelease(t, '0.7.0')
   const machine = await GpuMachine.start()
   t.teardown(async () => await machine.stop())
   const stage = await Stage.up({
     providers: 1,
-    requesters: 1,
+    requesters: 2,
     seed: 14,
     cpus: 2,
     memoryMib: 3000,
     env: (_, role): Record<string, string> => (role === 'provider' ? machine.env : {}),
-    main: (_, role) => (role === 'provider' ? machine.main : undefined)
+    main: (index) => [machine.main, undefined, released][index]
   })
   t.teardown(async () => await stage.down())
-  const { requester } = stage
-  const [provider = requester] = stage.providers
+  const provider = stage.testnet.node(0)
+  const requester = stage.testnet.node(1)
   await stage.event(provider, ({ event }) => event === 'gpu:passed', 'the test of the GPU')
   const set = await stage.swarm(provider, 'provider', 'set', '--end-idle', '30s')
   t.regex(set.stderr, /ends jobs with idle GPUs: after 30 s/)
@@ -48,13 +53,20 @@ onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and ma
   await until('the job to queue', async () => (await stage.testnet.status(provider))?.provider.queue, TIMEOUT_MS)
   const refusal = await stage.swarm(provider, 'provider', 'end', 'unwanted')
   t.regex(refusal.stderr, /will not run on this machine/)
-  const next = stage.start(provider, stage.program("print('my turn')", flags))
+  const older = stage.start(stage.testnet.node(2), stage.program(IDLE_PROGRAM, flags))
 
   const { code, stdout, stderr } = await idle.ended
   t.log(stderr)
   t.not(code, 0)
   t.regex(stdout, /saved/)
   t.regex(stderr, /ends in 15s unless it uses a GPU.*is being ended.*was preempted.*left its GPUs idle/s)
+
+  await older.waitFor('stdout', /started/)
+  const next = stage.start(provider, stage.program("print('my turn')", flags))
+  const onOlder = await older.ended
+  t.log(onOlder.stdout, onOlder.stderr)
+  t.not(onOlder.code, 0)
+  t.regex(onOlder.stdout + onOlder.stderr, /unless it uses a GPU.*left its GPUs idle/s)
   t.like(await next.ended, { code: 0, stdout: 'my turn\n' })
   const unwanted = await refused.ended
   t.log(unwanted.stderr)

@@ -13,6 +13,7 @@ const CASES: Array<[text: string, expected: RegExp]> = [
   ['dan', /^one machine .* swarm ban P-AAAAAAAA$/],
   ['eve', /^2 machines .* swarm ban P-BBBBBBBB, or run: swarm ban P-CCCCCCCC$/],
   ['…DDDDDDDD', /swarm ban P-DDDDDDDD$/],
+  ['"eve" (unverified, …CCCCCCCC)', /^one machine .* P-CCCCCCCC$/],
   ['DD', /^none$/],
   ['', /^none$/]
 ]

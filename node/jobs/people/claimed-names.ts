@@ -10,7 +10,8 @@ export type ClaimedName = readonly [peer: PeerId, name: string]
 
 /** The peers that claim a name, or whose IDs end with it. */
 export function claimantsOf(text: string, claims: readonly ClaimedName[]): PeerId[] {
-  const key = nameKey(text).replace(/^(?:…|\.\.\.)/, '')
+  // Tables show `…ID` or `"NAME" (unverified, …ID)`.
+  const key = nameKey(/…(\w+)\)?$/.exec(text)?.[1] ?? text)
   const isMatch = ([peer, name]: ClaimedName): boolean =>
     (name !== '' && nameKey(name) === key) || (key.length >= SHOWN_ID_CHARS && nameKey(peer).endsWith(key))
   return [...new Set(claims.filter(isMatch).map(([peer]) => peer))]

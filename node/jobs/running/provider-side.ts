@@ -426,7 +426,8 @@ export class ProviderSide implements Provider {
     const hosted = (attempts: ReadonlyArray<Pick<HostedJob, 'job' | 'requester'>>, jobState: HostedJob['state']) =>
       attempts.map(({ job, requester }) => {
         const ownName = state.requester.jobs[job]?.spec.name
-        return { job, requester, state: jobState, ownName, user: parties.of(requester).name }
+        const user = people.friendWith(requester).friend ?? parties.of(requester).name
+        return { job, requester, state: jobState, ownName, user }
       })
     const jobs = [...hosted(leaseViews(state), 'running'), ...hosted(queuedAttempts(state.provider), 'queued')]
     const found = findHostedJob(name, jobs, people.claimants(name))

@@ -311,6 +311,7 @@ export const provider = {
     name: 'end-idle',
     kind: quantities.duration(30_000),
     defaultText: 'never',
+    topic: 'jobs',
     description: "End a job whose GPUs have been idle for this long, if another user's queued job needs them"
   }),
   maxOrphanMs: optional<number>({
