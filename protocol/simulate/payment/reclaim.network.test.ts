@@ -33,6 +33,18 @@ for (const [way, priceMicroPerGpuHour] of Object.entries({ free: 0, paid: 360_00
       t.deepEqual(starts, [guest.job, ...own.flatMap(({ job }) => [job, guest.job])])
     })
 
+  test(`a ${way} guest that is ended for its idle GPUs fails, although it may restart`, (t) => {
+    const reason = { reasonCode: ReasonCode.gpusIdle }
+    const faults = [{ type: 'endLeases', peer: 'p0', atMs: 30_000, cause: EndCause.withdrawn, ...reason } as const]
+    const guest = jobOf(100, 100_000, { minNodes: 1 })
+    const { log, causes } = runPaid(t, [guest], { providers: 1, saveMs: 5_000, adapt, faults })
+    t.deepEqual(causes, [EndCause.driverLost])
+    t.like(
+      log.find(({ event }) => event === 'job:ended'),
+      reason
+    )
+  })
+
   test(`a ${way} guest that cannot restart learns the reason from the lead and from another member`, (t) => {
     for (const perNode of [false, true]) {
       const causes = ['p0', 'p1'].map((peer) => {
