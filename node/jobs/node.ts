@@ -272,6 +272,9 @@ export interface SwarmNode {
   /** The queued jobs for which a map could return this worker, if there are any. */
   contestedLease(job: JobId): WorkerLease | undefined
 
+  /** The providers in whose queues this job is next. */
+  nextAt(job: JobId): PeerId[]
+
   /** A job's members that must be attested, and are not at this moment. Unless revoked, they may soon be again. */
   unattestedMembers(job: JobId): Array<{ name: string; isRevoked: boolean }>
 

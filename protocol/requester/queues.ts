@@ -1,10 +1,17 @@
 /** Tracks a job's position (`place`) in the queues of busy providers (README, section 5.1). */
 import { MAX_WAITING, MAX_QUEUES } from '../limits.ts'
 import { refusal } from '../messages/make.ts'
-import { LEAVES_QUEUE_FIELD, type PeerId, type Refusal, RefusalCode, type Signed } from '../messages/messages.ts'
+import {
+  type JobId,
+  LEAVES_QUEUE_FIELD,
+  type PeerId,
+  type Refusal,
+  RefusalCode,
+  type Signed
+} from '../messages/messages.ts'
 import { type Job, memberOf } from './job.ts'
 import { JobState } from './job-states.ts'
-import type { JobQueue } from './state.ts'
+import type { JobQueue, RequesterState } from './state.ts'
 import type { Transition } from './transition.ts'
 
 /** Caps the `job:queue-moved` events that providers can cause between two offers. */
@@ -32,6 +39,16 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
   }
   const backfillMs = busy.map(([, each]) => each.backfillMs ?? 0).sort((a, b) => b - a)[job.spec.needs.nodes - 1]
   return best && { ...best, ...(backfillMs && { backfillMs }) }
+}
+
+/** The open providers in whose queues a waiting job is next. A stranger has no position, and is next if it is alone. */
+export function nextAt(state: RequesterState, id: JobId): PeerId[] {
+  const live = state.live.jobs[id]
+  if (live === undefined || state.jobs[id]?.state !== JobState.waiting) return []
+  return (live.awaited ?? []).filter((peer) => {
+    const { queue, closure } = live.refused[peer] ?? {}
+    return closure === undefined && (queue?.place || queue?.jobs) === 1
+  })
 }
 
 function compareQueues(a: JobQueue, b: JobQueue): number {

@@ -1595,6 +1595,20 @@ export interface ServiceState extends WorkloadState {
     | undefined
   /** with autoscaling: why this many replicas are wanted */
   reason?: string | undefined
+  warm?:
+    | {
+        /** as given with `--warm`, in the local time of the service's node */
+        hours: string
+        /** how long that keeps a replica; with `auto`, as learned so far */
+        hoursPerWeek: number
+        /** whether this is a warm hour */
+        isOpen: boolean
+        /** when that changes */
+        untilAt?: number | undefined
+      }
+    | undefined
+  /** while it is idle: the service that got its GPUs */
+  yieldedTo?: string | undefined
   /** why the last update was rolled back */
   takenBack?: string | undefined
   /** datasets that changed after the submission; new replicas get their current files */
@@ -3270,6 +3284,8 @@ export interface Operations {
       targetRequests?: number | undefined
       /** with a replica range: scale down after a replica has not been needed for this long (default: 10m) */
       idle?: string | undefined
+      /** with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: none) */
+      warm?: string | undefined
       /** maximum hourly cost of all replicas, in credits or like 2USD (default: no limit) */
       budget?: string | number | undefined
       /** scale the service to zero at this time, like 18:00 or 3h; `swarm serve scale` resumes it (default: never) */
@@ -3344,6 +3360,20 @@ export interface Operations {
         | undefined
       /** with autoscaling: why this many replicas are wanted */
       reason?: string | undefined
+      warm?:
+        | {
+            /** as given with `--warm`, in the local time of the service's node */
+            hours: string
+            /** how long that keeps a replica; with `auto`, as learned so far */
+            hoursPerWeek: number
+            /** whether this is a warm hour */
+            isOpen: boolean
+            /** when that changes */
+            untilAt?: number | undefined
+          }
+        | undefined
+      /** while it is idle: the service that got its GPUs */
+      yieldedTo?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
       /** datasets that changed after the submission; new replicas get their current files */
@@ -3517,6 +3547,20 @@ export interface Operations {
         | undefined
       /** with autoscaling: why this many replicas are wanted */
       reason?: string | undefined
+      warm?:
+        | {
+            /** as given with `--warm`, in the local time of the service's node */
+            hours: string
+            /** how long that keeps a replica; with `auto`, as learned so far */
+            hoursPerWeek: number
+            /** whether this is a warm hour */
+            isOpen: boolean
+            /** when that changes */
+            untilAt?: number | undefined
+          }
+        | undefined
+      /** while it is idle: the service that got its GPUs */
+      yieldedTo?: string | undefined
       /** why the last update was rolled back */
       takenBack?: string | undefined
       /** datasets that changed after the submission; new replicas get their current files */
@@ -5843,6 +5887,7 @@ export interface Operations {
       health?: string | undefined
       targetRequests?: number | undefined
       idleMs?: number | undefined
+      warm?: string | undefined
       budgetMicroPerHour?: number | undefined
       endsAt?: number | undefined
       maxRequests: number

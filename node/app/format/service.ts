@@ -1,9 +1,10 @@
 /** Formats the status of services for the CLI. */
 import type { ReplicaView } from '../../workloads/base/replicas/plan.ts'
 import type { BatchView, ServiceView } from '../../workloads/serving/setup.ts'
+import { formatTotal } from '../../core/text/money.ts'
 import { rateText } from './cost.ts'
 import { plain } from './text.ts'
-import { duration, roughly } from './units.ts'
+import { count, dateTime, duration, roughly } from './units.ts'
 import type { Sink } from '../terminal/output.ts'
 
 /**
@@ -28,6 +29,31 @@ export function serviceRateText(view: ServiceView): string {
   return isReplacing
     ? `it costs ${rateText(view)} during the update; \`swarm serve list\` shows the rate afterwards`
     : `it costs ${rateText(view)}, also while it is idle`
+}
+
+/** The warm hours and their cost at the highest stated price: `mon-fri 8-24: 80 hours a week, up to 32.00 USD`. */
+export function warmText({ warm, range, state, prices = [], unitsPerJob = 1, budget }: ServiceView): string {
+  if (warm === undefined) return ''
+  const hours = plain(warm.hours)
+  if (state === 'resting') return `${hours}: no effect while the service is suspended`
+  if (range?.min !== 0) return `${hours}: no effect, because the minimum keeps a replica at all times`
+  const weekText = (hoursPerWeek: number): string => {
+    const costs = prices.flatMap(({ highestMicro, currency }) => {
+      const limitMicro = budget !== undefined && budget.currency === currency ? budget.mostMicroPerHour : Infinity
+      const microPerHour = Math.min(highestMicro * unitsPerJob, limitMicro)
+      return microPerHour === 0 ? [] : formatTotal(Math.ceil(microPerHour * hoursPerWeek), currency)
+    })
+    const time = `${count(Math.round(hoursPerWeek * 10) / 10, 'hour')} a week`
+    return costs.length === 0 ? time : `${time} for up to ${plain(costs.join(' or '))}`
+  }
+  const week = weekText(warm.hoursPerWeek)
+  return warm.hours === 'auto' ? `auto: ${week} so far, and at most ${weekText(7 * 24)}` : `${hours}: ${week}`
+}
+
+/** When the current warm hours end, or the next ones begin. */
+export function warmUntilText({ warm, range }: ServiceView): string {
+  if (warm?.untilAt === undefined || range?.min !== 0) return ''
+  return `${warm.isOpen ? 'now, until' : 'next from'} ${dateTime(warm.untilAt)}`
 }
 
 /** A short description of a replica: where it runs, and its state if it is not ready. */

@@ -263,6 +263,7 @@ export function createNodeDouble(): NodeDouble {
     notebook: async (job) => await node.dashboard(job),
     foundWrong: () => {},
     unattestedMembers: () => [],
+    nextAt: () => [],
     contestedLease: () => undefined,
     managed: {
       id: undefined,

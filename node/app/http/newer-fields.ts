@@ -9,6 +9,7 @@ import { VERSION_HEADER } from './version.ts'
 interface Submitted {
   shared?: string | string[]
   maxNodes?: number
+  warm?: string
   inPlace?: boolean
   repository?: Submitted
   hasHistory?: boolean
@@ -24,6 +25,7 @@ const NEWER_FIELDS = [
   { key: 'shared', since: '0.7', code: 'ERR_SHARED_REFUSED', label: '--shared' },
   { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },
   { key: 'hasHistory', since: '0.8', code: 'ERR_SOURCE_MISSING', label: '--git-history' },
+  { key: 'warm', since: '0.8', code: 'ERR_RANGE_REFUSED', label: '--warm' },
   { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }
 ] as const
 

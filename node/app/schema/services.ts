@@ -2,7 +2,8 @@
 import * as z from 'zod'
 import { MAX_REPLICAS } from '../../jobs/fields/table.ts'
 import { TuningEngine } from '../../workloads/serving/setup.ts'
-import { apiShape } from '../../jobs/fields/schema.ts'
+import { warmHours } from '../../jobs/fields/kinds.ts'
+import { apiSchema, apiShape } from '../../jobs/fields/schema.ts'
 import { AbsolutePath } from './common.ts'
 import { FolderSchema, PackedFolder, ProgramJobSchema, ProgramName, SubmitSchema } from './jobs.ts'
 
@@ -29,6 +30,9 @@ export const ServiceSubmitSchema = z.object({
   ),
   job: ProgramJobSchema,
   ...apiShape('service'),
+  warm: apiSchema(warmHours)
+    .refine((text) => warmHours.read?.(text) !== undefined, `must be ${warmHours.accepted}`)
+    .optional(),
   replicas: Replicas,
   mayPause: z.boolean().optional(),
   dir: PackedFolder,

@@ -7,6 +7,7 @@ import { existsSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
 import { absoluteTarget, TARGETS } from '../../core/notify/target.ts'
+import { HOURS, parseHours } from '../../core/offering/hours.ts'
 import { DURATION, parseDuration } from '../../core/text/duration.ts'
 import { parseSize, SIZE } from '../../core/text/size.ts'
 import { INNER_DIR } from '../../lease/shared/spec.ts'
@@ -206,6 +207,15 @@ export function text(pattern: RegExp, accepted: string, placeholder: string, val
   const read = (written: string): string | undefined => (pattern.test(written) ? written : undefined)
   return kind(accepted, placeholder, { type: 'written', pattern }, read, value ?? { type: 'text', pattern })
 }
+
+export const warmHours: Kind<string, string> = kind(
+  `auto, ${HOURS}`,
+  'HOURS',
+  TEXT,
+  (written: string) =>
+    written === 'auto' || (written.trim() !== '' && parseHours(written)) ? written.trim() : undefined,
+  { type: 'text', most: 1024 }
+)
 
 /**
  * Letters of all scripts, digits, dots, dashes and underscores. The non-ASCII ranges exclude whitespace, bidirectional

@@ -473,6 +473,11 @@ export const SERVICE_FIELDS = {
     'with a replica range: scale down after a replica has not been needed for this long (default: 10m)',
     { topic: 'scaling', to: 'service.idleMs' }
   ),
+  warm: field(
+    kinds.warmHours,
+    "with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: none)",
+    { topic: 'scaling', to: 'service.warm' }
+  ),
   budget: field(
     cost('credits an hour', 1),
     'maximum hourly cost of all replicas, in credits or like 2USD (default: no limit)',

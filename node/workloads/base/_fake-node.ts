@@ -80,6 +80,7 @@ export class FakeNode implements ReplicaNode {
   unattestedMembers: ReplicaNode['unattestedMembers'] = (job) =>
     this.unattested.has(job) ? [{ name: 'rack', isRevoked: this.isRevoked }] : []
   contestedLease = (_job: string): WorkerLease | undefined => undefined
+  nextAt = (_job: string): PeerId[] => []
   readonly #running = new Map<string, Running>()
   #stopping = Promise.withResolvers<never>()
   #program: Program

@@ -11,7 +11,13 @@ const Run = Named.extend({ output: Text, end: z.object({ state: Text }).optional
 const ApiObject = z.object({ id: Text, status: Text, created_at: z.number() })
 
 const SCHEMAS: Readonly<Record<string, z.ZodType>> = {
-  'service.json': Named.extend({ job: Job, replicas: z.number().or(Fields), ...all(z.number(), 'port', 'generation') }),
+  'service.json': Named.extend({
+    job: Job,
+    replicas: z.number().or(Fields),
+    ...all(z.number(), 'port', 'generation'),
+    warm: Text.optional(),
+    usedHours: z.array(z.number()).optional()
+  }),
   'study.json': Run.extend({ job: Job, plan: z.object({ space: Fields, searcher: Fields }) }),
   'map.json': Run.extend({ job: Job, sources: z.array(z.unknown()) }),
   'steps.json': Run.extend({ steps: z.array(z.object({ name: Text, phase: Text, job: Job })) }),

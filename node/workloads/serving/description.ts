@@ -6,6 +6,7 @@ import { committedCost } from '../base/replicas/budget.ts'
 import type { ReplicaSet } from '../base/replicas/replica-set.ts'
 import type { Spare } from './gateway/spare.ts'
 import type { Scaler } from './scaling/scaler.ts'
+import { warmHoursPerWeek } from './scaling/warm.ts'
 import { isScaledToZeroByUser, rangeOf, type ServiceSetup, type ServiceView } from './setup.ts'
 import { isTuned, modelsOf } from './setup-changes.ts'
 import { omitUndefined } from '../../core/given.ts'
@@ -75,6 +76,7 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     ...pricesOf(setup.job, { budgetMicro: hourlyBudgetMicro }),
     ...(setup.tuning && { fineTuning: pricesOf(setup.tuning.job) }),
     generation,
+    ...omitUndefined({ warm: warmOf(service), yieldedTo: scaler.yieldedTo }),
     ...(failedJob === undefined || (failure ?? takenBack) === undefined ? {} : { failedJob }),
     ...(lacksRoom ? { lacksRoom } : {}),
     replicas: replicas.all.map(({ view }) => view),
@@ -83,6 +85,12 @@ export function viewOf(service: ServiceSnapshot, origin: string): ServiceView {
     version,
     ...omitUndefined({ endsAt, takenBack: takenBack?.failure, changedData: setup.changedData })
   }
+}
+
+function warmOf({ setup, scaler }: ServiceSnapshot): ServiceView['warm'] {
+  if (setup.warm === undefined) return undefined
+  const nowAt = Date.now()
+  return { hours: setup.warm, hoursPerWeek: warmHoursPerWeek(setup, nowAt), ...scaler.warmHours.at(setup, nowAt) }
 }
 
 /** `resting`: the user scaled it to zero. `idle`: it currently needs no replicas. */
@@ -106,10 +114,10 @@ function noteOf(service: ServiceSnapshot): string {
     .join('; ')
 }
 
-function changedDataNotes({ changedData = [], replicas, targetRequests, idleMs }: ServiceSetup): string[] {
+function changedDataNotes({ changedData = [], replicas, targetRequests, idleMs, warm }: ServiceSetup): string[] {
   // The original command alone would undo a later `swarm serve scale`. Its autoscaling flags need a range.
   const { min, max } = rangeOf({ replicas: replicas === 0 ? 1 : replicas })
-  const count = min === max && (targetRequests ?? idleMs) === undefined ? max : `${min}..${max}`
+  const count = min === max && (targetRequests ?? idleMs ?? warm) === undefined ? max : `${min}..${max}`
   return changedData.map(
     (name) =>
       `the dataset ${name} has changed, and new replicas get its current files: run the command again with --replicas ${count} to update them all`
@@ -130,6 +138,7 @@ function progressOf({ setup, replicas, scaler }: ServiceSnapshot): string {
   const { name, failure } = setup
   if (failure !== undefined) return failure
   if (isScaledToZeroByUser(setup)) return `${name} is scaled to zero; \`swarm serve scale ${name} 1\` starts it`
+  if (scaler.yieldedTo !== undefined) return `gave its GPU to ${scaler.yieldedTo}`
   const { all, trouble, lacksRoom } = replicas
   const ready = replicas.ready.length
   // A replica that expires without a replacement is an outage to come.

@@ -38,6 +38,15 @@ export const ServiceSchema = WorkloadSchema.extend({
   generation: Count,
   range: z.object({ min: Count, max: Count }).optional().describe('set with autoscaling'),
   reason: z.string().optional().describe('with autoscaling: why this many replicas are wanted'),
+  warm: z
+    .object({
+      hours: z.string().describe("as given with `--warm`, in the local time of the service's node"),
+      hoursPerWeek: z.number().describe('how long that keeps a replica; with `auto`, as learned so far'),
+      isOpen: z.boolean().describe('whether this is a warm hour'),
+      untilAt: Count.optional().describe('when that changes')
+    })
+    .optional(),
+  yieldedTo: z.string().optional().describe('while it is idle: the service that got its GPUs'),
   takenBack: z.string().optional().describe('why the last update was rolled back'),
   changedData: z
     .array(z.string())

@@ -52,6 +52,8 @@ export interface ServiceOptions {
   /** A monotonic clock, in ms. */
   now: () => number
   onChange: () => void
+  /** Called about once a second, so that idle replicas of other services can yield to this one. */
+  makeRoom: (service: Service) => void
 }
 
 export class Service implements Backends, Workload {
@@ -67,6 +69,7 @@ export class Service implements Backends, Workload {
   readonly scaler: Scaler
   readonly #held: HeldRequests
   #startMs = DEFAULT_START_MS
+  #isSavingHours = false
   /** The fine-tuned models that exist. Undefined until `keepTuned` is called. */
   #tunedModels: ReadonlySet<string> | undefined
   /** Incremented on each change. It starts at the current time, so that it keeps increasing across node restarts. */
@@ -98,6 +101,8 @@ export class Service implements Backends, Workload {
       forBatches: () => this.spare.replicas(this.#startMs),
       affordable: () => affordableReplicas(this.setup.budgetMicroPerHour, this.replicas.costs),
       now,
+      wallNow: Date.now,
+      onUsedHours: (usedHours) => void this.#saveUsedHours(usedHours),
       onDecision: (decision, previousWanted) => this.#onDecision(decision, previousWanted)
     })
   }
@@ -251,10 +256,18 @@ export class Service implements Backends, Workload {
 
   #onDecision({ wanted, reason }: Decision, previousWanted: number): void {
     if (this.setup !== this.#state.value) this.#onEnd()
+    this.#options.makeRoom(this)
     if (wanted === previousWanted) return this.replicas.keepUp()
     const { name: service } = this.setup
     this.#options.node.noteEvent({ event: 'service:scaled', service, from: previousWanted, to: wanted, reason })
     this.#onChange()
+  }
+
+  async #saveUsedHours(usedHours: number[]): Promise<void> {
+    if (this.#isSavingHours) return
+    this.#isSavingHours = true
+    await this.#state.changeWithRetry((setup) => ({ ...setup, usedHours }))
+    this.#isSavingHours = false
   }
 
   /** Called when the service's end time has passed, but that is not saved yet. */

@@ -12,11 +12,12 @@ import { checkTrainingPrivacy } from './training-privacy.ts'
 import type { WorkloadFolder } from '../base/workload-folder.ts'
 import { Workloads } from '../base/workloads.ts'
 import { WorkloadError } from '../base/errors.ts'
-import { separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
+import { knownJob, separatelyUploadedPaths, withListingsOf } from '../base/program-job.ts'
 import { type Access, type Listener, ServiceAddress } from './address.ts'
 import { JoinedServices } from './joined-services.ts'
 import type { JoinedView } from './joined.ts'
 import type { ReplicaNode } from '../base/replicas/replica.ts'
+import { Yielding } from './scaling/yielding.ts'
 import { Service } from './service.ts'
 import { Sharing } from './sharing.ts'
 import { BatchRegistry } from './shown-batches.ts'
@@ -49,7 +50,7 @@ export interface ServiceSubmission extends ServicePlan {
 }
 
 export interface ServicesOptions {
-  node: ReplicaNode & Pick<SwarmNode, 'invited'> & PinningNode & RulesNode
+  node: ReplicaNode & Pick<SwarmNode, 'invited' | 'nextAt'> & PinningNode & RulesNode
   dataDir: string
   maxArchiveBytes: () => number
   /** Allowed CORS origins, in addition to local ones. Default: none */
@@ -78,6 +79,7 @@ export class Services extends Workloads<Service, ServiceSetup> {
   /** Batches whose service was stopped. They resume when it is started again, and keep the endpoint open until then. */
   readonly orphans = new BatchRegistry(() => void this.settleAddress().catch(() => {}))
   readonly #options: ServicesOptions
+  readonly #yielding: Yielding
 
   constructor(options: ServicesOptions) {
     super('service', join(options.dataDir, 'services'), options.node)
@@ -90,6 +92,12 @@ export class Services extends Workloads<Service, ServiceSetup> {
     })
     this.joined = new JoinedServices(options.node, join(this.root, '.joined.json'))
     this.sharing = new Sharing(this, options.node)
+    this.#yielding = new Yielding({
+      services: () => this.all.filter(({ setup }) => setup.failure === undefined),
+      nextAt: (job) => options.node.nextAt(job),
+      membersOf: (job) => knownJob(options.node, job)?.members ?? [],
+      now: () => performance.now()
+    })
   }
 
   /** Restores the services from before the node last stopped. Their replicas kept running in the meantime. */
@@ -300,7 +308,8 @@ export class Services extends Workloads<Service, ServiceSetup> {
     const now = (): number => performance.now()
     const results = join(replicasDir(this.#options.dataDir), setup.name)
     const onChange = (): void => this.changes.tell()
-    const service = new Service({ node, folder, results, setup, isNew, now, onChange })
+    const makeRoom = (waiter: Service): void => this.#yielding.makeRoomFor(waiter)
+    const service = new Service({ node, folder, results, setup, isNew, now, onChange, makeRoom })
     this.add(setup.name, service)
     service.start()
   }

@@ -28,11 +28,31 @@ export function withNewPlan(
   plan: ServicePlan,
   runningGenerations: ReadonlySet<number>
 ): ServiceSetup {
-  const { name, openedAt, generation, takenBack, earlier = [], models = [], port, health, loadMs, job } = setup
+  const {
+    name,
+    openedAt,
+    generation,
+    takenBack,
+    earlier = [],
+    models = [],
+    port,
+    health,
+    loadMs,
+    job,
+    usedHours
+  } = setup
   const stillRunning = earlier.filter((old) => runningGenerations.has(old.generation))
   const outgoing = { generation, port, health, loadMs, job }
   const nextGeneration = (takenBack?.generation ?? generation) + 1
-  return { ...plan, name, openedAt, generation: nextGeneration, earlier: [...stillRunning, outgoing], models }
+  return {
+    ...plan,
+    name,
+    openedAt,
+    generation: nextGeneration,
+    earlier: [...stillRunning, outgoing],
+    models,
+    ...(usedHours && { usedHours })
+  }
 }
 
 /**
@@ -115,13 +135,13 @@ export function rollBackOrFail(
   failure: string,
   previousSetup: ServiceSetup | undefined
 ): ServiceSetup | undefined {
-  const { generation, hasAnswered, models = [] } = setup
+  const { generation, hasAnswered, models = [], usedHours } = setup
   // The user has updated the service in the meantime.
   if (generation !== failedGeneration) return undefined
   if (previousSetup === undefined) return { ...setup, failure }
   // The generation has responded in the meantime.
   if (hasAnswered === true) return undefined
-  return { ...previousSetup, models, takenBack: { generation, failure } }
+  return { ...previousSetup, models, ...(usedHours && { usedHours }), takenBack: { generation, failure } }
 }
 
 /** Fine-tuned models have the prefix `ft:`, as in OpenAI's API. */

@@ -21,6 +21,8 @@ export interface ServicePlan extends ReplicaSetPlan {
   targetRequests?: number | undefined
   /** Autoscaling: the last replica stops after this long without a request, if the minimum is zero. */
   idleMs?: number | undefined
+  /** Autoscaling from zero: the hours in which a replica is kept ready, or `auto`. */
+  warm?: string | undefined
   /** When the service scales to zero. Default: it runs until the user stops it. */
   endsAt?: number | undefined
   /** Absent if its model cannot be fine-tuned. */
@@ -45,6 +47,8 @@ export interface ServiceSetup extends ServicePlan, ReplicaSetSetup {
   models?: string[]
   /** The context lengths that this generation last reported, by model and service name. */
   contextLengths?: Readonly<Record<string, number>>
+  /** For each hour of the day, when it last began and then had a request. `--warm auto` uses them. */
+  usedHours?: readonly number[] | undefined
 }
 
 /** The minimum and maximum replica count of a plan. */

@@ -12,6 +12,14 @@ export const SERVE_BENCHES: Entry[] = [
     load: async () => (await import('./scaling.ts')).bench
   },
   {
+    names: ['trace_refused_pct', 'trace_refused_pct_without_yielding'],
+    load: async () => (await import('./trace.ts')).yieldingBench
+  },
+  {
+    names: ['trace_warm_cold_over_idle_busy', 'trace_warm_cold_over_idle_quiet'],
+    load: async () => (await import('./trace.ts')).warmBench
+  },
+  {
     names: ['others_wait_beside_greedy'],
     load: async () => (await import('./greedy.ts')).bench
   },

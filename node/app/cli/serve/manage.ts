@@ -17,7 +17,9 @@ import {
   replicaActivityText,
   timeToFirstByteText,
   serviceActivityText,
-  printAddress
+  printAddress,
+  warmText,
+  warmUntilText
 } from '../../format/service.ts'
 import { keyUsageTable } from './used.ts'
 import { splitLines } from '../../format/split.ts'
@@ -100,6 +102,7 @@ export const showService = requestCommand((client, service) =>
     'last change':
       view.takenBack === undefined ? '' : `was rolled back because it failed to run: ${plain(view.takenBack)}`,
     replicas: autoscalingText(view),
+    warm: `${warmText(view)}\n${warmUntilText(view)}`.trim(),
     price: priceField(view),
     'fine-tuning': priceLines(view.fineTuning ?? {}).join('\n'),
     ...costFields(view),

@@ -23,7 +23,8 @@ import {
   serviceActivityText,
   printAddress,
   replicaText,
-  serviceRateText
+  serviceRateText,
+  warmText
 } from '../../format/service.ts'
 import { addServeFlags, type ServeFlags } from '../../engines/flags.ts'
 import { DowntimePrompt } from './pause-question.ts'
@@ -71,6 +72,7 @@ export async function serve(rawInvocation: Invocation<ServeFlags>): Promise<numb
     view.fineTuning === undefined ? [view] : [view, { name: 'fine-tuning', noun: 'job', ...view.fineTuning }],
     'replica'
   )
+  if (view.warm !== undefined) output.err.line(`--warm ${warmText(view)}`)
   // A model split across providers requires them to trust each other. Warn now, because a detached command exits before
   // the providers are known.
   if (flags.detach === true && job.trustsMembers === true && (view.restrictedBy ?? []).length === 0)

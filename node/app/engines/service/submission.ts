@@ -99,11 +99,11 @@ export function readService(
   const { name, source } = submission
   const tuning = input.tuning?.(submission)
   const replicas = readReplicas(label('replicas'), flags.replicas ?? 1)
-  const autoscalingFlag = (['targetRequests', 'idle'] as const).find((key) => flags[key] !== undefined)
+  const autoscalingFlag = (['warm', 'targetRequests', 'idle'] as const).find((key) => flags[key] !== undefined)
   if (autoscalingFlag !== undefined && typeof replicas === 'number')
     throw new UsageError(
       `${label(autoscalingFlag)} requires autoscaling`,
-      `specify a range: --replicas 1..${Math.max(2, replicas)}`
+      `specify a range: --replicas ${autoscalingFlag === 'warm' ? 0 : 1}..${Math.max(2, replicas)}`
     )
   const fields = readPart('service', flags, label)
   const budgetCurrency = flags.budget === undefined ? undefined : writtenUnit(flags.budget)

@@ -1,6 +1,7 @@
 /** The requester role of a running node: manages its jobs from submission to result. */
 import type { PriceRange } from '../../../../protocol/payment/prices.ts'
 import { contestedLease } from '../../../../protocol/requester/running/contention.ts'
+import { nextAt } from '../../../../protocol/requester/queues.ts'
 import type { WorkerLease } from '../../../../protocol/map/yielding.ts'
 import { quote, type QuotedJob } from '../../prices/quote.ts'
 import type { Duplex } from 'node:stream'
@@ -229,6 +230,10 @@ export class RequesterSide {
 
   contestedLease(job: JobId): WorkerLease | undefined {
     return contestedLease(this.#state.requester, job)
+  }
+
+  nextAt(job: JobId): PeerId[] {
+    return nextAt(this.#state.requester, job)
   }
 
   unattestedMembers(id: JobId): Array<{ name: string; isRevoked: boolean }> {

@@ -2,7 +2,7 @@
 import type { Refusal } from '../../base/api-errors.ts'
 
 /** Shorter than the 10-minute timeout of OpenAI clients, so that they get a response. */
-const MAX_HELD_MS = 9 * 60_000
+export const MAX_HELD_MS: number = 9 * 60_000
 const RETRY_MS = 30_000
 
 export interface HeldOptions {

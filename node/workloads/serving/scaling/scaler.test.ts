@@ -12,6 +12,8 @@ test('a new program is not idle before it has answered, however long its first s
     forBatches: () => 0,
     affordable: () => Infinity,
     now: () => now,
+    wallNow: () => now,
+    onUsedHours: () => {},
     onDecision: () => {}
   })
   const wantedAt = (at: number): number => {

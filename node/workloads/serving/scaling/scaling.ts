@@ -36,6 +36,8 @@ export interface Demand {
   held: number
   /** How many replicas the batches need. They can share replicas with interactive requests. */
   forBatches: number
+  /** Whether `--warm` asks for a replica. */
+  isWarm?: boolean
   range: ReplicaRange
   /** The most replicas that the budget allows. */
   affordable: number
@@ -76,7 +78,10 @@ export function decideReplicas(last: Scale, demand: Demand, atMs: number): Decis
   const wanted = Math.max(neededAt.length, Math.min(maxReplicas, forBatches))
   // Replicas for batches stop when the batches end, without an idle timeout.
   if (wanted > neededAt.length) reasons.push(`a batch has work for ${forBatches}`)
-  return { wanted, neededAt, reason: reasons.join('; ') }
+  // So does a warm replica when its hours end.
+  const isKeptWarm = demand.isWarm === true && wanted === 0 && maxReplicas > 0
+  if (isKeptWarm) reasons.push('one replica is kept warm')
+  return { wanted: isKeptWarm ? 1 : wanted, neededAt, reason: reasons.join('; ') }
 }
 
 function countText(requests: number): string {
