@@ -53,7 +53,7 @@ export interface ServiceOptions {
   now: () => number
   onChange: () => void
   /** Called about once a second, so that idle replicas of other services can yield to this one. */
-  makeRoom: (service: Service) => void
+  makeRoom?: (service: Service) => void
 }
 
 export class Service implements Backends, Workload {
@@ -256,7 +256,7 @@ export class Service implements Backends, Workload {
 
   #onDecision({ wanted, reason }: Decision, previousWanted: number): void {
     if (this.setup !== this.#state.value) this.#onEnd()
-    this.#options.makeRoom(this)
+    this.#options.makeRoom?.(this)
     if (wanted === previousWanted) return this.replicas.keepUp()
     const { name: service } = this.setup
     this.#options.node.noteEvent({ event: 'service:scaled', service, from: previousWanted, to: wanted, reason })

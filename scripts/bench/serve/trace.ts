@@ -138,7 +138,11 @@ export const warmBench: Bench = {
         )
       }
       const autoCold = rows.reduce((sum, { auto }) => sum + auto.cold, 0)
-      return [autoCold / rows.reduce((sum, { equalCold }) => sum + equalCold, 0)]
+      const ratio = autoCold / rows.reduce((sum, { equalCold }) => sum + equalCold, 0)
+      report(
+        `${name} services: auto has ${ratio.toFixed(2)} of the cold requests of an idle timeout that costs the same`
+      )
+      return [ratio]
     }
     return {
       trace_warm_cold_over_idle_busy: ratiosOf('busy', services.filter(isBusy)),

@@ -20,6 +20,9 @@ test('a range of replicas follows demand, and a single number stays what it is',
 test('a number of replicas that makes no sense is not accepted, and the message says what is', (t) => {
   for (const replicas of ['0', '0..0', '4..2', '..4', '2..', '1-4', '1..1001', 'many'])
     t.throws(() => read({ replicas }), { message: /--replicas: '.*' is not accepted; use .*1\.\.8/ }, replicas)
+  t.like(read({ replicas: '0..4', warm: 'mon-fri 8-24' }), { warm: 'mon-fri 8-24' })
+  t.throws(() => read({ replicas: '0..4', warm: 'weekdays' }), { message: /--warm/ })
+  t.throws(() => read({ warm: 'auto' }), { message: /--warm requires autoscaling/ })
   t.throws(() => read({ replicas: '2', idle: '5m' }), { message: /--idle requires autoscaling/ })
   t.throws(() => read({ budget: '0' }), { message: /--budget: '0' is not accepted/ })
 })
