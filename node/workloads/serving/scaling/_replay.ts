@@ -17,7 +17,7 @@ const ACTIVE_MS = 15_000
 /** From the decision to stop a replica until its GPU is free. */
 const STOP_MS = 3_000
 const PROVIDER = 'provider'
-const GPU: UnitOffer = {
+export const GPU: UnitOffer = {
   unit: 'gpu:0',
   model: 'l4',
   vramMib: 23_000,

@@ -1,6 +1,8 @@
 import test from 'ava'
+import { parseGpuRequest } from '../../../../protocol/fit/gpu-grammar.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../core/text/duration.ts'
-import { replay, type ReplayOptions, type ServiceTrace, type TracedRequest } from './_replay.ts'
+import { job, setUp, until } from '../_set-up.ts'
+import { GPU, replay, type ReplayOptions, type ServiceTrace, type TracedRequest } from './_replay.ts'
 
 function at(...minutes: number[]): TracedRequest[] {
   return minutes.map((minute) => ({ at: minute * MINUTE_MS, durationMs: 2000 }))
@@ -52,4 +54,24 @@ test('a warm replica returns when the other service has stopped', (t) => {
 test('a warm replica that is first in the queue does not block a service with requests', (t) => {
   const services = [{ warm: 'always', requests: [] }, { warm: 'always', requests: [] }, { requests: at(5) }]
   t.true((replay(services, ONE_GPU)[2]?.waitedMs ?? Infinity) < 2 * MINUTE_MS)
+})
+
+test('of several replicas, only the one at the provider where the other service is next stops', async (t) => {
+  t.timeout(30_000)
+  const { node, services, begin } = await setUp(t, () => (_req, res) => res.end('{}'))
+  node.room = 2
+  await begin({ replicas: 2 })
+  await until(services, ({ replicas }) => replicas.filter(({ state }) => state === 'ready').length === 2)
+  for (const view of node.jobs())
+    view.members = view.members.map((member) => ({ ...member, peer: member.name, units: [GPU] }))
+  await services.change('chat', { replicas: { min: 0, max: 2 } })
+  node.nextAt = () => ['provider-1']
+  await begin({
+    name: 'embed',
+    job: { ...job, needs: { ...job.needs, cpus: 1, memoryMib: 1, gpus: parseGpuRequest('1') } }
+  })
+  const { replicas } = await until(services, (view) => view.replicas.length === 1)
+  t.like(replicas, [{ job: 'j-2', state: 'ready' }])
+  t.is(node.submitted.length, 3)
+  t.like(node.noted.at(-1), { event: 'service:scaled', service: 'chat', from: 2, to: 1, reason: 'yielded to embed' })
 })

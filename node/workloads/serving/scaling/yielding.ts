@@ -56,7 +56,7 @@ export class Yielding {
     const holder = fitting.find(isIdle)
     if (holder !== undefined) {
       this.#freedAt.set(queued, now())
-      return giveWay(holder, waiter)
+      return this.#giveWay(holder, waiter)
     }
     // A replica that is queued without demand, as for `--warm`, would keep the waiter from ever being next.
     const idleAt = others.filter(isIdle).flatMap(({ replica }) => this.#fitsAt(needs, replica))
@@ -64,7 +64,13 @@ export class Yielding {
       ({ service, replica }) =>
         isQueued(replica) && service.scaler.inUse === 0 && nextAt(replica.id).some((peer) => idleAt.includes(peer))
     )
-    if (blocker !== undefined) giveWay(blocker, waiter)
+    if (blocker !== undefined) this.#giveWay(blocker, waiter)
+  }
+
+  #giveWay({ service, replica }: Candidate, waiter: YieldingService): void {
+    const isWaiting = (): boolean => this.#options.services().includes(waiter) && queuedReplicaOf(waiter) !== undefined
+    const kept = readyCount(service) - Number(isReady(replica))
+    service.scaler.yieldTo({ name: waiter.setup.name, isWaiting }, kept, () => void replica.leave())
   }
 
   /** The providers at which this replica's units are enough for one member of a job. */
@@ -91,14 +97,6 @@ function isQueued({ state, isPlaced }: YieldingReplica): boolean {
 
 function isIdle({ service, replica }: Candidate): boolean {
   return isReady(replica) && replica.load.inFlightCount === 0 && readyCount(service) > service.scaler.inUse
-}
-
-function giveWay({ service, replica }: Candidate, waiter: YieldingService): void {
-  service.scaler.yieldTo(
-    { name: waiter.setup.name, isWaiting: () => queuedReplicaOf(waiter) !== undefined },
-    readyCount(service) - Number(isReady(replica)),
-    () => void replica.leave()
-  )
 }
 
 function readyCount({ replicas }: YieldingService): number {
