@@ -43,7 +43,7 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
 
 /** The open providers in whose queues a waiting job is next. A stranger has no position, and is next if it is alone. */
 export function nextAt(state: RequesterState, id: JobId): PeerId[] {
-  const live = state.live.jobs[id]
+  const live = state.live[id]
   if (live === undefined || state.jobs[id]?.state !== JobState.waiting) return []
   return (live.awaited ?? []).filter((peer) => {
     const { queue, closure } = live.refused[peer] ?? {}

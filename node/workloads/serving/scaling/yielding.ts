@@ -2,7 +2,7 @@
  * Lets an idle replica give its GPUs to another service of this node that has demand but no replica. Only demand
  * displaces a replica, and `--warm` is none, so services cannot displace each other in a loop without requests.
  */
-import { unitMismatch } from '../../../../protocol/fit/units.ts'
+import { unitMismatch, type UnitNeeds } from '../../../../protocol/fit/units.ts'
 import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
 import type { JobMember } from '../../../jobs/job.ts'
 import type { Replica } from '../../base/replicas/replica.ts'
@@ -15,7 +15,7 @@ const HANDOVER_MS = 30_000
 export type YieldingReplica = Pick<Replica, 'id' | 'state' | 'isPlaced' | 'leave'> & { load: { inFlightCount: number } }
 
 export interface YieldingService {
-  setup: { name: string; job: { needs: Requirements } }
+  setup: { name: string; job: { needs: UnitNeeds & Pick<Requirements, 'nodes'> } }
   scaler: Scaler
   replicas: { all: readonly YieldingReplica[] }
 }
@@ -74,7 +74,7 @@ export class Yielding {
   }
 
   /** The providers at which this replica's units are enough for one member of a job. */
-  #fitsAt(needs: Requirements, { id, isPlaced }: YieldingReplica): PeerId[] {
+  #fitsAt(needs: UnitNeeds, { id, isPlaced }: YieldingReplica): PeerId[] {
     const members = isPlaced ? this.#options.membersOf(id) : []
     return members.filter(({ units }) => unitMismatch(needs, units) === undefined).map(({ peer }) => peer)
   }
