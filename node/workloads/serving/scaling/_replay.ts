@@ -17,14 +17,15 @@ const ACTIVE_MS = 15_000
 /** From the decision to stop a replica until its GPU is free. */
 const STOP_MS = 3_000
 const PROVIDER = 'provider'
+/** As in a job's view, which has only the model. */
 export const GPU: UnitOffer = {
   unit: 'gpu:0',
   model: 'l4',
-  vramMib: 23_000,
-  memoryGb: 24,
+  vramMib: 0,
+  memoryGb: 0,
   claimed: false,
-  cpus: 4,
-  memoryMib: 8192
+  cpus: 0,
+  memoryMib: 0
 }
 
 export interface TracedRequest {

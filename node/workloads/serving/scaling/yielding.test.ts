@@ -25,6 +25,7 @@ const CASES: Array<{
   { name: 'nor one before its --idle', holder: { idleMs: 5 * MINUTE_MS }, minutes: 4 },
   { name: 'nor a warm one before its --idle', holder: { warm: 'always', idleMs: 5 * MINUTE_MS }, minutes: 4 },
   { name: 'nor one whose GPU is too small', holder: {}, waiter: { gpus: '80GB..' }, minutes: 9 },
+  { name: 'nor one with too few GPUs', holder: {}, waiter: { gpus: 'l4:2' }, minutes: 9 },
   { name: "nor one whose GPU another user's job would get", holder: {}, options: { isBehindOthers: true }, minutes: 9 }
 ]
 
@@ -68,7 +69,7 @@ test('of several replicas, only the one at the provider where the other service 
   node.nextAt = () => ['provider-1']
   await begin({
     name: 'embed',
-    job: { ...job, needs: { ...job.needs, cpus: 1, memoryMib: 1, gpus: parseGpuRequest('1') } }
+    job: { ...job, needs: { ...job.needs, gpus: parseGpuRequest('1') } }
   })
   const { replicas } = await until(services, (view) => view.replicas.length === 1)
   t.like(replicas, [{ job: 'j-2', state: 'ready' }])

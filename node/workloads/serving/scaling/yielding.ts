@@ -2,8 +2,9 @@
  * Lets an idle replica give its GPUs to another service of this node that has demand but no replica. Only demand
  * displaces a replica, and `--warm` is none, so services cannot displace each other in a loop without requests.
  */
-import { unitMismatch, type UnitNeeds } from '../../../../protocol/fit/units.ts'
-import type { JobId, PeerId, Requirements } from '../../../../protocol/messages/messages.ts'
+import { marketedSizes } from '../../../../protocol/fit/gpu-models.ts'
+import { fitsGpu, type UnitNeeds } from '../../../../protocol/fit/units.ts'
+import type { JobId, PeerId, Requirements, UnitOffer } from '../../../../protocol/messages/messages.ts'
 import type { JobMember } from '../../../jobs/job.ts'
 import type { Replica } from '../../base/replicas/replica.ts'
 import { ReplicaState } from '../../base/replicas/state.ts'
@@ -76,13 +77,29 @@ export class Yielding {
   /** The providers at which this replica's units are enough for one member of a job. */
   #fitsAt(needs: UnitNeeds, { id, isPlaced }: YieldingReplica): PeerId[] {
     const members = isPlaced ? this.#options.membersOf(id) : []
-    return members.filter(({ units }) => unitMismatch(needs, units) === undefined).map(({ peer }) => peer)
+    return members.filter(({ units }) => areEnough(needs, units)).map(({ peer }) => peer)
   }
 }
 
 interface Candidate {
   service: YieldingService
   replica: YieldingReplica
+}
+
+/**
+ * Whether a replica's GPUs suit a job. A provider queues only jobs that fit its machine, so this tells apart the GPUs
+ * of one machine. Of a leased GPU, a requester often knows only the model.
+ */
+function areEnough(needs: UnitNeeds, units: readonly UnitOffer[]): boolean {
+  if (needs.gpus === undefined) return false
+  const { models, count, minMemoryGb, maxMemoryGb } = needs.gpus
+  const fits = (unit: UnitOffer): boolean => {
+    const sizes = unit.memoryGb > 0 ? [unit.memoryGb] : marketedSizes(unit.model)
+    return (sizes.length > 0 ? sizes : [minMemoryGb]).some((memoryGb) =>
+      fitsGpu(needs, { models, count, minMemoryGb, maxMemoryGb }, { ...unit, memoryGb })
+    )
+  }
+  return units.filter(fits).length >= count
 }
 
 /** The replica that waits for a provider, if the service has demand and no other replica to meet it. */
