@@ -15,7 +15,7 @@ import { ExitCode } from '../command/exit-codes.ts'
 import { capitalised, plain } from '../format/text.ts'
 import { askAudience } from '../terminal/audience-question.ts'
 import { type Sink, warn } from '../terminal/output.ts'
-import { askConsent, canAsk, YES_NO } from '../terminal/question.ts'
+import { askConsent, backgroundError, canAsk, isInteractive, YES_NO } from '../terminal/question.ts'
 import type { Repository } from '../../files/archive/upload-root.ts'
 
 const PROMPT_TIMEOUT_MS = 10 * 60_000
@@ -97,11 +97,13 @@ export async function chooseAllowedProviders(
   const { err } = output
   const exposure = await findExposure(client, outgoing)
   if (exposure === undefined || flags.dryRun === true) return {}
-  if (!canAsk(output) || flags.yes === true) {
+  if (!isInteractive(output) || flags.yes === true) {
     warn(err, `${exposure}; choose with --only mine, friends or anyone, or for all jobs with \`swarm only\``)
     return {}
   }
   err.line(`${capitalised(exposure)}.`)
+  if (!canAsk(output))
+    throw backgroundError('nothing was sent', 'choose with --only mine, friends or anyone, or add --yes')
   const others = othersText((await responseJson(client.status.$get())).networkMark !== undefined)
   const only = await askAudience(err, 'Whose machines may run this?', others, PROMPT_TIMEOUT_MS)
   if (only === undefined) {
@@ -143,7 +145,8 @@ export async function confirmSecrets(
   const warnings = new Set(extraWarnings)
   for (const { dir, job } of uploads.filter((upload) => upload.job.include !== undefined))
     for (const warning of await (await import('./password-check.ts')).checkLargePaths(dir, job)) warnings.add(warning)
-  if (!canAsk(output) || flags.yes === true || flags.dryRun === true) return warnOfUpload(output.err, [...warnings])
+  if (!isInteractive(output) || flags.yes === true || flags.dryRun === true)
+    return warnOfUpload(output.err, [...warnings])
   const { includedOf } = await import('../../files/archive/include/included.ts')
   const { checkForPasswords } = await import('./password-check.ts')
   for (const { dir, without = [], job } of uploads.filter((upload) => upload.dir !== '')) {
@@ -160,6 +163,7 @@ export async function confirmSecrets(
   }
   if (warnings.size === 0) return
   for (const warning of warnings) warn(output.err, plain(warning))
+  if (!canAsk(output)) throw backgroundError('nothing was sent')
   if (!(await askConsent(output.err, 'Upload anyway? [y/N]', YES_NO, false, AbortSignal.timeout(PROMPT_TIMEOUT_MS))))
     throw new CliError(
       ExitCode.stopped,

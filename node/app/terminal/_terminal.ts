@@ -22,6 +22,11 @@ while True:
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `
 
+/** As a job of a shell in that terminal: `swarm … &`. If it is suspended, the exit code is above 128. */
+export function inBackground(): string[] {
+  return [...inTerminal([]), 'bash', '-mc', '"$@" & wait $!', 'bash']
+}
+
 /** `replies` are `[prompt, input]` pairs, answered in order. `before` is typed before the command starts. */
 export function inTerminal(replies: ReadonlyArray<readonly [string, string]>, before = ''): string[] {
   return ['python3', '-c', TERMINAL, JSON.stringify([before, replies])]

@@ -2,6 +2,8 @@
 import { spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline/promises'
 import { setImmediate as yieldToEventLoop, setTimeout as delay } from 'node:timers/promises'
+import { readText } from '../../machine/privileged/host/read.ts'
+import { UsageError } from '../command/errors.ts'
 import type { Output, Sink } from './output.ts'
 
 /** Time to drain type-ahead, which arrives as soon as the terminal is read. */
@@ -9,9 +11,27 @@ const TYPE_AHEAD_DRAIN_MS = 50
 
 export const YES_NO: Readonly<Record<string, boolean>> = { y: true, yes: true, n: false, no: false }
 
-/** Whether the session is interactive. */
-export function canAsk({ err, json }: Output): boolean {
+/** Whether a person started the command at a terminal, and so expects its questions. A script gets the defaults. */
+export function isInteractive({ err, json }: Pick<Output, 'err' | 'json'>): boolean {
   return !json && err.isTerminal && Boolean(process.stdin.isTTY)
+}
+
+/** Whether Swarm may ask now. The kernel suspends a background process that reads the terminal, with its timers. */
+export function canAsk(output: Pick<Output, 'err' | 'json'>): boolean {
+  return isInteractive(output) && !isInBackground()
+}
+
+/** For a question that a person expects, and that cannot be asked. @param problem such as `nothing was sent` */
+export function backgroundError(problem: string, hint = 'run it in the foreground, or add --yes'): UsageError {
+  return new UsageError(`${problem}, because a command in the background cannot ask you`, hint)
+}
+
+/** True under `&` and `timeout`. */
+function isInBackground(): boolean {
+  const askPs = (): string =>
+    String(spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)], { timeout: 5000 }).stdout)
+  const groups = /^.*\) \S+ \S+ (\d+) \S+ \S+ (\S+)/s.exec(readText('/proc/self/stat')) ?? /(\d+)\s+(\S+)/.exec(askPs())
+  return groups !== null && Number(groups[2]) > 0 && groups[1] !== groups[2]
 }
 
 /**

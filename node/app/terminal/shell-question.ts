@@ -1,6 +1,4 @@
 /** Asks what else a job may take from the user's shell. Nobody has to answer: scripts run in terminals too. */
-import { spawnSync } from 'node:child_process'
-import { readText } from '../../machine/privileged/host/read.ts'
 import type { Sink } from './output.ts'
 import { askConsent, YES_NO } from './question.ts'
 
@@ -22,7 +20,6 @@ export async function askToSend(
   { who, labels, summary = labels, warning }: SendQuestion,
   silenceMs = SILENCE_MS
 ): Promise<string[] | 'timeout' | undefined> {
-  if (isInBackground()) return undefined
   err.line('Your shell has more than the job gets:')
   for (const line of summary) err.line(`  ${line}`)
   if (warning !== undefined) err.line(warning)
@@ -38,12 +35,4 @@ export async function askToSend(
     if (isChosen) chosen.push(label)
   }
   return chosen
-}
-
-/** The kernel stops a shell's background job that reads from the terminal, and no timer would end that wait. */
-function isInBackground(): boolean {
-  const askPs = (): string =>
-    String(spawnSync('ps', ['-o', 'pgid=', '-o', 'tpgid=', '-p', String(process.pid)], { timeout: 5000 }).stdout)
-  const groups = /^.*\) \S+ \S+ (\d+) \S+ \S+ (\S+)/s.exec(readText('/proc/self/stat')) ?? /(\d+)\s+(\S+)/.exec(askPs())
-  return groups === null || (Number(groups[2]) > 0 && groups[1] !== groups[2])
 }

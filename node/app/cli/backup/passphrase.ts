@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline'
 import { decodeText } from '../../../core/disk/text-file.ts'
 import { UsageError } from '../../command/errors.ts'
 import type { Sink } from '../../terminal/output.ts'
+import { backgroundError, canAsk, isInteractive } from '../../terminal/question.ts'
 
 const MIN_LENGTH = 10
 const MAX_BYTES = 4096
@@ -14,7 +15,12 @@ const MAX_BYTES = 4096
  * @param isNew whether the user is choosing a new passphrase, which must be long enough and typed twice
  */
 export async function readPassphrase(err: Sink, file: string | undefined, isNew: boolean): Promise<string | undefined> {
-  if ((file ?? '-') === '-' && process.stdin.isTTY && err.isTerminal) return await promptForPassphrase(err, isNew)
+  // With --json too, since there is no default.
+  const terminal = { err, json: false }
+  if ((file ?? '-') === '-' && isInteractive(terminal)) {
+    if (!canAsk(terminal)) throw backgroundError('there is no passphrase', 'add --passphrase-file PATH')
+    return await promptForPassphrase(err, isNew)
+  }
   if (file !== undefined) return validatePassphrase(await readLine(file), isNew)
   throw new UsageError(
     'there is no terminal to ask for the passphrase',

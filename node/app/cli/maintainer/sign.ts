@@ -20,6 +20,7 @@ import { write, writeNewNetworkFile } from './files.ts'
 import { KEY_FILE } from './key.ts'
 import { fileJson, showFile } from './show.ts'
 import { checkSignedBefore, recordSignedFile } from './signed-before.ts'
+import { backgroundError, canAsk, isInteractive } from '../../terminal/question.ts'
 
 export async function signNetworkFile(
   invocation: Invocation<{ key?: string; yes?: true; replace?: true }>
@@ -31,7 +32,8 @@ export async function signNetworkFile(
   const bundle = readNetworkFile(path)
   const signed = signFile(bundle, loadOrCreateIdentity(keyFile))
   if (flags.replace !== true) checkSignedBefore(keyFile, bundle)
-  if (!output.json && flags.yes !== true && output.err.isTerminal && process.stdin.isTTY) {
+  if (flags.yes !== true && isInteractive(output)) {
+    if (!canAsk(output)) throw backgroundError('nothing was signed')
     showFile(output, bundle)
     const { askYesNo } = await import('../run/progress/confirm.ts')
     if (!(await askYesNo(output.err, 'Sign this?', false, new AbortController().signal)))

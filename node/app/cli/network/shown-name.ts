@@ -1,6 +1,4 @@
 /** The user's consent to a name in the queue of a private network: the prompt, `show-name` and `hide-name`. */
-import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
 import { knownNetwork, saveShownName, shownNameIn } from '../../../core/networks/networks.ts'
 import { FRIEND_NAME } from '../../../jobs/people/people.ts'
 import { safeName } from '../../../jobs/people/member-names.ts'
@@ -19,7 +17,7 @@ const PROMPT_TIMEOUT_MS = 30_000
 /** Asks once for each private network. `--yes` skips the prompt, but does not count as consent. */
 export async function askToShowName(invocation: Invocation<object>): Promise<void> {
   const { flags, env, output } = invocation
-  if (!canAsk(output) || 'yes' in flags || isInBackground()) return
+  if (!canAsk(output) || 'yes' in flags) return
   const { dataDir, network, closed, nodeName } = await currentNetwork(invocation)
   if (closed === undefined || shownNameIn(dataDir, closed) !== undefined) return
   const login = safeName(env['SUDO_USER'] ?? env['USER'] ?? '')
@@ -68,14 +66,4 @@ function choiceText(network: string, name: string): string {
   return name === ''
     ? `your jobs are anonymous in the queue of ${network}; to change that: swarm network show-name NAME`
     : `the queue of ${network} shows you as ${name}; to change that: swarm network show-name NAME, or hide-name`
-}
-
-/** Under `&` or `timeout`, reading the terminal would suspend the process, and with it the prompt's timer. */
-function isInBackground(): boolean {
-  if (!existsSync('/proc/self/stat'))
-    return !String(spawnSync('ps', ['-o', 'stat=', '-p', String(process.pid)]).stdout).includes('+')
-  const [, , group, , , foregroundGroup] = readFileSync('/proc/self/stat', 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ')
-  return group !== foregroundGroup
 }

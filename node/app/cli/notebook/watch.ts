@@ -9,6 +9,7 @@ import { INTERRUPT_EXIT_CODE, listenForInterrupt } from '../../terminal/interrup
 import { askYesNo } from '../run/progress/confirm.ts'
 import { watchJob, type WatchOptions } from '../run/progress/watch.ts'
 import { showNotebookUrl } from './page.ts'
+import { canAsk } from '../../terminal/question.ts'
 
 export interface NotebookOptions {
   browser: boolean
@@ -70,8 +71,7 @@ export async function watchNotebook(
     },
     async onLeft() {
       if (detach.signal.aborted) return ExitCode.ok
-      const canAsk = Boolean(process.stdin.isTTY) && err.isTerminal
-      if (canAsk && (await askYesNo(err, 'Stop the notebook?', false, new AbortController().signal))) {
+      if (canAsk(options.output) && (await askYesNo(err, 'Stop the notebook?', false, new AbortController().signal))) {
         using interrupt = listenForInterrupt()
         const sinceAt = Date.now()
         await responseJson(client.jobs[':job'].stop.$post({ param }))

@@ -3,7 +3,7 @@ import { CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { paidJobsWarning } from '../../job-text/node-stop.ts'
 import { type Output, warn } from '../../terminal/output.ts'
-import { askConsent, canAsk, YES_NO } from '../../terminal/question.ts'
+import { askConsent, backgroundError, canAsk, isInteractive, YES_NO } from '../../terminal/question.ts'
 
 /**
  * Prints a warning, and in a terminal also asks for confirmation.
@@ -17,7 +17,10 @@ export async function confirmEndOfPaidJobs(
 ): Promise<void> {
   if (paidJobs.length === 0) return
   warn(output.err, paidJobsWarning(paidJobs))
-  if (isForced || ask === undefined) return
+  if (isForced) return
+  if (ask === undefined && isInteractive(output))
+    throw backgroundError('the node was not stopped', 'run it in the foreground, or add --force')
+  if (ask === undefined) return
   if (await ask(output.err, 'Stop the node anyway? [y/N]', YES_NO, false, new AbortController().signal)) return
   const message = 'the node was not stopped; to give a job its whole grace period, run `swarm cancel JOB` first'
   throw new CliError(ExitCode.stopped, 'ERR_STOP_DECLINED', message)

@@ -243,7 +243,7 @@ async function confirmStopJobs(
   jobs: string[],
   { endJobs }: { endJobs?: boolean }
 ): Promise<boolean> {
-  if (endJobs === false || !err.isTerminal || !process.stdin.isTTY) return false
+  if (endJobs === false || !canAsk({ err, json: false })) return false
   const { askYesNo } = await import('../run/progress/confirm.ts')
   const question = `${name} has ${count(jobs.length, 'job')} running here. Stop them? They can save a checkpoint first.`
   return await askYesNo(err, question, false, new AbortController().signal)

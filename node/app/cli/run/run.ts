@@ -19,7 +19,7 @@ import {
   type Sink,
   warn
 } from '../../terminal/output.ts'
-import { canAsk } from '../../terminal/question.ts'
+import { canAsk, isInteractive } from '../../terminal/question.ts'
 import { flagsAroundFile, isYamlFile } from '../../submit/after-file.ts'
 import { printDryRun } from './dry-run.ts'
 import { inputWarning } from '../../submit/job/differences.ts'
@@ -121,7 +121,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   }
   const { flags, args, env } = invocation
   const output = briefInTerminal(invocation.output, flags)
-  const shouldConfirm = canAsk(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
+  const shouldConfirm = isInteractive(output) && flags.yes !== true && flags.detach !== true && flags.dryRun !== true
   const { draft, settle } = await offerShell(invocation, async (amend) => {
     const amended = options.hasOwnProgram === true ? flags : amend({ ...options, fields: flags, command: args })
     const fields = options.completeFields?.(amended) ?? amended
@@ -132,7 +132,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
   const client = await ensureNode(node, invocation)
   for (const warning of draft.warnings) warn((options.terminal ?? output).err, warning)
   await waitForProviders(client, node, output.err)
-  if (shouldConfirm) {
+  if (shouldConfirm && canAsk(output)) {
     const { askIfAlone } = await import('../network/questions.ts')
     await askIfAlone(invocation, node, client)
   }

@@ -13,6 +13,7 @@ import { count } from '../../format/units.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 import { waitForRestart } from '../../connection/node-process.ts'
 import { continuingJobs } from '../../job-text/node-stop.ts'
+import { canAsk } from '../../terminal/question.ts'
 
 export interface RestartFlags extends DrainFlags {
   yes?: true
@@ -74,12 +75,10 @@ export async function restartNode(
   return { exitCode: ExitCode.ok, node: { running: true, restarted: true } }
 }
 
-async function confirmRestart(
-  { flags, output: { err, json } }: Invocation<RestartFlags>,
-  status: NodeStatus
-): Promise<boolean> {
+async function confirmRestart({ flags, output }: Invocation<RestartFlags>, status: NodeStatus): Promise<boolean> {
   if (flags.yes === true || flags.drain === true) return true
-  if (json || !err.isTerminal || !process.stdin.isTTY) return false
+  if (!canAsk(output)) return false
+  const { err } = output
   const { leases } = status.provider
   if (leases.length > 0) printLeases(err, leases)
   const question = leases.length > 0 ? 'Stop them and restart the node now?' : 'Restart the running node now?'

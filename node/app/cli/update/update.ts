@@ -13,7 +13,7 @@ import { UsageError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { plain } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
-import { canAsk } from '../../terminal/question.ts'
+import { backgroundError, canAsk, isInteractive } from '../../terminal/question.ts'
 import { deadlineOf } from '../own-node/drain.ts'
 import { askYesNo } from '../run/progress/confirm.ts'
 import { isNotice, newEntries } from './changes.ts'
@@ -50,7 +50,8 @@ export async function update(invocation: Invocation<RestartFlags>): Promise<numb
 
 /** Non-interactive runs proceed without a prompt. */
 async function confirmUpdate({ flags, output }: Invocation<RestartFlags>): Promise<boolean> {
-  if (flags.yes === true || !canAsk(output)) return true
+  if (flags.yes === true || !isInteractive(output)) return true
+  if (!canAsk(output)) throw backgroundError('nothing was updated')
   return await askYesNo(output.err, 'Update now?', true, new AbortController().signal, true)
 }
 

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { MAIN, start, swarm } from '../../cli/_harness.ts'
 import { besideStranger } from '../../cli/_stranger.ts'
 import { startAgent } from '../../mcp/_agent.ts'
-import { inTerminal } from '../../terminal/_terminal.ts'
+import { inBackground, inTerminal } from '../../terminal/_terminal.ts'
 
 const QUESTION = '[y/N/choose]'
 const FLAGS = '--repository --include data --shell-env RUN_MODE'
@@ -126,7 +126,7 @@ test('a stricter setting narrows the work that a yes submitted, and a wider one 
 
 test('--yes, Ctrl+D and a background job send nothing more, and leave no answer', async (t) => {
   const { cwd, env, typed, piped, sent, lastSent } = await project(t)
-  const within = [...inTerminal([]), 'bash', '-mc', '"$@" & wait $!', 'bash']
+  const within = inBackground()
   for (const run of [
     () => typed(`run -dy ${PROGRAM}`, 'y\r'),
     () => typed(`run -d ${PROGRAM}`, '\x04'),

@@ -1,5 +1,4 @@
 /** Opens a debugger prompt for a watched job when its log reports a breakpoint. */
-import { readFileSync } from 'node:fs'
 import { DEBUGGER_NOTE } from '../../../../files/transfer/log-notes.ts'
 import type { ApiClient } from '../../../http/client.ts'
 import type { DebugSession } from '../../debug/session.ts'
@@ -68,7 +67,7 @@ export class Breakpoints {
 
   async #attach(): Promise<void> {
     const { client, job, socket, steps, output, terminal = output } = this.#options
-    if (socket === undefined || !canAsk(terminal) || isInBackground()) {
+    if (socket === undefined || !canAsk(terminal)) {
       if (terminal !== output) this.#warn(`the program stopped at a breakpoint; attach with: swarm job debug ${job}`)
       return
     }
@@ -99,19 +98,5 @@ export class Breakpoints {
     this.#warned.add(text)
     steps.clear()
     this.printAbove(() => warn(terminal.err, text))
-  }
-}
-
-/**
- * Whether this process is a background job (`swarm run … &`), which the kernel would suspend if it read from the
- * terminal.
- */
-function isInBackground(): boolean {
-  try {
-    const stat = readFileSync('/proc/self/stat', 'utf8')
-    const [, , processGroup, , , foregroundGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return processGroup !== foregroundGroup
-  } catch {
-    return false
   }
 }

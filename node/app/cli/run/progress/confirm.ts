@@ -6,7 +6,7 @@ import type { LogEvent } from '../../../../core/events/events.ts'
 import { responseJson, type ApiClient } from '../../../http/client.ts'
 import type { JobView } from '../../../../jobs/job.ts'
 import type { Sink } from '../../../terminal/output.ts'
-import { askWord, YES_NO } from '../../../terminal/question.ts'
+import { askWord, backgroundError, YES_NO } from '../../../terminal/question.ts'
 import type { PlanRow } from '../../../job-text/plan.ts'
 import { isPoolStarting } from '../../../../core/text/waiting-for-busy.ts'
 import { isFree, isHarmless } from './brief-plan.ts'
@@ -30,8 +30,17 @@ const ACCEPT_ALL = { accept: true, inAdvance: true }
 /** Handles one `job:submitted`, `job:planned`, `job:waiting` or `job:started` event. Aborting `signal` cancels the prompt. */
 export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) => Promise<void>
 
-/** @param ask prompts the user; replaced in tests */
-export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask = askYesNo): Confirmer {
+/**
+ * @param ask prompts the user; replaced in tests
+ * @param mayAsk false while the command is in the background, where only a plan that needs no question is accepted
+ */
+export function createConfirmer(
+  client: ApiClient,
+  sink: Sink,
+  job: string,
+  ask = askYesNo,
+  mayAsk = (): boolean => true
+): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
   /** Whether the job may start as soon as its wait ends. Undefined until the user has been asked. */
@@ -45,17 +54,28 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
     // Nodes up to 0.5.0 reject this request, in which case this command confirms each plan itself.
     if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
+  const askAboutPlan = async (signal: AbortSignal): Promise<boolean> => {
+    if (mayAsk()) return await ask(sink, 'Run the job with this plan?', true, signal)
+    // A job that has made progress is not given up.
+    if (hasStarted)
+      throw backgroundError(
+        'the restart was not confirmed',
+        `confirm it with \`swarm job wait ${job}\`; --yes skips this question`
+      )
+    await client.jobs[':job'].stop.$post({ param })
+    throw backgroundError('the job was not started')
+  }
   return async (event, view, signal) => {
     if (event.event === 'job:started') {
       hasStarted = true
       return
     }
     if (event.event === 'job:submitted') {
-      if (view.waitsFor !== undefined) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
+      if (view.waitsFor !== undefined && mayAsk()) await askInAdvance(START_AFTER_JOBS_PROMPT, signal, true)
       return
     }
     if (event.event === 'job:waiting') {
-      if (view.waiting === undefined || mayStart !== undefined) return
+      if (view.waiting === undefined || mayStart !== undefined || !mayAsk()) return
       await askInAdvance(isPoolStarting(view.waiting) ? START_ON_POOL_PROMPT : START_WHEN_FREE_PROMPT, signal, false)
       if (mayStart !== true && !signal.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
@@ -72,7 +92,7 @@ export function createConfirmer(client: ApiClient, sink: Sink, job: string, ask 
       needsNoQuestion ||
       mayStart === true ||
       (accepted !== undefined && costsNoMore(rows, accepted)) ||
-      (await ask(sink, 'Run the job with this plan?', true, signal))
+      (await askAboutPlan(signal))
     if (signal.aborted) return
     if (accept) {
       if (!needsNoQuestion) accepted = [...(accepted ?? []), ...rows]

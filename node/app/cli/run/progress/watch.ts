@@ -10,7 +10,7 @@ import { ExitCode, exitCodeName } from '../../../command/exit-codes.ts'
 import { INTERRUPT_EXIT_CODE, isCtrlC } from '../../../terminal/interrupt.ts'
 import { printJson, type Sink } from '../../../terminal/output.ts'
 import { type BreakpointOptions, Breakpoints } from './breakpoints.ts'
-import { createConfirmer } from './confirm.ts'
+import { askYesNo, createConfirmer } from './confirm.ts'
 import { Deferral, throwIfRefused } from './deferral.ts'
 import { endJson, type EndOptions, printEnd, readEnd } from './end.ts'
 import { followJob } from './follow.ts'
@@ -22,6 +22,7 @@ import { createProgress } from './progress.ts'
 import { printJobDetached } from '../../../job-text/summary.ts'
 import { Outage } from './outage.ts'
 import { CostMeter } from './cost-meter.ts'
+import { canAsk } from '../../../terminal/question.ts'
 
 export interface WatchOptions extends EndOptions, Pick<BreakpointOptions, 'socket' | 'terminal'> {
   /** Events from this time on are shown; 0 for all. */
@@ -51,7 +52,7 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
-  const confirm = createConfirmer(client, output.err, job)
+  const confirm = createConfirmer(client, output.err, job, askYesNo, () => canAsk(output))
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
