@@ -32,7 +32,7 @@ const GATE: readonly string[] = [
   ...systemFiles('node/jobs', 'failing-disk', 'power-cut'),
   // Money.
   ...systemFiles('testnet/guarantees', 'costs'),
-  ...systemFiles('node/app/cli', 'receipts', 'strangers'),
+  ...systemFiles('node/app/cli', 'background', 'receipts', 'strangers'),
   // Privacy, and the provider's machine.
   ...systemFiles('testnet/guarantees', 'consent'),
   ...systemFiles('testnet/local', 'forget'),

@@ -18,11 +18,7 @@ for (const [way, within] of Object.entries({ '&': inBackground(), timeout: UNDER
 for (const [subject, line, files] of [
   ['variables for strangers', `run -e TOKEN=canary ${PROGRAM}`, {}],
   ["a map's variables for strangers", 'map 1..2 -e TOKEN=canary -- python train.py {}', {}],
-  [
-    'a password',
-    `run --only mine ${PROGRAM}`,
-    { 'requirements.txt': '--index-url https://ann:s3cret@localhost/simple\n' }
-  ],
+  ['a password', `run --only mine ${PROGRAM}`, { 'train.py': "URL = 'postgres://ann:Xk39fjq2Lm@db.lab.org/runs'\n" }],
   ["a stranger's provider", `run --nodes 2 ${PROGRAM}`, {}]
 ] as const)
   test(`the question about ${subject} ends the command, and nothing runs`, async (t) => {

@@ -138,6 +138,16 @@ test('a log is printed with labels, as it is, or as JSON lines', async (t) => {
   t.deepEqual(JSON.parse((await run('job', 'logs', JOB, '--json')).stdout), { provider: 'bob', text: '(W pid=1) hi' })
 })
 
+test('--tail prints the last lines in every form, and --follow repeats none', async (t) => {
+  const { run, node } = await setUp(t)
+  Object.assign(node.state, { log: Buffer.from('a\nb\nc\n'), isLogComplete: true })
+  t.is((await run('logs', JOB, '--tail', '2')).stdout, '[bob] b\n[bob] c\n')
+  t.is((await run('logs', JOB, '-n', '1', '--raw')).stdout, 'c\n')
+  t.is((await run('logs', JOB, '-n', '1', '--json')).stdout, '{"provider":"bob","text":"c"}\n')
+  t.is((await run('logs', JOB, '-n', '2', '--follow', '--raw')).stdout, 'b\nc\n')
+  t.is((await run('logs', JOB, '--tail', 'few')).code, 2)
+})
+
 test('a log as JSON lines keeps its indentation, and --json excludes --raw', async (t) => {
   const { run, node } = await setUp(t)
   node.state.log = Buffer.from('def f():\n    return "[x]  y"\n')

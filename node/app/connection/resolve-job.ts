@@ -4,6 +4,8 @@ import { responseJson, type ApiClient } from '../http/client.ts'
 import type { Invocation } from '../command/command.ts'
 import { connectTo } from './connect.ts'
 import { UsageError } from '../command/errors.ts'
+import type { Sink } from '../terminal/output.ts'
+import { noteSharedName } from './shared-name.ts'
 
 /** The shortest id prefix: `j-` and two digits. */
 const MIN_PREFIX_LENGTH = 4
@@ -18,14 +20,15 @@ export function isJobId(text: string): boolean {
 /** Connects to the running node and resolves a job, by default the one named by the first argument. */
 export async function connectToJob(invocation: Invocation<unknown>, idOrName = invocation.args[0]) {
   const node = await connectTo(invocation)
-  return { ...node, job: await resolveJob(node.client, idOrName) }
+  return { ...node, job: await resolveJob(node.client, idOrName, invocation.output.err) }
 }
 
 /**
  * Returns the job's ID. A name means the latest job of that name.
+ * @param err is told which job was chosen, if others of that name have other commands
  * @throws UsageError if no job or several match
  */
-export async function resolveJob(client: ApiClient, text: string | undefined): Promise<string> {
+export async function resolveJob(client: ApiClient, text: string | undefined, err?: Sink): Promise<string> {
   const idOrName = (text ?? '').normalize()
   if (isJobId(idOrName)) return idOrName
   const matching =
@@ -50,6 +53,7 @@ export async function resolveJob(client: ApiClient, text: string | undefined): P
     return jobs.filter(({ job }) => isJobId(job))
   })
   if (renamed !== undefined) return renamed.job
+  if (err !== undefined && latestJob !== undefined) await noteSharedName(client, idOrName, err)
   // Prefer a real job to a later dry run with the same name. The filter `plans: 'false'` excludes dry runs.
   if (latestJob?.dryRun === true) return ((await latest({ plans: 'false' })) ?? latestJob).job
   if (latestJob !== undefined) return latestJob.job

@@ -1,7 +1,7 @@
 /** Says which node manages a row's work, for the terminal and the dashboard. */
 import type { DeputyView } from '../../deputies/own/schema.ts'
 import { plain } from './text.ts'
-import { ago } from './units.ts'
+import { ago, roughlyAgo } from './units.ts'
 
 export interface DeputyMark {
   /** Set for the work of the user's deputy. `seenAt` is set if its host is silent, and the row is that old. */
@@ -36,7 +36,7 @@ export function listNotes(deputy: DeputyStatus, isComplete: boolean): string[] {
 /** `here`, `gpubox` or `gpubox (8 h ago)` */
 export function placeText({ deputy }: DeputyMark): string {
   if (deputy === undefined) return 'here'
-  return `${plain(deputy.host)}${deputy.seenAt === undefined ? '' : ` (${ago(deputy.seenAt, Date.now())})`}`
+  return `${plain(deputy.host)}${deputy.seenAt === undefined ? '' : ` (${roughlyAgo(deputy.seenAt, Date.now())})`}`
 }
 
 /** A WHERE table column, or none for a user without a deputy. */

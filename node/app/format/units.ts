@@ -55,6 +55,11 @@ export function ago(thenAt: number, nowAt: number): string {
   return `${ms < MINUTE_MS ? `${Math.floor(ms / SECOND_MS)} s` : duration(ms)} ago`
 }
 
+/** With only the largest unit, for tables: `2 d ago`. */
+export function roughlyAgo(thenAt: number, nowAt: number): string {
+  return ago(thenAt, nowAt).replace(/^(\d+ \w+) \d+ \w+ ago$/, '$1 ago')
+}
+
 /** Local date and time: `2026-11-23 15:09:58`. */
 export function dateTime(at: number): string {
   const date = new Date(at - new Date(at).getTimezoneOffset() * MINUTE_MS)

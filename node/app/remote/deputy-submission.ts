@@ -1,7 +1,6 @@
 /** Submits work through the user's deputy, or finds why it must stay on this machine. */
 import { DeputyErrorCode } from '../../deputies/errors.ts'
 import type { DeputyView } from '../../deputies/own/schema.ts'
-import { jobAddress, jobInAddress } from '../../files/data/address.ts'
 import type { Invocation } from '../command/command.ts'
 import { describeFailure, internalError, UsageError } from '../command/errors.ts'
 import type { NodeLocation } from '../connection/connect.ts'
@@ -15,7 +14,8 @@ import { DeputyObstacleError, findObstacle } from './local-rules.ts'
 import { findNamed, printMeaning, type WorkKind } from './locate.ts'
 import type { HostProxy } from './proxy.ts'
 import { serveProxy } from './proxy-socket.ts'
-import { partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
+import { earlierNames, type Submission } from './submission.ts'
+import { UnsupportedOnHostError } from './upload.ts'
 
 export interface NewWork {
   kind: 'job' | 'map' | 'study' | 'pipeline'
@@ -144,15 +144,4 @@ export async function findTies(deputy: DeputyWork, work: NewWork, resumes: boole
   for (const name of earlierNames(work)) await add(['job', 'map'], name, `needs ${name}`)
   if (resumes) await add([work.kind], work.name, `continues the ${work.kind} ${work.name}`)
   return ties
-}
-
-/** The jobs and maps that the work waits for or reads, without a pipeline's own steps. */
-function earlierNames({ body, after = [] }: NewWork): string[] {
-  const ownSteps = 'steps' in body ? body.steps.map(({ name }) => jobAddress(name)) : []
-  const addresses = partsOf(body).flatMap(({ job, map }) => [
-    ...(job.data ?? []).flatMap(({ path }) => path ?? []),
-    ...(map?.inputs ?? [])
-  ])
-  const names = addresses.flatMap((address) => (ownSteps.includes(address) ? [] : (jobInAddress(address) ?? [])))
-  return [...new Set([...after, ...names])]
 }

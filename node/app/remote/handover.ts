@@ -7,11 +7,13 @@ import { join } from 'node:path'
 import type { Invocation } from '../command/command.ts'
 import { noteDeputy, noteSleep } from '../connection/background-work.ts'
 import type { NodeLocation } from '../connection/connect.ts'
+import { isJobId } from '../connection/resolve-job.ts'
+import { noteSharedName } from '../connection/shared-name.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
 import { warn } from '../terminal/output.ts'
 import type { NewWork } from './deputy-submission.ts'
-import type { Submission } from './upload.ts'
+import { earlierNames, type Submission } from './submission.ts'
 
 /** The hint is not worth a slower command. */
 const OFFER_WAIT_MS = 700
@@ -45,11 +47,16 @@ export class Handover implements AsyncDisposable {
   }
 
   /**
-   * @param send submits the work to a node; it is called again only if the deputy has certainly not accepted it
+   * @param post submits the work to a node; it is called again only if the deputy has certainly not accepted it
    * @throws UsageError if the work depends on the deputy's, but cannot go there
    */
-  async submit<T>(kind: NewWork['kind'], body: Body, send: (client: ApiClient) => Promise<T>): Promise<T> {
+  async submit<T>(kind: NewWork['kind'], body: Body, post: (client: ApiClient) => Promise<T>): Promise<T> {
     const { flags, env, output } = this.#invocation
+    const work = { kind, name: body.name, after: body.after, body: body as Body & Submission }
+    const send = async (client: ApiClient): Promise<T> => {
+      for (const name of earlierNames(work)) if (!isJobId(name)) await noteSharedName(client, name, output.err)
+      return await post(client)
+    }
     if (env['SWARM_ON']) return await send(this.client)
     if (!existsSync(join(this.#node.dataDir, 'deputy.json'))) return await this.#submitWithoutDeputy(kind, body, send)
     const { deputy } = await responseJson(this.client.deputy.$get({ query: {} }))
@@ -57,7 +64,6 @@ export class Handover implements AsyncDisposable {
     for (const warning of deputy.warnings) warn(output.err, plain(warning))
     const { submitToDeputy } = await import('./deputy-submission.ts')
     const context = { invocation: this.#invocation, node: this.#node, client: this.client, cleanup: this.#cleanup }
-    const work = { kind, name: body.name, after: body.after, body: body as Body & Submission }
     const outcome = await submitToDeputy(context, deputy, work, send)
     if ('reason' in outcome) {
       if (flags.detach === true) noteSleep(`this work needs this machine awake, because ${plain(outcome.reason)}`)

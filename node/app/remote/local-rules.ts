@@ -13,7 +13,8 @@ import { plain } from '../format/text.ts'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { HandoverJob } from '../schema/deputy.ts'
 import { warn } from '../terminal/output.ts'
-import { type Job, partsOf, type Submission, UnsupportedOnHostError } from './upload.ts'
+import { type Job, partsOf, type Submission } from './submission.ts'
+import { UnsupportedOnHostError } from './upload.ts'
 
 const PATHS_PER_REQUEST = 1000
 

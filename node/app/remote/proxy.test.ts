@@ -12,7 +12,7 @@ import { HostLink } from './host-link.ts'
 import { LocalRules } from './local-rules.ts'
 import { HostProxy } from './proxy.ts'
 import { Results } from './results.ts'
-import type { Submission } from './upload.ts'
+import type { Submission } from './submission.ts'
 
 /** A proxy and its deputy, whose node has one map and accepts every job. */
 async function deputy(t: ExecutionContext, only = '') {

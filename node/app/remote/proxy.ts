@@ -20,7 +20,8 @@ import type { SendFile } from './local-files.ts'
 import { type LocalRules, onlyToSend } from './local-rules.ts'
 import type { Results } from './results.ts'
 import type { HostLink } from './host-link.ts'
-import { UnsupportedOnHostError, partsOf, type Submission, Upload } from './upload.ts'
+import { partsOf, type Submission } from './submission.ts'
+import { UnsupportedOnHostError, Upload } from './upload.ts'
 import { type Collected, type FileEntry, SUBMISSION, withArgument } from './wire.ts'
 
 const RESULT_ROUTE = /^POST \/v1\/jobs\/[^/]+\/result$/

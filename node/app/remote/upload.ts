@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, isAbsolute, join, relative } from 'node:path'
-import { type Included, includedOf, type Placement } from '../../files/archive/include/included.ts'
+import { type Included, includedOf } from '../../files/archive/include/included.ts'
 import { bytesOf } from '../../files/archive/byte-names.ts'
 import { SNAPSHOTS_FOLDER } from '../../files/archive/ignore-files.ts'
 import { ARCHIVE_LIMITS } from '../../files/archive/limits.ts'
@@ -26,63 +26,10 @@ import {
 import { resultPaths } from '../../workloads/maps/results/result-folder.ts'
 import { UsageError } from '../command/errors.ts'
 import { entriesBelow } from './entries.ts'
+import { type Part, type Job, partsOf, type Submission } from './submission.ts'
 import { LocalFiles, type SendFile } from './local-files.ts'
 import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
-import { type Repository, uploadRoot } from '../../files/archive/upload-root.ts'
-
-export interface Job {
-  command: string[]
-  /** Limits the providers that may run the job. */
-  only?: string
-  strict?: boolean
-  notify?: string[]
-  image?: string
-  repository?: Repository
-  requirements?: string
-  packages?: { text: string }
-  include?: string[]
-  inPlace?: boolean
-  data?: Array<Placement & { name: string; path?: string; convertedFrom?: string }>
-}
-
-interface Folder {
-  dir: string
-  /** Paths to exclude from the upload. */
-  without?: string[]
-  /** Extra directories whose files are uploaded as if they were in `dir`. */
-  alsoFrom?: string[]
-}
-
-interface Inputs {
-  inputs: string[]
-  /** The directory that relative inputs are resolved against. */
-  from: string
-}
-
-type Variables = Record<string, string>
-type Program = Folder & { job: Job; env: Variables }
-
-/** The fields of a job, study, map or pipeline request that refer to files. */
-export type Submission = { output: string; check?: { program?: string[] } } & (
-  | (Job & { source: Folder; env: Variables })
-  | Program
-  | (Program & Inputs)
-  | { file?: string; steps: Array<Program & { name: string; map?: Inputs }> }
-)
-
-/** One job of a submission. Only a pipeline has several. */
-interface Part {
-  job: Job
-  folder: Folder
-  env: Variables
-  map?: Inputs | undefined
-}
-
-export function partsOf(body: Submission): Part[] {
-  if ('steps' in body) return body.steps.map((step) => ({ job: step.job, folder: step, env: step.env, map: step.map }))
-  if ('source' in body) return [{ job: body, folder: body.source, env: body.env }]
-  return [{ job: body.job, folder: body, env: body.env, map: 'inputs' in body ? body : undefined }]
-}
+import { uploadRoot } from '../../files/archive/upload-root.ts'
 
 export class UnsupportedOnHostError extends UsageError {
   readonly what: string

@@ -73,7 +73,7 @@ export async function prepareResume(
 ): Promise<Command & Partial<ResumeCommand> & { options?: JobOptions; trained?: Trained }> {
   const { flags, env, output } = invocation
   const client = await ensureNode(await findNode(flags, env), invocation)
-  const job = await resolveJob(client, flags.resume)
+  const job = await resolveJob(client, flags.resume, output.err)
   const view = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   if (!isFinetune(view)) throw new UsageError(`${job} was not started with \`swarm finetune\`, so it cannot be resumed`)
   if (view.outcome === undefined) throw new UsageError(`${job} has not ended`, `follow it: swarm job wait ${job}`)

@@ -28,6 +28,7 @@ export function addLogsOptions(command: Command): Command {
   return command
     .addArgument(JOB_ARGUMENT)
     .option('-f, --follow', 'stream new output until the log is complete')
+    .option('-n, --tail <lines>', 'print only this many lines from the end')
     .option('--raw', 'print the log unchanged, without provider labels')
 }
 

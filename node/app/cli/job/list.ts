@@ -11,7 +11,7 @@ import { isJobId } from '../../connection/resolve-job.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
 import { type ColumnOf, printTable } from '../../format/table.ts'
 import { plain, shellWord } from '../../format/text.ts'
-import { ago } from '../../format/units.ts'
+import { roughlyAgo } from '../../format/units.ts'
 import { type Output, printJson, type Sink } from '../../terminal/output.ts'
 import { ifGiven, time, readInteger } from '../../submit/job/values.ts'
 import { poolWaitText } from '../../../core/text/waiting-for-busy.ts'
@@ -183,11 +183,10 @@ export function columnsOf(out: Sink, rows: readonly Row[], hasDeputy: boolean): 
     { head: 'STATE', cell: (row) => (isWorkload(row) ? workloadState(out, row) : jobState(out, row)) },
     { head: 'NODES', right: true, leaveOut: 2, cell: (row) => (isWorkload(row) ? '' : nodesText(row)) },
     { head: 'PROVIDERS', leaveOut: 1, least: 12, cell: providersCell },
-    // Show only the largest time unit: `2 d ago`.
     {
       head: 'SUBMITTED',
       ...(hasDeputy && { leaveOut: 5 }),
-      cell: ({ submittedAt }) => ago(submittedAt, Date.now()).replace(/^(\d+ \w+) \d+ \w+ ago$/, '$1 ago')
+      cell: ({ submittedAt }) => roughlyAgo(submittedAt, Date.now())
     },
     { head: 'RAN', right: true, leaveOut: 3, cell: elapsedText },
     ...costColumn(rows),

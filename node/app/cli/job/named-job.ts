@@ -41,7 +41,7 @@ export async function connectToOneJob(
   const jobArgument = (invocation.args[0] ?? '').normalize()
   if (isJobId(jobArgument)) return { ...node, job: jobArgument }
   const nodeFlags = nodeSelectionFlags(invocation.flags)
-  const job = await resolveJob(client, jobArgument).catch(async (error: unknown) => {
+  const job = await resolveJob(client, jobArgument, invocation.output.err).catch(async (error: unknown) => {
     const workloads = error instanceof UsageError ? await listWorkloads(client) : []
     const workload = workloads.find(({ name }) => name === jobArgument)
     throw workload === undefined ? error : await notAJobError(client, workload, jobArgument, nodeFlags)

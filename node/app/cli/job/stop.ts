@@ -58,7 +58,7 @@ export async function stopJobs(invocation: Invocation<StopFlags>): Promise<numbe
 async function stopNamedJobs(context: StopContext): Promise<object> {
   const { client, args, failures } = context
   const ids = new Set<string>()
-  for (const word of args) ids.add(await resolveJob(client, word))
+  for (const word of args) ids.add(await resolveJob(client, word, context.output.err))
   const found = await mapConcurrently(context, [...ids], (job) => fetchJob(client, job))
   await stopQueued(client, found)
   const jobs = await mapConcurrently(context, found, (view) => stopJob(context, view))

@@ -2,14 +2,15 @@
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
-import { printLog } from '../job/logs.ts'
+import { type LogsFlags, printLog, tailLines } from '../job/logs.ts'
 
 /** With `--follow`, streams all logs concurrently. Otherwise prints them one after another. */
-export async function showServiceLogs(invocation: Invocation<{ follow?: true }>): Promise<void> {
+export async function showServiceLogs(invocation: Invocation<LogsFlags>): Promise<void> {
   const { flags, args, output } = invocation
   const client = await connect(invocation)
   const param = { service: args[0] ?? '' }
-  const logOptions = { form: output.json ? ('json' as const) : ('labelled' as const), follow: flags.follow === true }
+  const form = output.json ? 'json' : 'labelled'
+  const logOptions = { form, follow: flags.follow === true, lines: tailLines(flags) } as const
   const seen = new Set<string>()
   let view = await responseJson(client.services[':service'].$get({ param }))
   for (;;) {
