@@ -139,6 +139,7 @@ function onCommand(transition: Transition, command: Command): void {
     case 'eraseJob':
     case 'endLeases':
     case 'reclaim':
+    case 'refuseJob':
       return undefined
   }
 }
