@@ -29,6 +29,11 @@ export class UsageError extends CliError {
   }
 }
 
+/** For a question that a person expects, and that cannot be asked. @param problem such as `nothing was sent` */
+export function backgroundError(problem: string, hint = 'run it in the foreground, or add --yes'): UsageError {
+  return new UsageError(`${problem}, because a command in the background cannot ask you`, hint)
+}
+
 /** Creates the error for an operation that the node or this machine cannot perform. */
 export function internalError(code: string, message: string, hint: string, options?: ErrorOptions): CliError {
   return new CliError(ExitCode.internal, code, message, hint, options)

@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline/promises'
 import { setImmediate as yieldToEventLoop, setTimeout as delay } from 'node:timers/promises'
 import { readText } from '../../machine/privileged/host/read.ts'
-import { UsageError } from '../command/errors.ts'
 import type { Output, Sink } from './output.ts'
 
 /** Time to drain type-ahead, which arrives as soon as the terminal is read. */
@@ -19,11 +18,6 @@ export function isInteractive({ err, json }: Pick<Output, 'err' | 'json'>): bool
 /** Whether Swarm may ask now. The kernel suspends a background process that reads the terminal, with its timers. */
 export function canAsk(output: Pick<Output, 'err' | 'json'>): boolean {
   return isInteractive(output) && !isInBackground()
-}
-
-/** For a question that a person expects, and that cannot be asked. @param problem such as `nothing was sent` */
-export function backgroundError(problem: string, hint = 'run it in the foreground, or add --yes'): UsageError {
-  return new UsageError(`${problem}, because a command in the background cannot ask you`, hint)
 }
 
 /** True under `&` and `timeout`. */

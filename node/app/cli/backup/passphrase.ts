@@ -3,9 +3,9 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { decodeText } from '../../../core/disk/text-file.ts'
-import { UsageError } from '../../command/errors.ts'
+import { backgroundError, UsageError } from '../../command/errors.ts'
 import type { Sink } from '../../terminal/output.ts'
-import { backgroundError, canAsk, isInteractive } from '../../terminal/question.ts'
+import { canAsk, isInteractive } from '../../terminal/question.ts'
 
 const MIN_LENGTH = 10
 const MAX_BYTES = 4096

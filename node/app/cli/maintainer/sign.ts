@@ -13,14 +13,14 @@ import { createVerify, loadOrCreateIdentity } from '../../../network/p2p/identit
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { connect } from '../../connection/connect.ts'
-import { UsageError } from '../../command/errors.ts'
+import { backgroundError, UsageError } from '../../command/errors.ts'
 import { shellWord } from '../../format/text.ts'
 import { printJson } from '../../terminal/output.ts'
 import { write, writeNewNetworkFile } from './files.ts'
 import { KEY_FILE } from './key.ts'
 import { fileJson, showFile } from './show.ts'
 import { checkSignedBefore, recordSignedFile } from './signed-before.ts'
-import { backgroundError, canAsk, isInteractive } from '../../terminal/question.ts'
+import { canAsk, isInteractive } from '../../terminal/question.ts'
 
 export async function signNetworkFile(
   invocation: Invocation<{ key?: string; yes?: true; replace?: true }>

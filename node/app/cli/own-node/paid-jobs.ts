@@ -1,9 +1,9 @@
 /** Prevents `swarm stop` from silently ending paid jobs. */
-import { CliError } from '../../command/errors.ts'
+import { backgroundError, CliError } from '../../command/errors.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
 import { paidJobsWarning } from '../../job-text/node-stop.ts'
 import { type Output, warn } from '../../terminal/output.ts'
-import { askConsent, backgroundError, canAsk, isInteractive, YES_NO } from '../../terminal/question.ts'
+import { askConsent, canAsk, isInteractive, YES_NO } from '../../terminal/question.ts'
 
 /**
  * Prints a warning, and in a terminal also asks for confirmation.
