@@ -93,6 +93,8 @@ export async function setProvider(invocation: Invocation<ProviderFlags>): Promis
   if (client !== undefined && (patch.offering === true || view?.settings.currency !== undefined))
     for (const warning of (await responseJson(client.status.$get())).warnings)
       if (previousStatus?.warnings.includes(warning) !== true) warn(output.err, plain(warning))
+  if (patch.endIdleMs && (view?.isolation?.sandbox ?? 'full') !== 'full')
+    warn(output.err, "--end-idle spares jobs that share this host's network: without root, downloads cannot be seen")
   if (patch.powerLimit !== undefined)
     for (const unit of view?.settings.withheld ?? []) warn(output.err, `not offered: ${plain(withheldText(unit))}`)
   if (output.json)

@@ -65,6 +65,7 @@ interface Moment {
   isPreparing?: boolean
   haveBytes?: number
   receivedBytes?: number
+  isTrafficUnknown?: boolean
 }
 
 const INTERRUPTIONS: Array<[title: string, moment: Moment, isIdle: boolean]> = [
@@ -76,7 +77,8 @@ const INTERRUPTIONS: Array<[title: string, moment: Moment, isIdle: boolean]> = [
   ['a gap in the samples', { gapMs: 60_000 }, false],
   ['a setup script, or a file from a model hub', { isPreparing: true }, false],
   ["a dataset's download", { haveBytes: 1 }, false],
-  ["the program's own download", { receivedBytes: 5e6 }, false]
+  ["the program's own download", { receivedBytes: 5e6 }, false],
+  ['traffic that is not measured', { isTrafficUnknown: true }, false]
 ]
 
 for (const [title, interruption, isIdle] of INTERRUPTIONS)
@@ -89,7 +91,7 @@ for (const [title, interruption, isIdle] of INTERRUPTIONS)
       effect: { units: uuids.map((uuid) => unit(uuid, 'rtx4090')) },
       name: '0123456789',
       privileged: {
-        usage: async () => ({ cpuMs: 0, memoryMib: 1, receivedBytes: moment.receivedBytes ?? 0, sentBytes: 0 }),
+        usage: async () => (moment.isTrafficUnknown === true ? {} : { receivedBytes: moment.receivedBytes ?? 0 }),
         diskUsageMib: async () => 0
       },
       devices: new Map(uuids.map((uuid, minor) => [uuid, { uuid, minor }])),

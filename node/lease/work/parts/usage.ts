@@ -135,7 +135,9 @@ export class LeaseUsage {
     const used = (await privileged.usage(name).catch(() => undefined)) ?? {}
     const { cpuMs = Number.NaN, memoryMib = Number.NaN } = used
     countTraffic(bytesOf(used) - bytesOf(this.#totals))
-    if ((used.receivedBytes ?? 0) - (this.#totals.receivedBytes ?? 0) > DOWNLOAD_BYTES) this.#idleTime.reset()
+    // A job in the host's network has no counter of its own, and may be downloading at any time.
+    const { receivedBytes = Infinity } = used
+    if (receivedBytes - (this.#totals.receivedBytes ?? 0) > DOWNLOAD_BYTES) this.#idleTime.reset()
     this.#totals = { ...this.#totals, ...used, memoryMib: Math.max(this.#totals.memoryMib ?? 0, used.memoryMib ?? 0) }
     const monoMs = clock.monoMs()
     const previous = this.#lastCpuSample
