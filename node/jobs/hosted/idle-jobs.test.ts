@@ -11,7 +11,7 @@ interface Case {
   /** Changes the needs of a's job. */
   needs?: Partial<Requirements>
   /** Default: c waits for one GPU all the time. */
-  waiter?: { user?: string; gpus?: number; untilMinute?: number }
+  waiter?: { user?: string; gpus?: number; untilMinute?: number; leavesClaim?: boolean }
   /** The minute in which a uses its GPU. */
   busyAt?: number
   isOff?: boolean
@@ -29,7 +29,7 @@ function run({ idle = { a: 0, b: undefined }, needs, waiter = {}, busyAt, isOff 
     bench.prepared().hear(user, commitOf([grant], { job: bench.job }))
     bench.report({ type: 'workReady', ...bench.about() })
   }
-  const { user = 'c', gpus = 1, untilMinute = Infinity } = waiter
+  const { user = 'c', gpus = 1, untilMinute = Infinity, leavesClaim = false } = waiter
   const wanted = { ...NEEDS, gpus: gpus === 0 ? undefined : { ...NEEDS.gpus!, count: gpus } }
   const fields = { attempt: 1, name: '', needs: wanted, addrs: [], oneIn: 0, waits: true }
   bench.hear(user, { type: 'jobOffer', ...fields, ...named('next', user) })
@@ -70,10 +70,12 @@ function run({ idle = { a: 0, b: undefined }, needs, waiter = {}, busyAt, isOff 
     }
   })
   for (; minute <= 40; minute++) {
-    const askedMono = minute * MINUTE_MS
+    const askedMono = Math.min(minute, untilMinute) * MINUTE_MS
+    const turn = { queuedAt: 0, sinceAt: 0, inUse: 0, claimInMs: 0, withdrawsClaim: true }
     if (queue !== undefined)
       state.live.queue = {
         ...queue,
+        claims: leavesClaim ? queue.waiting.map((entry) => ({ ...entry, askedMono, turn })) : [],
         waiting: minute > untilMinute ? [] : queue.waiting.map((entry) => ({ ...entry, askedMono }))
       }
     jobs.check()
@@ -93,6 +95,11 @@ const CASES: Array<[title: string, given: Case, expected: string[]]> = [
   ],
   ['a job that uses its GPU after the warning stays', { busyAt: 28 }, ['25: warn a']],
   ['a job stays if the other stops waiting', { waiter: { untilMinute: 28 } }, ['25: warn a']],
+  [
+    "a job stays if the other's requester is away, though its reservation holds",
+    { waiter: { untilMinute: 27, leavesClaim: true } },
+    ['25: warn a']
+  ],
   ['nothing ends by default', { isOff: true }, []],
   ['nothing ends while nobody waits', { waiter: { untilMinute: -1 } }, []],
   ["nothing ends for its own user's job", { waiter: { user: 'a' } }, []],

@@ -3,7 +3,7 @@ import { allocate } from '../allocation.ts'
 import { queuePositionsOf } from '../bidding/places.ts'
 import { isRunning, LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { LeaseRow } from '../state.ts'
-import type { QueueView } from '../waiting.ts'
+import { isFresh, type QueueView } from '../waiting.ts'
 
 /**
  * Replicas wait for requests, and map workers yield anyway. A member of a multi-node job may be waiting for the others,
@@ -25,8 +25,10 @@ export function idleInTheWay(view: QueueView, idle: readonly LeaseRow[]): LeaseR
   const active = Object.values(view.state.table.leases).filter(
     ({ phase }) => takesUnits(phase) && phase !== LeasePhase.stopping
   )
-  for (const { needs, requester } of queuePositionsOf(view).keys()) {
-    if (needs.gpus === undefined) continue
+  for (const entry of queuePositionsOf(view).keys()) {
+    const { needs, requester } = entry
+    // A claim outlasts its requester's absence, in which the job cannot start.
+    if (needs.gpus === undefined || !isFresh(view, entry)) continue
     const fitsWithout = (ended: LeaseRow[]): boolean => {
       const taken = active.flatMap((row) => (ended.includes(row) ? [] : row.grant.units))
       return allocate(settings, needs, taken) !== undefined
