@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { responseJson } from '../../http/client.ts'
 import type { Invocation } from '../../command/command.ts'
 import { ExitCode } from '../../command/exit-codes.ts'
-import { canAsk } from '../../terminal/question.ts'
+import { isInteractive } from '../../terminal/question.ts'
 import { listenForInterrupt } from '../../terminal/interrupt.ts'
 import { briefInTerminal, printJson, warn } from '../../terminal/output.ts'
 import { urlForOutput } from '../../connection/page-address.ts'
@@ -84,7 +84,7 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
     steps: createSteps(output.err, submittedAt),
     sinceAt: submittedAt - 1,
     // Prompt for confirmation here, because the command that submitted the job may have exited without an answer.
-    asks: needsConfirmation && canAsk(output)
+    asks: needsConfirmation && isInteractive(output)
   })
   if (inPlace === true) output.err.line(`waiting does not apply the result; to do that, run: swarm job apply ${job}`)
   return exitCode

@@ -130,9 +130,10 @@ async function untilReady(
   let view = initialView
   const printedUpdates = new Set<string>()
   const downtimePrompt = new DowntimePrompt(client, err)
-  const canPrompt = canAsk(output)
   try {
     while (!isDetached && !isSettled(view)) {
+      // The user may have moved the command to the background, or back.
+      const canPrompt = canAsk(output)
       // `lacksRoom` means that no provider has capacity for the new version beside the old one. Clear the live status
       // line to make way for the downtime prompt.
       if (canPrompt && view.lacksRoom === true) steps.now('')

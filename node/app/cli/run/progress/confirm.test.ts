@@ -110,3 +110,22 @@ test('a free start needs a yes if autoscaling may add providers that charge', as
   t.deepEqual((await answersOf(true, growing([{ currency: 'USD', microPerHour: 1 }]))).asked, [1])
   t.deepEqual((await answersOf(true, growing([]))).asked, [])
 })
+
+for (const [title, plan, ownsJob, expected] of [
+  ['`job wait` confirms a free plan', FRIEND, false, ['confirm']],
+  ['`job wait` leaves a job that needs an answer', STRANGER, false, ['the plan was not confirmed']],
+  ['`run` cancels a job that needs an answer', STRANGER, true, ['stop', 'the job was not started']]
+] as const)
+  test(`in the background, ${title}`, async (t) => {
+    const happened: string[] = []
+    const view = { phase: 'planned', attempt: 1 } as JobView
+    const route = (name: string) => ({ $post: async () => Response.json(happened.push(name)) })
+    const routes = { $get: async () => Response.json(view), confirm: route('confirm'), stop: route('stop') }
+    const client = { jobs: { ':job': routes } } as unknown as ApiClient
+    const confirm = createConfirmer(client, {} as never, 'j-1', async () => t.fail(), { mayAsk: () => false, ownsJob })
+    const event = { event: 'job:planned', attempt: 1, plan: [plan] }
+    await confirm(event as never, view, new AbortController().signal).catch((error: Error) =>
+      happened.push(error.message.replace(/,.*/, ''))
+    )
+    t.deepEqual(happened, [...expected])
+  })

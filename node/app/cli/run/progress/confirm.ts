@@ -31,16 +31,20 @@ const ACCEPT_ALL = { accept: true, inAdvance: true }
 /** Handles one `job:submitted`, `job:planned`, `job:waiting` or `job:started` event. Aborting `signal` cancels the prompt. */
 export type Confirmer = (event: LogEvent, view: JobView, signal: AbortSignal) => Promise<void>
 
-/**
- * @param ask prompts the user; replaced in tests
- * @param mayAsk false while the command is in the background, where only a plan that needs no question is accepted
- */
+export interface ConfirmingCommand {
+  /** False while the command is in the background, where only a plan that needs no question is accepted. */
+  mayAsk?: () => boolean
+  /** Whether it submitted the job. */
+  ownsJob?: boolean | undefined
+}
+
+/** @param ask prompts the user; replaced in tests */
 export function createConfirmer(
   client: ApiClient,
   sink: Sink,
   job: string,
   ask = askYesNo,
-  mayAsk = (): boolean => true
+  { mayAsk = (): boolean => true, ownsJob = false }: ConfirmingCommand = {}
 ): Confirmer {
   /** The providers of the plans that the user accepted. */
   let accepted: PlanRow[] | undefined
@@ -57,11 +61,11 @@ export function createConfirmer(
   }
   const askAboutPlan = async (signal: AbortSignal): Promise<boolean> => {
     if (mayAsk()) return await ask(sink, 'Run the job with this plan?', true, signal)
-    // A job that has made progress is not given up.
-    if (hasStarted)
+    // A job that has made progress, or that another command submitted, is not given up.
+    if (hasStarted || !ownsJob)
       throw backgroundError(
-        'the restart was not confirmed',
-        `confirm it with \`swarm job wait ${job}\`; --yes skips this question`
+        `the ${hasStarted ? 'restart' : 'plan'} was not confirmed`,
+        `confirm it with \`swarm job wait ${job}\` in the foreground; \`swarm run --yes\` skips this question`
       )
     await client.jobs[':job'].stop.$post({ param })
     throw backgroundError('the job was not started')

@@ -52,7 +52,10 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   const breakpoints = new Breakpoints(options)
   using meter = new CostMeter(breakpoints.steps)
   const { steps } = meter
-  const confirm = createConfirmer(client, output.err, job, askYesNo, () => canAsk(output))
+  const confirm = createConfirmer(client, output.err, job, askYesNo, {
+    mayAsk: () => canAsk(output),
+    ownsJob: options.ownsJob
+  })
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0
   const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
