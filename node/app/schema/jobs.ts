@@ -331,7 +331,6 @@ export const ConfirmSchema = z.object({
   accept: z.boolean(),
   inAdvance: z.boolean().optional().describe('with `accept`: confirm every plan that the job gets from now on')
 })
-/** `provider` is a member's name or peer id. */
 export const ExtendSchema = z.object({
   waitMs: z
     .int()
@@ -339,6 +338,7 @@ export const ExtendSchema = z.object({
     .max(365 * DAY_MS)
     .describe('counted from now')
 })
+/** `provider` is a member's name or peer id. */
 export const ReplaceSchema = z.object({ provider: z.string().min(1).max(128), now: z.boolean().default(false) })
 export const DashboardSchema = z.object({ url: z.string(), page: z.string() })
 /** `address` and `token` are for Ray's clients, such as `ray job submit`. */
