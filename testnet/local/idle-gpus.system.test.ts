@@ -49,7 +49,8 @@ onStage(`${NEEDS_GCC} an idle job is warned, ended with its grace period, and ma
   const idle = stage.start(requester, stage.program(IDLE_PROGRAM, ['--gpus', '1']))
   await idle.waitFor('stdout', /started/)
   const flags = ['--gpus', '1', '--wait', '5m']
-  const refused = stage.start(provider, stage.program("print('never')", [...flags, '--name', 'unwanted']))
+  const unwantedFlags = ['--gpus', '1', '--wait', '1m', '--name', 'unwanted']
+  const refused = stage.start(provider, stage.program("print('never')", unwantedFlags))
   await until('the job to queue', async () => (await stage.testnet.status(provider))?.provider.queue, TIMEOUT_MS)
   const refusal = await stage.swarm(provider, 'provider', 'end', 'unwanted')
   t.regex(refusal.stderr, /will not run on this machine/)
