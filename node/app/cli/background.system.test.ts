@@ -29,3 +29,13 @@ for (const [subject, line, files] of [
     t.regex(stdout, /in the background cannot ask you[^]*--yes/)
     for (const { job } of place.node.jobs()) t.is((await place.node.wait(job)).startedAt, undefined)
   })
+
+test('a free job that had to wait starts, although nobody answers the question in advance', async (t) => {
+  const place = await besideStranger(t)
+  place.node.provider.pause()
+  const running = start(`run --only mine ${PROGRAM}`.split(' '), { ...place, within: inTerminal([]) })
+  await running.printed('stdout', /without asking again/)
+  place.node.provider.resume()
+  const { code, stdout } = await running.ended
+  t.is(code, 0, stdout)
+})

@@ -74,6 +74,8 @@ export async function waitForJob(invocation: Invocation<{ verbose?: true }>): Pr
   const workloads = phase === 'ended' && invocation.args[0] !== job ? await listWorkloads(client) : []
   if (workloads.some(({ kind, name, isActive }) => kind === 'map' && isActive && name === invocation.args[0]))
     return await watchMap()
+  if (needsConfirmation && !isInteractive(output) && !output.json && phase !== 'running' && phase !== 'ended')
+    output.err.line(`the job starts only once its plan is confirmed in a terminal: swarm job wait ${job}`)
   using interrupt = listenForInterrupt()
   const exitCode = await watchJob({
     client,

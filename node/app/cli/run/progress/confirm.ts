@@ -55,7 +55,17 @@ export function createConfirmer(
   let hasStarted = false
   const param = { job }
   const askInAdvance = async (question: string, signal: AbortSignal, isConsent: boolean): Promise<void> => {
-    mayStart = await ask(sink, question, true, signal, isConsent)
+    // Nobody may be there to answer, so the question gives way to the plan, which may need none.
+    const over = new AbortController()
+    const asking = AbortSignal.any([signal, over.signal])
+    untilPlanned(client, job, asking).then(
+      () => over.abort(),
+      () => {}
+    )
+    const answer = await ask(sink, question, true, asking, isConsent)
+    if (over.signal.aborted) return
+    over.abort()
+    mayStart = answer
     // Nodes up to 0.5.0 reject this request, in which case this command confirms each plan itself.
     if (mayStart) isAutoConfirmed = (await client.jobs[':job'].confirm.$post({ param, json: ACCEPT_ALL })).ok
   }
@@ -82,7 +92,7 @@ export function createConfirmer(
     if (event.event === 'job:waiting') {
       if (view.waiting === undefined || mayStart !== undefined || !mayAsk()) return
       await askInAdvance(isPoolStarting(view.waiting) ? START_ON_POOL_PROMPT : START_WHEN_FREE_PROMPT, signal, false)
-      if (mayStart !== true && !signal.aborted)
+      if (mayStart === false && !signal.aborted)
         sink.line(`the job keeps waiting, and you will be asked about its plan; to cancel it: swarm cancel ${job}`)
       return
     }
@@ -112,6 +122,11 @@ export function createConfirmer(
       sink.line(BIDS_EXPIRED_TEXT)
     }
   }
+}
+
+async function untilPlanned(client: ApiClient, job: string, signal: AbortSignal): Promise<void> {
+  const query = { until: 'planned', keepWaiting: 'true' } as const
+  await responseJson(client.jobs[':job'].wait.$get({ param: { job }, query }, { init: { signal } }))
 }
 
 /**
