@@ -50,6 +50,7 @@ export const ReasonCode = {
   idle: 'idle',
   reclaimed: 'reclaimed',
   paused: 'paused',
+  endedByOwner: 'ended-by-owner',
   gpusIdle: 'gpus-idle',
   providerRemoved: 'provider-removed',
   requesterRemoved: 'requester-removed',

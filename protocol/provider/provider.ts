@@ -30,7 +30,7 @@ import { QUEUE_POSITIONS_TIMER, sendQueuePositions, watchQueuePositions } from '
 import { noteOwnEpochs } from './lease/hold.ts'
 import { emitAccounts, keepVoucher } from './lease/vouchers.ts'
 import { reclaim, settleReclaims } from './reclaim/reclaim.ts'
-import { refuseJob } from './reclaim/refuse.ts'
+import { dropRefused, refuseJob } from './reclaim/refuse.ts'
 
 export type { ProviderRecord, ProviderState, ProviderTable }
 
@@ -96,7 +96,10 @@ function receive(transition: Transition, message: Signed<Message>, via: 'gossip'
 }
 
 function onCommand(transition: Transition, request: Command): LeaseKey[] {
-  if (request.type === 'setProvider') changeSettings(transition, request.settings)
+  if (request.type === 'setProvider') {
+    changeSettings(transition, request.settings)
+    dropRefused(transition)
+  }
   if (request.type === 'eraseJob') eraseJob(transition, request)
   if (request.type === 'refuseJob') refuseJob(transition, request.job)
   if (request.type === 'reclaim') reclaim(transition, request.job)

@@ -67,6 +67,7 @@ import {
   onBid,
   onCandidates,
   onOfferRefused,
+  onTurnedAway,
   onOfferUnreachable,
   onPoolStatus,
   onWindow
@@ -192,6 +193,7 @@ function onRefusal(transition: Transition, message: MessageOf<'refusal'>): void 
   if (message.body.of === 'jobOffer') {
     onRecruitRefused(transition, message)
     onQueued(transition, job, message)
+    onTurnedAway(transition, job, message)
     return onOfferRefused(transition, message)
   }
   if (message.body.field === 'poolProvider') return finishing.onLeadGone(transition, job, message)

@@ -1,4 +1,5 @@
 /** Formats the table cells of the job and workload list, for the terminal and the dashboard. */
+import { RefusalCode } from '../../../protocol/messages/messages.ts'
 import type { JobView } from '../../jobs/job.ts'
 import { isMapWorker } from '../../jobs/parent.ts'
 import { isWorkload, type Row } from '../../workloads/list/page.ts'
@@ -35,8 +36,19 @@ export function workerEndText(job: JobView): string | undefined {
   return job.startedAt === undefined ? 'not needed' : 'released'
 }
 
+/** Why a job that is in no queue still waits, if a provider's owner has refused it or its user. */
+export function ownerRefusalText({ phase, waiting, funnel }: JobView): string | undefined {
+  if (phase !== 'waiting' || waiting !== undefined) return undefined
+  const refusal = funnel.refusals.find(({ code }) => code === RefusalCode.notAllowed)
+  if (refusal === undefined) return undefined
+  const owners = refusal.count === 1 ? 'the owner of a machine' : `the owners of ${refusal.count} machines`
+  return `another provider, because ${owners} refused ${refusal.mismatch?.field === 'job' ? 'this job' : 'your jobs'}`
+}
+
 /** `waiting, 2 of 4 in queue` */
-export function queuedText({ phase, waiting }: JobView): string | undefined {
+export function queuedText(job: JobView): string | undefined {
+  if (ownerRefusalText(job) !== undefined) return 'waiting, refused by owner'
+  const { phase, waiting } = job
   if (phase !== 'waiting' || waiting === undefined) return undefined
   const { queue, busy, closed } = waiting
   if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`

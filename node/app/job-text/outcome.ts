@@ -6,7 +6,7 @@ import { ExitCode, exitCodeName } from '../command/exit-codes.ts'
 import { causeText, reachedLimit } from '../../core/text/end-cause.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { reasonCodeOf, setupSummary } from '../../../protocol/older-texts.ts'
-import { isOwnerStop } from '../../../protocol/messages/owner-stop.ts'
+import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 
 /** Causes for which Swarm passes on the program's own exit code. */
 const PROGRAM_EXIT_CAUSES: ReadonlySet<EndCause> = new Set([EndCause.succeeded, EndCause.failed, EndCause.outOfMemory])
@@ -94,7 +94,7 @@ export function outcomeText(view: Pick<JobView, 'members' | 'startedAt' | 'refus
   const onProvider = providerName === '' ? '' : ` on ${providerName}`
   const detailSuffix = detail === '' ? '' : `: ${plain(detail)}`
   if (view.refusal !== undefined) return plain(view.refusal.message)
-  if (isOwnerStop(outcome)) return `the job was preempted${onProvider}${detailSuffix}`
+  if (isPreemption(outcome)) return `the job was preempted${onProvider}${detailSuffix}`
   if (code === ReasonCode.requesterRemoved) return `the job cannot go on${detailSuffix}`
   // The detail names both providers.
   if (isConnectivityFailure(outcome))

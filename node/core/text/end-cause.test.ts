@@ -15,3 +15,8 @@ test('causes are shown in words, also those of newer versions', (t) => {
   for (const cause of Object.values(EndCause)) t.notRegex(causeText({ cause, detail: '', peer: '' }), /-|driver|term /)
   t.is(causeName('disk-full'), 'disk full')
 })
+
+test('a job that the owner ended has not lost its provider', (t) => {
+  const end = { cause: EndCause.driverLost, detail: '', peer: 'p', reasonCode: 'ended-by-owner' }
+  t.is(causeText(end), 'preempted')
+})

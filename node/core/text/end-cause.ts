@@ -5,7 +5,7 @@
 import { EndCause, type Outcome, ReasonCode } from '../../../protocol/messages/messages.ts'
 import { ownValue } from '../../../protocol/own-value.ts'
 import { reasonCodeOf } from '../../../protocol/older-texts.ts'
-import { isOwnerStop } from '../../../protocol/messages/owner-stop.ts'
+import { isPreemption } from '../../../protocol/messages/owner-stop.ts'
 
 type JobEnding = Pick<Outcome, 'cause' | 'detail' | 'reasonCode' | 'peer'>
 
@@ -43,7 +43,7 @@ const CAUSE_NAMES: Readonly<Record<EndCause, string>> = {
 
 /** The display name of a cause. Accepts unknown causes, which may come from an event or a newer version. */
 export function causeName(cause: string, reasonCode?: unknown): string {
-  if (isOwnerStop({ reasonCode: String(reasonCode) })) return 'preempted'
+  if (isPreemption({ reasonCode: String(reasonCode) })) return 'preempted'
   return ownValue(CAUSE_NAMES, cause) ?? cause.replaceAll('-', ' ')
 }
 

@@ -414,7 +414,7 @@ export class ProviderSide implements Provider {
         NodeErrorCode.jobUnknown,
         `no job ${which.job} from another node is running here; \`swarm status\` lists the jobs that are`
       )
-    this.#endLeases(which)
+    this.#endLeases({ ...which, reasonCode: ReasonCode.endedByOwner })
     return leases
   }
 
@@ -515,7 +515,7 @@ export class ProviderSide implements Provider {
     hosting.work.limitGrace?.(withinMs / 2)
   }
 
-  #endLeases(which?: JobsToEnd | { reasonCode: ReasonCode }): void {
+  #endLeases(which?: Partial<JobsToEnd> & { reasonCode?: ReasonCode }): void {
     const command = { type: 'endLeases', cause: EndCause.withdrawn, ...which } as const
     this.#parts.interpreter.input({ type: 'command', command })
   }

@@ -13,6 +13,7 @@ import { mismatch } from '../../fit/mismatch.ts'
 import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
   type Bid,
+  type JobId,
   type JobOffer,
   type MessageOf,
   type PeerId,
@@ -30,7 +31,7 @@ import { isGpu, selectUnits, unitMismatch } from '../../fit/units.ts'
 import { isFull, ncclLimit, takenUnits, usableUnits } from '../allocation.ts'
 import { introduce } from '../introductions.ts'
 import { notesFor } from '../speed-notes.ts'
-import type { LeaseRow } from '../state.ts'
+import type { LeaseRow, ProviderLive } from '../state.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
 import type { Transition } from '../transition.ts'
 import { absenceFor, isOrphan, isPreemptibleBy, rows } from '../units.ts'
@@ -231,8 +232,8 @@ export function requestProblem(
     transition.emitDropped('job', 'not the id that follows from requester and trace', { peer: from })
     return { code: RefusalCode.badRequest, field: 'job', asked: body.job.slice(0, 64), have: expectedId }
   }
-  if (transition.state.live.refusedJobs?.includes(body.job) === true)
-    return { code: RefusalCode.notAllowed, field: 'job', asked: body.job, have: 'its owner refused this job' }
+  const refused = refusedJobProblem(transition.state.live, body.job)
+  if (refused !== undefined) return refused
   if (settings === undefined || !settings.offering) {
     const field = hasNothingToOffer(settings) ? NO_PROVIDER_FIELD : 'provider'
     const fits = settings?.closedBy !== undefined && fitProblem(transition, settings, from, body.needs) === undefined
@@ -252,15 +253,24 @@ function fitProblem(
   from: PeerId,
   needs: Requirements
 ): RefusalReason | undefined {
-  if (!isWelcome(settings, from)) {
-    return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
-  }
+  const unwelcome = requesterProblem(settings, from)
+  if (unwelcome !== undefined) return unwelcome
   if (settings.runtimeMissing !== '') {
     return { code: RefusalCode.noRuntime, field: 'runtime', asked: 'Ray and WireGuard', have: settings.runtimeMissing }
   }
   return (
     needsProblem(settings, needs) ?? sharingProblem(transition, from, needs) ?? chargeProblem(transition, from, needs)
   )
+}
+
+export function refusedJobProblem({ refusedJobs = [] }: ProviderLive, job: JobId): RefusalReason | undefined {
+  if (!refusedJobs.includes(job)) return undefined
+  return { code: RefusalCode.notAllowed, field: 'job', asked: job, have: 'its owner refused this job' }
+}
+
+export function requesterProblem(settings: ProviderSettings, from: PeerId): RefusalReason | undefined {
+  if (isWelcome(settings, from)) return undefined
+  return { code: RefusalCode.notAllowed, field: 'requester', asked: from, have: `${settings.allow.length} allowed` }
 }
 
 /** A node that has never been a provider has not detected its units. */

@@ -25,7 +25,7 @@ import { isSplit } from '../split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
-import { publish, sendOfferTo } from './offer.ts'
+import { openOffer, publish, sendOfferTo } from './offer.ts'
 import { onNoGang, defersSplit } from './failed-search.ts'
 import { feasibleBids, allAnswered, isAwaited } from './answers.ts'
 
@@ -84,6 +84,14 @@ export function onOfferRefused(transition: Transition, message: Signed<Refusal>)
   transition.note(job.job, 'refused', message.from, message.body)
   transition.emit(job, 'job:refused', refusalFields(message))
   closeWhenDone(transition, job)
+}
+
+/** A provider for which the job waits no longer admits it. A new search finds out what is left to wait for. */
+export function onTurnedAway(transition: Transition, job: Job, { from, body }: Signed<Refusal>): void {
+  if (body.code !== RefusalCode.notAllowed || body.attempt !== job.attempt) return
+  if (job.state !== JobState.waiting || job.stopAsked) return
+  const { waits, awaited = [] } = transition.live(job.job)
+  if (waits !== undefined && awaited.includes(from)) openOffer(transition, job.job)
 }
 
 /** Handles a pool's status. The pool counts as a busy provider, and the providers that it lists get the offer too. */

@@ -8,6 +8,7 @@ import type { JobEventHistory, JobView, ProgressView } from '../../../jobs/job.t
 import type { Invocation } from '../../command/command.ts'
 import { units } from '../../format/gpus.ts'
 import { preparingText } from '../../../core/preparing.ts'
+import { ownerRefusalText } from '../../format/job-rows.ts'
 import { heldUpText } from '../../format/held-up.ts'
 import { networkWarning, STEP_ROWS_NOTE, stepRows } from '../../format/step-times.ts'
 import { idleText, type UsageRow, usageTable } from '../../format/usage.ts'
@@ -145,7 +146,9 @@ function summary(sink: Sink, { view, receipts, events, idle }: JobHistory, flags
         : `${dateTime(endedAt)}${startedAt === undefined ? '' : `  (ran ${duration(endedAt - startedAt)})`}`,
     attempt: `${view.attempt}${restartsText(events)}`,
     'waiting for':
-      view.waiting === undefined ? plain(awaitedText(view.waitsFor ?? [])) : waitingText(view.waiting, Date.now()),
+      view.waiting === undefined
+        ? (ownerRefusalText(view) ?? plain(awaitedText(view.waitsFor ?? [])))
+        : waitingText(view.waiting, Date.now()),
     'cannot pay': plain(view.unpayable ?? ''),
     starting: view.preparing === undefined ? '' : preparingText(plain(view.preparing)),
     'left out': (view.leftOut ?? []).map(plain).join('\n'),
