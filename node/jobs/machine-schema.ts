@@ -125,7 +125,12 @@ const QueueJobSchema = z.object({
     .object(all(z.string(), 'job', 'name'))
     .optional()
     .describe('only for jobs of this node'),
-  user: z.string().optional().describe('only in a private network, if the user agreed and the job is not restricted'),
+  user: z
+    .string()
+    .optional()
+    .describe(
+      'only in a private network, if the user agreed; for a restricted job, only on a machine where it runs or waits'
+    ),
   hosted: z
     .object({
       ...all(z.string(), 'job', 'requester'),
@@ -140,6 +145,7 @@ const QueueJobSchema = z.object({
   queuedAt: Count.optional(),
   startAt: Count.optional().describe('for a waiting job, an estimate from time limits; absent if there is none'),
   untilAt: Count.optional().describe('when its time limit ends'),
+  needsConfirmation: z.literal(true).optional().describe('for an own job that waits for its plan to be confirmed'),
   givesUpAt: Count.optional().describe('for an own waiting job: when its `--wait` ends'),
   isYielding: z.literal(true).optional().describe("a map's worker, which returns its units to jobs that go before it"),
   isReserved: z.boolean().describe('whether providers keep GPUs for this waiting job'),

@@ -7,8 +7,10 @@ import { machineName, peerText, notOfferedText } from '../format/machines.ts'
 import { giveUpLines, giveUpWarnings } from '../format/give-up.ts'
 import {
   backfillHints,
+  confirmationHints,
   gapLines,
   relativeTime,
+  shortUserText,
   stateText,
   totalText,
   userText,
@@ -52,6 +54,7 @@ function printQueue({ out, err }: Output, queue: NetworkQueue): void {
     err.line()
   }
   for (const line of giveUpLines(giveUpWarnings(queue))) err.line(err.colors.yellow(line))
+  for (const line of confirmationHints(queue)) err.line(err.colors.yellow(line))
   if (jobs.some(({ isYielding }) => isYielding)) err.line(YIELDING_NOTE)
   for (const line of [...backfillHints(queue), ...gapLines(queue)])
     err.line(err.isTerminal ? wrapped(line, err.width) : line)
@@ -75,7 +78,7 @@ function columnsOf(out: Sink, { at, jobs, machines }: NetworkQueue): Array<Colum
           { head: 'END', cell: end }
         ]
   return [
-    { head: 'USER', least: 9, cell: userText },
+    { head: 'USER', least: 12, cell: out.isTerminal ? shortUserText : userText },
     {
       head: 'JOB',
       least: hasIds ? JOB_ID_CHARS : 8,

@@ -2260,7 +2260,7 @@ export interface Operations {
               name: string
             }
           | undefined
-        /** only in a private network, if the user agreed and the job is not restricted */
+        /** only in a private network, if the user agreed; for a restricted job, only on a machine where it runs or waits */
         user?: string | undefined
         /** only for jobs that run or wait on this machine */
         hosted?:
@@ -2282,6 +2282,8 @@ export interface Operations {
         startAt?: number | undefined
         /** when its time limit ends */
         untilAt?: number | undefined
+        /** for an own job that waits for its plan to be confirmed */
+        needsConfirmation?: true | undefined
         /** for an own waiting job: when its `--wait` ends */
         givesUpAt?: number | undefined
         /** a map's worker, which returns its units to jobs that go before it */
@@ -3284,7 +3286,7 @@ export interface Operations {
       targetRequests?: number | undefined
       /** with a replica range: scale down after a replica has not been needed for this long (default: 10m) */
       idle?: string | undefined
-      /** with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: none) */
+      /** with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: no warm hours) */
       warm?: string | undefined
       /** maximum hourly cost of all replicas, in credits or like 2USD (default: no limit) */
       budget?: string | number | undefined

@@ -1,9 +1,11 @@
 import test from 'ava'
 import { HOUR_MS, parseDuration } from '../../core/text/duration.ts'
 import { busyText, maxTimeFlag } from '../../core/text/waiting-for-busy.ts'
+import type { JobView } from '../../jobs/job.ts'
 import type { QueueJob } from '../../jobs/machine-schema.ts'
 import { giveUpLines, giveUpWarnings } from './give-up.ts'
-import { backfillHints, userText, userTotals } from './queue.ts'
+import { queuedText } from './job-rows.ts'
+import { backfillHints, confirmationHints, shortUserText, stateText, userText, userTotals } from './queue.ts'
 
 const JOB: QueueJob = { id: 'a', state: 'waiting', gpus: 1, nodes: 1, maxTimeMs: 1, isReserved: false, machines: [] }
 
@@ -74,4 +76,24 @@ test('an owner sees a verified name instead of a chosen one', (t) => {
   t.is(userText({ ...JOB, user: 'anna', hosted }), 'member:ben')
   t.is(userText({ ...JOB, user: 'anna', hosted: { ...hosted, user: '"laptop"', isVerified: false } }), 'anna')
   t.not(userText({ ...JOB, hosted: { ...hosted, user: undefined, isVerified: false } }), 'anonymous')
+})
+
+test('a narrow column keeps the whole name, and its quotes', (t) => {
+  const hosted = { job: 'j-1', requester: 'peer', user: '"dan" (unverified, …o7VAptHs)', isVerified: false }
+  t.is(shortUserText({ ...JOB, hosted }), '"dan"')
+  t.is(userText({ ...JOB, hosted }), hosted.user)
+})
+
+test('a job that waits for its user says how to confirm it', (t) => {
+  const job = { ...JOB, own: LATE.own, needsConfirmation: true } as const
+  t.is(stateText(job), 'to confirm')
+  t.deepEqual(confirmationHints({ at: 0, machines: [], jobs: [LATE, job] }), [
+    'to confirm the plan of large: swarm job wait j-1'
+  ])
+})
+
+test("a job's place is said to be that at one provider", (t) => {
+  const textOf = (place?: number) => queuedText({ phase: 'waiting', waiting: { queue: { jobs: 4, place } } } as JobView)
+  t.is(textOf(2), 'waiting, 2 of 4 at a provider')
+  t.is(textOf(), 'waiting, among 4 at a provider')
 })

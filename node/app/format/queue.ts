@@ -20,13 +20,19 @@ export function userText(job: QueueJob): string {
   return /^(?:you|anonymous)$/i.test(name) ? `"${name}"` : name || 'anonymous'
 }
 
+/** For a narrow column. The quotes still mark an unverified name, and the totals show it in full. */
+export function shortUserText(job: QueueJob): string {
+  return userText(job).replace(/^(".*") \(unverified, …\w+\)$/, '$1')
+}
+
 /** A verified name goes before the one that the user chose, because an owner bans by it. */
 function nameOf({ user, hosted }: QueueJob): string {
   if (hosted === undefined) return user ?? ''
   return (hosted.isVerified ? hosted.user : user || hosted.user) ?? shortPeer(hosted.requester)
 }
 
-export function stateText({ state, isReserved, isYielding }: QueueJob): string {
+export function stateText({ state, isReserved, isYielding, needsConfirmation }: QueueJob): string {
+  if (needsConfirmation === true) return 'to confirm'
   if (isYielding === true) return 'yielding'
   return isReserved ? 'reserved' : state
 }
@@ -79,6 +85,12 @@ export function backfillHints({ jobs, machines }: NetworkQueue): string[] {
     const flag = maxTimeFlag(machine.backfillMs)
     return flag ? `idle GPUs on ${machineName(machine)} are reserved; a one-GPU job would start now with ${flag}` : []
   })
+}
+
+export function confirmationHints({ jobs }: NetworkQueue): string[] {
+  return jobs.flatMap(({ own, needsConfirmation }) =>
+    own && needsConfirmation ? `to confirm the plan of ${peerText(own.name)}: swarm job wait ${peerText(own.job)}` : []
+  )
 }
 
 /** What the list lacks. */

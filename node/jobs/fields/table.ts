@@ -475,7 +475,7 @@ export const SERVICE_FIELDS = {
   ),
   warm: field(
     kinds.warmHours,
-    "with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: none)",
+    "with --replicas 0..N: keep a replica ready in these hours, like 'mon-fri 8-24'; auto uses the hours that had requests in the last week (default: no warm hours)",
     { topic: 'scaling', to: 'service.warm' }
   ),
   budget: field(

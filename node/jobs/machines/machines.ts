@@ -126,7 +126,12 @@ export class Machines {
     const reported = new Set([...this.#queues.values()].flatMap(({ jobs }) => jobs.map(({ id }) => id)))
     const lacksOwnJob = this.#options.ownJobs().some(({ job, isWaiting }) => isWaiting && !reported.has(rowIdOf(job)))
     const machines = await this.list(LIST_TIMEOUT_MS, lacksOwnJob ? CACHE_TTL_MS.incomplete : CACHE_TTL_MS.online)
-    return mergeQueues(machines, [...this.#queues.values()], this.#options.ownJobs(), this.#options.now())
+    // A laptop that is slow to answer has not become a provider.
+    const providers = machines.filter(
+      ({ peer, notOffered }) =>
+        notOffered !== 'no-answer' || this.#options.known.all.get(peer)?.report?.notOffered !== 'disabled'
+    )
+    return mergeQueues(providers, [...this.#queues.values()], this.#options.ownJobs(), this.#options.now())
   }
 
   /** Removes a network member or join-token machine from the list until it is seen again. @throws NodeError */

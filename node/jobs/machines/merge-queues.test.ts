@@ -126,3 +126,21 @@ test('a row says that it yields, and when an own waiting job gives up', (t) => {
     { isYielding: undefined, givesUpAt: NOW }
   ])
 })
+
+test('a job whose plan is to be confirmed gets no estimate from a busy provider', (t) => {
+  const jobs = [runs('r', [0, 1], 50), waits(rowIdOf('j-1'), 1, 1)]
+  const own = {
+    job: 'j-1',
+    name: '',
+    needs: NO_REQUIREMENTS,
+    isWaiting: false,
+    needsConfirmation: true,
+    givesUpAt: NOW
+  }
+  t.like(mergeQueues([machine('a')], [queue('a', jobs)], [own], NOW).jobs[1], {
+    own: { job: 'j-1' },
+    needsConfirmation: true,
+    startAt: undefined,
+    givesUpAt: undefined
+  })
+})

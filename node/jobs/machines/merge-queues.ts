@@ -11,6 +11,7 @@ export interface OwnJob {
   name: string
   needs: Requirements
   isWaiting: boolean
+  needsConfirmation?: boolean
   givesUpAt?: number | undefined
 }
 
@@ -30,10 +31,11 @@ export function mergeQueues(
   const rows = new Map<string, QueueJob>()
   for (const [id, same] of Map.groupBy(parts, ({ id }) => id))
     rows.set(id, { ...rowOf(same, [...slots.values()]), ...slots.get(id) })
-  for (const { job, name, needs, isWaiting, givesUpAt } of ownJobs) {
+  for (const { job, name, needs, isWaiting, needsConfirmation = false, givesUpAt } of ownJobs) {
     const id = rowIdOf(job)
-    const row = rows.get(id) ?? (isWaiting ? unreportedRow(id, needs) : undefined)
-    if (row !== undefined) rows.set(id, asOwn(row, { job, name }, givesUpAt))
+    const row = rows.get(id) ?? (isWaiting || needsConfirmation ? unreportedRow(id, needs) : undefined)
+    if (row === undefined) continue
+    rows.set(id, needsConfirmation ? asUnconfirmed(row, { job, name }) : asOwn(row, { job, name }, givesUpAt))
   }
   const timeOf = (job: QueueJob): number => (job.state === 'running' ? job.untilAt : job.startAt) ?? Number.MAX_VALUE
   return {
@@ -47,10 +49,16 @@ export function asOwn(row: QueueJob, own: NonNullable<QueueJob['own']>, givesUpA
   return { ...row, own, ...(row.state === 'waiting' && omitUndefined({ givesUpAt })) }
 }
 
+/** Busy providers may still queue such a job, but it waits for its user and not for them, so it has no estimate. */
+export function asUnconfirmed({ id, gpus, nodes, maxTimeMs }: QueueJob, own: NonNullable<QueueJob['own']>): QueueJob {
+  return { id, state: 'waiting', own, gpus, nodes, maxTimeMs, isReserved: false, needsConfirmation: true, machines: [] }
+}
+
 function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   // A job that has just started may still be queued elsewhere.
   const leases = parts.filter(({ leftMs }) => leftMs !== undefined)
-  const { id, user, count, maxTimeMs, nodes: asked } = leases[0] ?? (parts[0] as Part)
+  const { id, count, maxTimeMs, nodes: asked } = leases[0] ?? (parts[0] as Part)
+  const user = parts.find((part) => part.user !== undefined)?.user
   const nodes = Math.max(asked, leases.length)
   const row = { id, ...omitUndefined({ user }), gpus: count * nodes, nodes, maxTimeMs }
   const since = (some: readonly Part[]): number => Math.min(...some.map(({ at, ageMs }) => at - ageMs))
@@ -80,7 +88,7 @@ function endOf({ peer, gpus, at, leftMs = 0 }: Part, slots: readonly Slot[]): nu
   return Math.min(at + leftMs, ...successors.map(({ startAt }) => startAt))
 }
 
-/** An own job that waits only for providers without a report. */
+/** An own job that no provider reports. */
 function unreportedRow(id: string, { nodes, gpus, termMs }: Requirements): QueueJob {
   const total = (gpus?.count ?? 0) * nodes
   return { id, state: 'waiting', gpus: total, nodes, maxTimeMs: termMs, isReserved: false, machines: [] }

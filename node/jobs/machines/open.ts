@@ -32,11 +32,11 @@ export function openMachines(options: OpenMachinesOptions): { machines: Machines
   }
   const ownJobs = (): OwnJob[] => {
     const { jobs, live } = stateOf().requester
-    return Object.values(jobs).map(({ job, state, spec: { name, needs, waitsWhileBusy } }) => {
+    return Object.values(jobs).map(({ job, state, spec: { name, needs, waitsWhileBusy, confirm } }) => {
       const isWaiting = state === 'waiting' || (state === 'offered' && live[job]?.waits !== undefined)
       // A service, map or study submits another job when one gives up.
       const givesUpAt = waitsWhileBusy === true ? undefined : live[job]?.waits?.untilAt
-      return { job, name, needs, isWaiting, givesUpAt }
+      return { job, name, needs, isWaiting, needsConfirmation: state === 'planned' && confirm, givesUpAt }
     })
   }
   const reporter = new Reporter({ ...options, isPrivate, queueFor, sharesStatus: config.shareStatus })

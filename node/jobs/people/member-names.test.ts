@@ -58,3 +58,13 @@ test('only listed jobs are named, with safe characters, however many there are',
   t.is((await namesOf())[0], 'An-2Jna')
   t.deepEqual(await namesOf({ ...JOB, job: 'j-2' }), [undefined, undefined])
 })
+
+test("a restricted job has its user's name for the machine's owner, and for nobody else", async (t) => {
+  const { anna, provider, namesOf } = setUp()
+  const seenBy = (viewer: string) => provider.agreedName({ ...JOB, job: 'j-restricted' }, viewer)
+  await namesOf()
+  t.is(seenBy('ben'), undefined, 'without consent')
+  anna.shownName = 'Anna'
+  await namesOf()
+  t.deepEqual(['ben', 'carl'].map(seenBy), ['Anna', undefined])
+})

@@ -66,10 +66,14 @@ export class MemberNames {
     return Array.from(this.#consents, ([peer, consent]) => [peer, consent?.name ?? ''])
   }
 
-  /** The name to show beside a job in the queue. Undefined without consent, and for a restricted job. */
-  agreedName({ requester, job }: { requester: PeerId; job: JobId }): string | undefined {
+  /**
+   * The name to show beside a job in the queue. Undefined without consent. That of a restricted job shows only to this
+   * machine's owner, who sees its requester anyway.
+   */
+  agreedName({ requester, job }: { requester: PeerId; job: JobId }, viewer?: PeerId): string | undefined {
     const consent = requester === this.#options.self ? this.#ownConsent() : this.#consents.get(requester)
-    return consent?.jobs.includes(job) === true ? consent.name || undefined : undefined
+    const isShown = viewer === this.#options.self || consent?.jobs.includes(job) === true
+    return isShown ? consent?.name || undefined : undefined
   }
 
   /** Asks these members again. For one that is offline or slow, its last answer stays. */

@@ -113,3 +113,18 @@ test('a budget and a price limit have one unit', (t) => {
   for (const maxPrice of ['0USD', '1XYZ', '$1', '-1USD', '0.0000001USD', '1,5EUR'])
     t.throws(() => read({ maxPrice }), { message: /is not accepted/ }, maxPrice)
 })
+
+test('the advised range is the smallest in which the flag has an effect', (t) => {
+  t.like(
+    t.throws(() => read({ warm: 'auto' })),
+    { hint: 'specify a range: --replicas 0..1' }
+  )
+  t.like(
+    t.throws(() => read({ warm: 'auto', replicas: '3' })),
+    { hint: 'specify a range: --replicas 0..3' }
+  )
+  t.like(
+    t.throws(() => read({ idle: '5m' })),
+    { hint: 'specify a range: --replicas 1..2' }
+  )
+})

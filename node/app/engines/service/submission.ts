@@ -103,7 +103,7 @@ export function readService(
   if (autoscalingFlag !== undefined && typeof replicas === 'number')
     throw new UsageError(
       `${label(autoscalingFlag)} requires autoscaling`,
-      `specify a range: --replicas ${autoscalingFlag === 'warm' ? 0 : 1}..${Math.max(2, replicas)}`
+      `specify a range: --replicas ${autoscalingFlag === 'warm' ? `0..${replicas}` : `1..${Math.max(2, replicas)}`}`
     )
   const fields = readPart('service', flags, label)
   const budgetCurrency = flags.budget === undefined ? undefined : writtenUnit(flags.budget)
