@@ -50,7 +50,7 @@ function policyIn(dataDir: string, port: number): Policy {
     mkdirSync(path, { recursive: true })
     return [{ path, real: path }]
   }
-  const kinds = ['work', 'layers', 'images', 'volumes', 'datasets', 'pythons']
+  const kinds = ['work', 'layers', 'images', 'volumes', 'datasets', 'pythons', 'deputies']
   return {
     isConfined: true,
     directories: Object.fromEntries(kinds.map((kind) => [kind, place(kind)])) as Policy['directories'],
