@@ -21,7 +21,7 @@ for (const [field, refused] of REFUSALS)
     const busy = { final: false, retryAfterMs: 60_000, line: 1, queue: { jobs: 1, place: 1 } }
     script.candidates(['p0'])
     script.receive('p0', refusal(RefusalCode.busy, busy)).pass(5_000)
-    t.is(queuedText(view()), 'waiting, 1 of 1 at a provider')
+    t.is(queuedText(view()), 'waiting, 1 of 1 in queue')
 
     refuse()
     t.is(view().phase, 'offered')

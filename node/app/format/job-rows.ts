@@ -45,14 +45,14 @@ export function ownerRefusalText({ phase, waiting, funnel }: JobView): string | 
   return `another provider, because ${owners} refused ${refusal.mismatch?.field === 'job' ? 'this job' : 'your jobs'}`
 }
 
-/** `waiting, 2 of 4 at a provider`. Each provider has its own queue, so the places of two jobs may not compare. */
+/** `waiting, 2 of 4 in queue`. Each provider has its own queue, so the places of two jobs may not compare. */
 export function queuedText(job: JobView): string | undefined {
   if (ownerRefusalText(job) !== undefined) return 'waiting, refused by owner'
   const { phase, waiting } = job
   if (phase !== 'waiting' || waiting === undefined) return undefined
   const { queue, busy, closed } = waiting
-  if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} at a provider`
-  if (queue !== undefined) return `waiting, among ${queue.jobs} at a provider`
+  if (queue?.place !== undefined) return `waiting, ${queue.place} of ${queue.jobs} in queue`
+  if (queue !== undefined) return `waiting, ${queue.jobs} in queue`
   if (closed !== undefined && closed.paused + closed.outsideHours === busy)
     return closed.outsideHours === 0 ? 'waiting, providers paused' : 'waiting, providers closed'
   return busy > 0 ? 'waiting, providers busy' : undefined

@@ -92,8 +92,8 @@ test('a job that waits for its user says how to confirm it', (t) => {
   ])
 })
 
-test("a job's place is said to be that at one provider", (t) => {
+test("a job's place keeps the wording that scripts look for", (t) => {
   const textOf = (place?: number) => queuedText({ phase: 'waiting', waiting: { queue: { jobs: 4, place } } } as JobView)
-  t.is(textOf(2), 'waiting, 2 of 4 at a provider')
-  t.is(textOf(), 'waiting, among 4 at a provider')
+  t.is(textOf(2), 'waiting, 2 of 4 in queue')
+  t.is(textOf(), 'waiting, 4 in queue')
 })
