@@ -1,4 +1,5 @@
 /** Workloads and the deputy's rows in the dashboard's lists of jobs, in a real browser. */
+import type { ExecutionContext } from 'ava'
 import { chromium } from 'playwright-core'
 import { deputyViewOf, mapRowOf } from '../../deputies/_views.ts'
 import type { ListedJob } from '../../jobs/job.ts'
@@ -6,6 +7,19 @@ import { createNodeDouble } from '../http/_node-double.ts'
 import { jobOf } from '../http/_samples.ts'
 import { browserTest as test, NEEDS_BROWSER } from './_browser-test.ts'
 import { LAUNCH, showPage } from './_shown-dashboard.ts'
+
+async function openPage(t: ExecutionContext, width: number, ...subject: Parameters<typeof showPage>) {
+  const browser = await chromium.launch(LAUNCH)
+  const shown = await showPage(...subject)
+  t.teardown(async () => {
+    await browser.close()
+    await shown.close()
+  })
+  const page = await browser.newPage({ viewport: { width, height: 900 } })
+  page.on('pageerror', ({ message }) => t.fail(message))
+  const rowsOf = (label: string) => page.getByRole('region', { name: label, exact: true }).locator('tbody tr')
+  return { page, shown, rowsOf }
+}
 
 for (const width of [1300, 390])
   test(`${NEEDS_BROWSER} at ${width} px, a workload is one row that opens into its jobs`, async (t) => {
@@ -17,15 +31,7 @@ for (const width of [1300, 390])
     for (let at = 0; at < 60; at++) add(at, { name: 'qwen3-8b', parent: { kind: 'service', name: 'qwen3-8b' } })
     add(60, { name: 'thumbnails', command: ['python3', '_swarm_map.py'], parent: { kind: 'map', name: 'thumbnails' } })
     add(61, { name: 'train' })
-    const browser = await chromium.launch(LAUNCH)
-    const shown = await showPage(node)
-    t.teardown(async () => {
-      await browser.close()
-      await shown.close()
-    })
-    const page = await browser.newPage({ viewport: { width, height: 900 } })
-    page.on('pageerror', ({ message }) => t.fail(message))
-    const rowsOf = (label: string) => page.getByRole('region', { name: label, exact: true }).locator('tbody tr')
+    const { page, shown, rowsOf } = await openPage(t, width, node)
 
     await page.goto(await shown.newUrl())
     await rowsOf('Your active jobs').filter({ hasText: '1/2 replicas' }).waitFor()
@@ -58,15 +64,7 @@ for (const width of [1300, 390])
       { state: 'silent', seenAt: ago(8), warnings: ['gpubox deletes the results of <b>old</b>'] },
       { rows: { rows: [job, mapRowOf('render', ago(11))], lacks: 'none' } }
     )
-    const browser = await chromium.launch(LAUNCH)
-    const shown = await showPage(node, true, deputy)
-    t.teardown(async () => {
-      await browser.close()
-      await shown.close()
-    })
-    const page = await browser.newPage({ viewport: { width, height: 900 } })
-    page.on('pageerror', ({ message }) => t.fail(message))
-    const rowsOf = (label: string) => page.getByRole('region', { name: label, exact: true }).locator('tbody tr')
+    const { page, shown, rowsOf } = await openPage(t, width, node, true, deputy)
 
     await page.goto(await shown.newUrl())
     await rowsOf('Your active jobs').filter({ hasText: 'render' }).waitFor()

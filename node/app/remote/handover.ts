@@ -12,6 +12,7 @@ import { noteSharedName } from '../connection/shared-name.ts'
 import { plain, shellWord } from '../format/text.ts'
 import { type ApiClient, responseJson } from '../http/client.ts'
 import { warn } from '../terminal/output.ts'
+import { DEPUTY } from './commands.ts'
 import type { NewWork } from './deputy-submission.ts'
 import { earlierNames, type Submission } from './submission.ts'
 
@@ -70,7 +71,7 @@ export class Handover implements AsyncDisposable {
       return await send(this.client)
     }
     this.client = outcome.client
-    this.env = { ...env, SWARM_ON: outcome.on }
+    this.env = { ...env, SWARM_ON: DEPUTY }
     noteDeputy(plain(deputy.host.name))
     return outcome.result
   }

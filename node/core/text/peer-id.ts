@@ -4,3 +4,6 @@
  */
 export const PEER_ID =
   /^(12D3KooW[1-9A-HJ-NP-Za-km-z]{44}|16Uiu2HA[1-9A-HJ-NP-Za-km-z]{45}|Qm[1-9A-HJ-NP-Za-km-z]{44})$/
+
+/** Tables show this many of the last characters of a peer ID, and commands accept them in its place. */
+export const SHOWN_ID_CHARS = 8

@@ -5,7 +5,8 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { omitUndefined } from '../../core/given.ts'
 import { dataHostsFor } from '../../core/offering/data-hosts.ts'
-import { nameKey } from '../../core/text/only.ts'
+import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
+import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { encodeJsonLine, readOneLine } from '../../jobs/people/one-line.ts'
@@ -31,8 +32,6 @@ const CANCEL_MS = 15_000
 const REMOVAL_RESPONSE_MS = 18_000
 /** A stranger is refused whatever she asks, so her line need not be read to its end. */
 const MAX_STRANGER_CHARS = 1024
-/** As many characters as `swarm machines` shows. */
-const SHORT_ID_CHARS = 8
 
 export interface DeputyHostOptions {
   node: Pick<SwarmNode, 'facilities' | 'people' | 'managed' | 'peerServices'>
@@ -111,8 +110,8 @@ export class DeputyHost {
   async remove(who: string): Promise<HostedDeputyView[]> {
     const found = (await this.list()).deputies.filter(
       ({ user, name }) =>
-        [nameKey(who), `member:${nameKey(who)}`].includes(nameKey(name)) ||
-        (who.length >= SHORT_ID_CHARS && user.endsWith(who))
+        [nameKey(who), MEMBER_PREFIX + nameKey(who)].includes(nameKey(name)) ||
+        (who.length >= SHOWN_ID_CHARS && user.endsWith(who))
     )
     if (found.length === 0)
       throw new DeputyError(
@@ -262,7 +261,7 @@ export class DeputyHost {
     const stateAtRest = why === undefined ? 'idle' : 'stopped'
     return {
       user,
-      name: friends[user] ?? members?.[user] ?? user.slice(-SHORT_ID_CHARS),
+      name: friends[user] ?? members?.[user] ?? user.slice(-SHOWN_ID_CHARS),
       state: isBusy ? 'busy' : deputy.isRunning ? 'running' : stateAtRest,
       usedBytes,
       uncollected: report?.uncollected.filter(({ deletesAt }) => deletesAt > report.at).length ?? 0,

@@ -2,6 +2,7 @@
 import type { MachineView } from '../../jobs/machine-schema.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { nameKey } from '../../core/text/only.ts'
+import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { DeputyError, DeputyErrorCode } from '../errors.ts'
 import { askHost } from './host-request.ts'
 import type { Host, HostOffer } from './schema.ts'
@@ -12,8 +13,6 @@ const LIST_TIMEOUT_MS = 6000
 const OFFER_TIMEOUT_MS = 20_000
 /** Own machines and those of friends are listed first, so a large network loses only other members' offers. */
 const MAX_ASKED = 64
-/** As many characters as `swarm machines` shows. */
-const SHORT_ID_CHARS = 8
 
 /** Asks the machines that are online. Those that agree come first. */
 export async function findOffers(node: Node, waitMs = LIST_TIMEOUT_MS): Promise<HostOffer[]> {
@@ -47,7 +46,7 @@ export async function askOffer(node: Node, { peer, name }: Host, waitMs = OFFER_
  */
 export async function findHost(node: Node, text: string): Promise<Host> {
   const isMeant = ({ peer, name, friend, member }: MachineView): boolean =>
-    (text.length >= SHORT_ID_CHARS && peer.endsWith(text.replace(/^…/, ''))) ||
+    (text.length >= SHOWN_ID_CHARS && peer.endsWith(text.replace(/^…/, ''))) ||
     [name, friend, member].some((each) => each !== undefined && nameKey(each) === nameKey(text))
   const [found, ...others] = (await otherMachines(node)).filter(isMeant)
   if (found === undefined)

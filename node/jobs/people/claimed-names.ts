@@ -1,9 +1,8 @@
 /** Anybody can claim any name, so commands do not act on one. They print who claims it, and what to run. */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { nameKey } from '../../core/text/only.ts'
+import { SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 
-/** Tables show this many of the last characters of a peer ID. */
-const SHOWN_ID_CHARS = 8
 const MAX_CHOICES = 5
 
 export type ClaimedName = readonly [peer: PeerId, name: string]

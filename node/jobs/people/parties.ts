@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { MEMBER_PREFIX, nameKey } from '../../core/text/only.ts'
-import { PEER_ID } from '../../core/text/peer-id.ts'
+import { PEER_ID, SHOWN_ID_CHARS } from '../../core/text/peer-id.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 
 /** A user or a machine. Names are unique. */
@@ -26,8 +26,6 @@ export interface KnownNames {
   deputies?: ReadonlyArray<{ peer: PeerId; user: PeerId }>
   self?: PeerId
 }
-
-const SHOWN_ID_CHARS = 8
 
 export class Parties {
   readonly #byPeer = new Map<PeerId, Party>()
