@@ -1057,6 +1057,9 @@ export namespace swarm {
         /** Requirements maxNodes. */
         maxNodes?: (number|null);
 
+        /** Requirements totalGpus. */
+        totalGpus?: (number|null);
+
         /**
          * Encodes the specified Requirements message. Does not implicitly {@link swarm.Requirements.verify|verify} messages.
          * @param message Requirements message or plain object to encode
@@ -1202,6 +1205,9 @@ export namespace swarm {
 
             /** Requirements maxNodes */
             maxNodes?: (number|null);
+
+            /** Requirements totalGpus */
+            totalGpus?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -4016,6 +4022,9 @@ export namespace swarm {
         /** Commit maxNodes. */
         maxNodes?: (number|null);
 
+        /** Commit totalGpus. */
+        totalGpus?: (number|null);
+
         /**
          * Encodes the specified Commit message. Does not implicitly {@link swarm.Commit.verify|verify} messages.
          * @param message Commit message or plain object to encode
@@ -4122,6 +4131,9 @@ export namespace swarm {
 
             /** Commit maxNodes */
             maxNodes?: (number|null);
+
+            /** Commit totalGpus */
+            totalGpus?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

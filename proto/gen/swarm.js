@@ -1724,6 +1724,7 @@ Requirements.prototype.pays = null;
 Requirements.prototype.limitUnit = null;
 Requirements.prototype.rayOnDemand = null;
 Requirements.prototype.maxNodes = null;
+Requirements.prototype.totalGpus = null;
 
 let $oneOfFields;
 
@@ -1805,6 +1806,12 @@ get: $util.oneOfGetter($oneOfFields = ["maxNodes"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Requirements.prototype, "_totalGpus", {
+get: $util.oneOfGetter($oneOfFields = ["totalGpus"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
 Requirements.encode = function (message, writer, _depth) {
 if (!writer)
 writer = $Writer.create();
@@ -1870,6 +1877,8 @@ if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDe
 writer.uint32(216).bool(message.rayOnDemand);
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 writer.uint32(224).uint32(message.maxNodes);
+if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus"))
+writer.uint32(232).uint32(message.totalGpus);
 if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
 writer.uint32(328).bool(message.divisible);
 if (message.isService != null && $Object.hasOwnProperty.call(message, "isService"))
@@ -2209,6 +2218,13 @@ message.maxNodes = reader.uint32();
 message._maxNodes = "maxNodes";
 continue;
 }
+case 29: {
+if (wireType !== 0)
+break;
+message.totalGpus = reader.uint32();
+message._totalGpus = "totalGpus";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -2377,6 +2393,8 @@ if (message.rayOnDemand != null && $Object.hasOwnProperty.call(message, "rayOnDe
 object.rayOnDemand = message.rayOnDemand;
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 object.maxNodes = message.maxNodes;
+if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus"))
+object.totalGpus = message.totalGpus;
 if (message.divisible != null && $Object.hasOwnProperty.call(message, "divisible"))
 object.divisible = message.divisible;
 if (message.isService != null && $Object.hasOwnProperty.call(message, "isService"))
@@ -7965,6 +7983,7 @@ Commit.prototype.amendment = null;
 Commit.prototype.readsScalars = null;
 Commit.prototype.split = null;
 Commit.prototype.maxNodes = null;
+Commit.prototype.totalGpus = null;
 
 let $oneOfFields;
 
@@ -7995,6 +8014,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Commit.prototype, "_maxNodes", {
 get: $util.oneOfGetter($oneOfFields = ["maxNodes"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Commit.prototype, "_totalGpus", {
+get: $util.oneOfGetter($oneOfFields = ["totalGpus"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -8050,6 +8075,8 @@ if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCo
 writer.uint32(154).bytes(message.relayCommit);
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 writer.uint32(160).uint32(message.maxNodes);
+if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus"))
+writer.uint32(168).uint32(message.totalGpus);
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 $root.swarm.Amendment.encode(message.amendment, writer.uint32(482).fork(), _depth + 1).ldelim();
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))
@@ -8269,6 +8296,13 @@ message.maxNodes = reader.uint32();
 message._maxNodes = "maxNodes";
 continue;
 }
+case 21: {
+if (wireType !== 0)
+break;
+message.totalGpus = reader.uint32();
+message._totalGpus = "totalGpus";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -8371,6 +8405,8 @@ if (message.relayCommit != null && $Object.hasOwnProperty.call(message, "relayCo
 object.relayCommit = options.bytes === $String ? $util.base64.encode(message.relayCommit, 0, message.relayCommit.length) : options.bytes === $Array ? $Array.prototype.slice.call(message.relayCommit) : message.relayCommit;
 if (message.maxNodes != null && $Object.hasOwnProperty.call(message, "maxNodes"))
 object.maxNodes = message.maxNodes;
+if (message.totalGpus != null && $Object.hasOwnProperty.call(message, "totalGpus"))
+object.totalGpus = message.totalGpus;
 if (message.amendment != null && $Object.hasOwnProperty.call(message, "amendment"))
 object.amendment = $root.swarm.Amendment.toObject(message.amendment, options, _depth + 1);
 if (message.readsScalars != null && $Object.hasOwnProperty.call(message, "readsScalars"))

@@ -49,6 +49,8 @@ export const Feature = {
   /** The program starts in a subdirectory of the upload. */
   subdir: 'cwd',
   sync: 'sync',
+  /** Ranks follow from all members' counts of GPUs, which may differ. */
+  totalGpus: 'total',
   urls: 'urls',
   volumes: 'volumes'
 } as const

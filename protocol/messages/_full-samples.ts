@@ -43,6 +43,7 @@ function fullNeeds(needs: Requirements): Requirements {
     packageSketch: 'cGFja2FnZXM',
     rayOnDemand: true,
     maxNodes: 8,
+    totalGpus: 6,
     pays: payment,
     limitUnit: 'USD'
   }
@@ -68,6 +69,7 @@ function fullCommit(commit: Commit): Commit {
       packsBackups: true
     },
     maxNodes: 8,
+    totalGpus: 6,
     split: { layers: [37, 25], data: 'model', firstHasData: true }
   }
 }

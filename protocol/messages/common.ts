@@ -127,6 +127,8 @@ export interface Requirements {
   nodes: number
   /** Set if a Ray job may grow from `nodes` to this many members. */
   maxNodes?: number | undefined
+  /** Set if the members together lease this many GPUs, in any counts (`protocol/fit/total.ts`). */
+  totalGpus?: number | undefined
   gpus: GpuRequest | undefined
   cpus: number
   memoryMib: number

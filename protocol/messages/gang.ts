@@ -103,6 +103,8 @@ export interface Commit extends AttemptRef {
   amendment?: { revision: number; lost: Loss[] }
   /** Set if amendments may add Ray workers, up to this many members at a time. */
   maxNodes?: number
+  /** Set if the members' counts of GPUs may differ. Their grants add up to it. */
+  totalGpus?: number
   /** Whether the requester supports the Scalars message. */
   readsScalars?: boolean
   /**
