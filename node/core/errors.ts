@@ -25,6 +25,7 @@ export const NodeErrorCode = {
   reclaimRefused: 'ERR_RECLAIM_REFUSED',
   sharedRefused: 'ERR_SHARED_REFUSED',
   syncRefused: 'ERR_SYNC_REFUSED',
+  totalRefused: 'ERR_TOTAL_REFUSED',
   volumeRefused: 'ERR_VOLUME_REFUSED',
   volumeUnknown: 'ERR_VOLUME_UNKNOWN',
   machineUnknown: 'ERR_MACHINE_UNKNOWN',

@@ -142,6 +142,7 @@ export const JobSchema = z.object({
   ...all(z.string(), 'job', 'name', 'trace', 'output'),
   ...all(Count, 'attempt', 'submittedAt', 'nodes'),
   maxNodes: Count.optional().describe('set if the job autoscales from `nodes` to this many providers'),
+  totalGpus: Count.optional().describe('set with `--total-gpus`; `nodes` is then 1 until providers are chosen'),
   phase: z.enum(JobPhase),
   startedAt: Count.optional(),
   endedAt: Count.optional(),

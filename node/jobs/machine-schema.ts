@@ -72,6 +72,7 @@ const ReportedJobSchema = z.object({
   user: Name.optional(),
   nodes: z.uint32().min(1),
   count: Count.max(MAX_ROWS).describe('how many GPUs it needs here'),
+  totalGpus: z.uint32().min(1).optional().describe('set if its providers may give different numbers of GPUs'),
   gpus: z.array(Count.max(MAX_ROWS)).max(MAX_ROWS).describe('the GPUs that it holds, or that would fit it'),
   ...all(Span, 'maxTimeMs', 'ageMs'),
   leftMs: Span.optional().describe('absent if it waits'),
@@ -120,6 +121,7 @@ const QueueMachineSchema = z.object({
 
 const QueueJobSchema = z.object({
   id: z.string().describe('identifies the row; it is not a job ID'),
+  isTotal: z.literal(true).optional().describe('whether its providers may give different numbers of its `gpus`'),
   state: z.enum(['running', 'waiting']),
   own: z
     .object(all(z.string(), 'job', 'name'))

@@ -58,6 +58,7 @@ const QueuedSchema = z.object({
   ),
   nodes: Count.describe('how many providers it needs at once'),
   gpus: Count.describe('how many GPUs it needs here; 0 if it waits for the CPU'),
+  totalGpus: Count.optional().describe('set if it needs this many GPUs on any number of providers'),
   gpuKind: z.string().optional().describe('the models and memory that it asks for, as in `--gpus`; absent for any')
 })
 

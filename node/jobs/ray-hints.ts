@@ -7,7 +7,7 @@ import { uploadRoot } from '../files/archive/upload-root.ts'
 import { readCommand, shellTextOf } from '../files/project/command.ts'
 import { MAX_CODE_BYTES, readCode } from '../files/project/listing.ts'
 import type { JobSubmission } from './job.ts'
-import { mostNodes } from '../../protocol/messages/roster.ts'
+import { type JobSize, mayBeMultiNode } from './fields/size.ts'
 
 const MAX_PATHS = 200
 
@@ -64,10 +64,10 @@ export async function mentions(job: Job, pattern: RegExp): Promise<boolean> {
  */
 export function needsRayAtOnce(
   command: readonly string[],
-  needs: { nodes: number; maxNodes?: number | undefined; perNode?: boolean | undefined }
+  needs: JobSize & { perNode?: boolean | undefined }
 ): boolean {
   const isPython = PYTHON_LAUNCHER.test(command[0] ?? '')
-  return mostNodes(needs) > 1 && !(isPython && needs.perNode === true)
+  return mayBeMultiNode(needs) && !(isPython && needs.perNode === true)
 }
 
 function filesMention(pattern: RegExp, dir: string, paths: Set<string>): boolean {

@@ -236,3 +236,35 @@ test('a module gets its flags in any spelling, also without what Python 3.7 lack
     for (const option of ['-m ', '-um ', '-m'])
       t.is((await launch(`${option}deepspeed.launcher.runner train.py -m x`, { files })).argv[0], '--no_ssh')
 })
+
+/** The smaller member of a job with `--total-gpus 5`. */
+const UNEQUAL = { gpus: 1, env: { SWARM_NODE_GPUS: '4,1' } }
+
+test('with unequal members, accelerate starts a process for each GPU here, and DeepSpeed knows all slots', async (t) => {
+  const expected = ['launch', ...PLACE, '--num_machines', '2', '--num_processes', '2', '--multi_gpu', 'train.py']
+  for (const flags of ['', '--num_processes 5 ', '--num-processes=5 '])
+    t.deepEqual((await launch(`accelerate launch ${flags}train.py`, UNEQUAL)).argv, expected)
+  const files = { 'c.yaml': 'distributed_type: FSDP\nnum_machines: 1\nnum_processes: 5\n' }
+  const { argv } = await launch('accelerate launch --config_file c.yaml train.py', { ...UNEQUAL, files })
+  t.deepEqual(argv, [...expected.slice(0, -2), '--config_file', 'c.yaml', 'train.py'])
+  t.is((await launch('deepspeed train.py', UNEQUAL)).hosts, 'rank0 slots=4\nrank1 slots=1\n')
+  t.deepEqual((await launch('torchrun --nproc-per-node 1 train.py', UNEQUAL)).argv, [
+    '--nproc-per-node',
+    '1',
+    'train.py'
+  ])
+})
+
+for (const command of [
+  'torchrun --nproc_per_node 4 train.py',
+  'torchrun --nnodes 3 train.py',
+  'torchrun --standalone train.py',
+  'accelerate launch --num_processes 1 train.py',
+  'accelerate launch --num_machines 1 train.py',
+  'accelerate launch --config_file c.yaml train.py',
+  'deepspeed --num_gpus 1 train.py'
+])
+  test(`with unequal members, a script's \`${command}\` fails`, async (t) => {
+    const files = { 'c.yaml': 'num_processes: 8\n' }
+    await t.throwsAsync(launch(command, { ...UNEQUAL, files }), { message: /have 4, 1 GPUs, but .* --nodes/ })
+  })

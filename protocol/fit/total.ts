@@ -6,7 +6,10 @@ import type { Commit, Requirements } from '../messages/messages.ts'
 import { Feature, withFeature } from './features.ts'
 
 /** Older providers would derive wrong ranks from their own count, so a job with ranks needs the feature. */
-export function withTotalGpus(needs: Requirements, totalGpus: number): Requirements {
+export function withTotalGpus<Needs extends Pick<Requirements, 'gpus' | 'perNode' | 'features'>>(
+  needs: Needs,
+  totalGpus: number
+): Needs {
   const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, ...needs.gpus, count: 1 }
   const total = { ...needs, nodes: 1, gpus, totalGpus }
   return needs.perNode ? withFeature(total, Feature.totalGpus) : total

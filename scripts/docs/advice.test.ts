@@ -13,6 +13,7 @@ const EXCEPTIONS: Record<string, RegExp> = {
   'lease/environment/': /^--(find-links|hash|pre)$/,
   _swarm_sync: /^--(standalone|nnodes|rdzv-backend)$/,
   'jobs/hazards.ts': /^--standalone$/,
+  'fields/total.ts': /^--standalone$/,
   'git/history.ts': /^--tags$/,
   'gpu/allocation.ts': /^--pids-limit$/,
   'engines/llama-nodes.ts': /^--ctx-size$/,

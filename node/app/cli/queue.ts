@@ -92,7 +92,8 @@ function columnsOf(out: Sink, { at, jobs, machines }: NetworkQueue): Array<Colum
   ]
 }
 
-function gpusText({ gpus, nodes }: QueueJob): string {
+function gpusText({ gpus, nodes, isTotal }: QueueJob): string {
+  if (isTotal === true) return String(gpus)
   return `${nodes > 1 ? `${nodes} × ` : ''}${gpus / nodes || 'CPU'}`
 }
 

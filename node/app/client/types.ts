@@ -10,6 +10,8 @@ export interface JobFields {
   nodes?: number | undefined
   /** autoscale a Ray job up to this many providers; --nodes 1..8 sets both numbers (default: no autoscaling) */
   maxNodes?: number | undefined
+  /** number of GPUs in all, on as few providers as possible, instead of --nodes; --gpus selects their model and memory */
+  totalGpus?: number | undefined
   /** keep running after losing providers, as long as this many remain (default: all are required) */
   minNodes?: number | undefined
   /** run the program on every provider, as torchrun and similar launchers require (default: run it once) */
@@ -136,6 +138,7 @@ export interface TrialJob
     | 'name'
     | 'nodes'
     | 'maxNodes'
+    | 'totalGpus'
     | 'minNodes'
     | 'perNode'
     | 'sync'
@@ -160,6 +163,7 @@ export interface ReplicaJob
     JobFields,
     | 'name'
     | 'maxNodes'
+    | 'totalGpus'
     | 'minNodes'
     | 'sync'
     | 'maxCost'
@@ -182,6 +186,7 @@ export interface ReplicaJob
 export interface JobNeeds {
   nodes: number
   maxNodes?: number | undefined
+  totalGpus?: number | undefined
   sync?: 'compressed' | 'local' | undefined
   cpus: number
   memoryMib: number
@@ -685,6 +690,8 @@ export interface JobState {
   nodes: number
   /** set if the job autoscales from `nodes` to this many providers */
   maxNodes?: number | undefined
+  /** set with `--total-gpus`; `nodes` is then 1 until providers are chosen */
+  totalGpus?: number | undefined
   phase: 'offered' | 'planned' | 'awarding' | 'committing' | 'forming' | 'running' | 'finishing' | 'waiting' | 'ended'
   startedAt?: number | undefined
   endedAt?: number | undefined
@@ -1803,6 +1810,8 @@ export interface ProviderState {
         nodes: number
         /** how many GPUs it needs here; 0 if it waits for the CPU */
         gpus: number
+        /** set if it needs this many GPUs on any number of providers */
+        totalGpus?: number | undefined
         /** the models and memory that it asks for, as in `--gpus`; absent for any */
         gpuKind?: string | undefined
       }>
@@ -2252,6 +2261,8 @@ export interface Operations {
       jobs: Array<{
         /** identifies the row; it is not a job ID */
         id: string
+        /** whether its providers may give different numbers of its `gpus` */
+        isTotal?: true | undefined
         state: 'running' | 'waiting'
         /** only for jobs of this node */
         own?:
@@ -3967,7 +3978,8 @@ export interface Operations {
               | 'wait'
               | 'prefer'
               | 'name'
-              | 'note',
+              | 'note'
+              | 'totalGpus',
               string | boolean | null
             >
           >
@@ -5415,7 +5427,8 @@ export interface Operations {
               | 'wait'
               | 'prefer'
               | 'name'
-              | 'note',
+              | 'note'
+              | 'totalGpus',
               string | boolean | null
             >
           >

@@ -16,8 +16,9 @@ export function requesterName({ isOwn, friend, knownAs, requester }: QueuedView)
 }
 
 /** The resources that a queued job requests: `2 GPUs (A100:80GB) on each of 3 providers`, or `the CPU`. */
-export function requestedResourcesText({ gpus, gpuKind, nodes }: QueuedView): string {
+export function requestedResourcesText({ gpus, gpuKind, nodes, totalGpus }: QueuedView): string {
   const units = gpus === 0 ? 'the CPU' : count(gpus, 'GPU')
   const kind = gpuKind === undefined ? '' : ` (${plain(gpuKind)})`
+  if (totalGpus !== undefined) return `${count(totalGpus, 'GPU')}${kind} on any providers`
   return `${units}${kind}${nodes > 1 ? ` on each of ${nodes} providers` : ''}`
 }

@@ -3,10 +3,18 @@ import { isReturned } from '../../../protocol/messages/roster.ts'
 import { unreachableText } from '../../core/text/unreachable.ts'
 import type { JobMember, JobView } from '../../jobs/job.ts'
 import { plain } from './text.ts'
-import { listed } from './units.ts'
+import { count, listed } from './units.ts'
 
-/** `2` or `1..8` */
-export function nodesText({ nodes, maxNodes }: Pick<JobView, 'nodes' | 'maxNodes'>): string {
+type JobSize = Pick<JobView, 'nodes' | 'maxNodes' | 'totalGpus'>
+
+/** What a job asks the network for: `2 providers` or `6 GPUs`. */
+export function wantedText({ nodes, totalGpus }: JobSize): string {
+  return totalGpus === undefined ? count(nodes, 'provider') : count(totalGpus, 'GPU')
+}
+
+/** `2`, `1..8` or `6 GPUs` */
+export function nodesText({ nodes, maxNodes, totalGpus }: JobSize): string {
+  if (totalGpus !== undefined) return count(totalGpus, 'GPU')
   return maxNodes === undefined ? String(nodes) : `${nodes}..${maxNodes}`
 }
 

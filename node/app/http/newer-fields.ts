@@ -9,6 +9,7 @@ import { VERSION_HEADER } from './version.ts'
 interface Submitted {
   shared?: string | string[]
   maxNodes?: number
+  totalGpus?: number
   warm?: string
   inPlace?: boolean
   repository?: Submitted
@@ -26,6 +27,7 @@ const NEWER_FIELDS = [
   { key: 'repository', since: '0.7', code: 'ERR_SOURCE_MISSING', label: '--repository' },
   { key: 'hasHistory', since: '0.8', code: 'ERR_SOURCE_MISSING', label: '--git-history' },
   { key: 'warm', since: '0.8', code: 'ERR_RANGE_REFUSED', label: '--warm' },
+  { key: 'totalGpus', since: '0.8', code: 'ERR_TOTAL_REFUSED', label: '--total-gpus' },
   { key: 'maxNodes', since: '0.7', code: 'ERR_RANGE_REFUSED', label: 'autoscaling of jobs' }
 ] as const
 

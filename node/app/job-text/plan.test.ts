@@ -165,3 +165,36 @@ test('in a private network a plan says member, while its JSON keeps the released
   t.is(inLab('ben').relation, 'stranger')
   t.is(withRelation('ben', classify(contacts, 'ben')), 'stranger ben')
 })
+
+const member = (name: string, model: string, gpus = 1): PlanRow => ({
+  ...row(name, 0),
+  model,
+  units: Array.from({ length: gpus }, (_, index) => `gpu:${index}`)
+})
+
+test('a total of GPUs is listed by provider', (t) => {
+  const rows = [member('tower', 'a100', 4), member('desk', 'a100'), member('mini', 'a100')]
+  t.is(planNotes({ totalGpus: 6 }, rows, false, true)[0], '6 GPUs: 4 on tower, 1 on desk, 1 on mini')
+})
+
+test('the plan of a training names the flags that leave out a member that slows it down', (t) => {
+  const warning = (rows: PlanRow[], planned = {}, isPerNode = true): string =>
+    planNotes(planned, rows, false, isPerNode).find((line) => line.startsWith('data-parallel')) ?? ''
+  const fast = member('anna', 'rtx4090')
+  const slow = member('ben', 'rtx3060')
+  t.is(
+    warning([slow, fast]),
+    "data-parallel training waits for ben's RTX3060: anna's RTX4090 alone would probably be 2.1 times as fast (--nodes 1)"
+  )
+  t.regex(warning([member('anna', 'rtx4090', 4), slow], { totalGpus: 5 }), /\(--total-gpus 4 --gpus rtx4090\)$/)
+  t.is(warning([slow, fast], {}, false), '', 'Ray gives fast members more tasks')
+  t.is(warning([fast, member('ben', 'rtx3090')]), '', 'both together are faster')
+  t.is(warning([fast, member('ben', 'rtx3060', 4)], { totalGpus: 5 }), '', 'many slow GPUs are faster')
+  t.is(warning([fast, member('ben', 'unlisted')]), '')
+  t.is(warning([fast, { ...slow, role: 'spare' }]), '')
+  const measured = (each: PlanRow, ms: number): PlanRow => ({
+    ...each,
+    expected: { ms, leastMs: ms, mostMs: ms, spread: 1 }
+  })
+  t.is(warning([measured(fast, 60_000), measured(slow, 70_000)]), '', 'measurements count more than data sheets')
+})

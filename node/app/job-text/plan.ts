@@ -9,7 +9,7 @@ import type { JobMember } from '../../jobs/job.ts'
 import { tableOf } from '../format/table.ts'
 import { expectedTime, runTimeText } from '../format/running-time.ts'
 import { plain } from '../format/text.ts'
-import { bandwidth, bytes, duration, listed, priceText, roughly, shortPeer } from '../format/units.ts'
+import { bandwidth, bytes, count, duration, listed, priceText, roughly, shortPeer } from '../format/units.ts'
 import type { Sink } from '../terminal/output.ts'
 import { roleNames } from './text.ts'
 import { relationWord } from '../format/relation.ts'
@@ -22,6 +22,7 @@ import { Feature } from '../../../protocol/fit/features.ts'
 import { ridesOutOutages, SURVIVED_OUTAGE_MS } from '../../../protocol/fit/outage.ts'
 import { LOST_MS } from '../../../protocol/limits.ts'
 import { MAX_UNPAID_MS } from '../../../protocol/payment/channel.ts'
+import { paceWarning } from './pace.ts'
 
 export type { PlanRow }
 
@@ -155,10 +156,28 @@ function outageLines(rows: readonly PlanRow[], range: PlannedRange | undefined):
   return needsRenewals ? [`with a paid lease, ${limit(MAX_UNPAID_MS)}`] : []
 }
 
-/** The notes printed with a plan. `isElastic` means that the job may restart after losing a provider. */
-export function planNotes(planned: Partial<LogEvent>, rows: readonly PlanRow[], isElastic: boolean): string[] {
-  const { egress, data, driver, sync } = planned as Record<string, unknown>
+/** `6 GPUs: 4 on tower, 1 on desk, 1 on mini` */
+function totalLine(totalGpus: number, rows: readonly PlanRow[]): string {
+  const shares = rows.map(({ name, units }) => `${units.length} on ${plain(name)}`)
+  return `${count(totalGpus, 'GPU')}: ${shares.join(', ')}`
+}
+
+/**
+ * The notes printed with a plan.
+ * @param isElastic whether the job may restart after losing a provider
+ * @param isPerNode whether every member runs the program
+ */
+export function planNotes(
+  planned: Partial<LogEvent>,
+  rows: readonly PlanRow[],
+  isElastic: boolean,
+  isPerNode = false
+): string[] {
+  const { egress, data, driver, sync, totalGpus } = planned as Record<string, unknown>
+  const pace = isPerNode ? paceWarning(rows, totalGpus !== undefined) : undefined
   return [
+    ...(typeof totalGpus === 'number' ? [totalLine(totalGpus, rows)] : []),
+    ...(pace === undefined ? [] : [pace]),
     ...costLines(rows, isElastic, planned),
     ...rangeLines(planned),
     ...planPriceLines(planned),

@@ -185,3 +185,17 @@ export function funnelAdvice(
     return 'relax the requirements (--gpus, --cpus, --memory, --region, --max-price); `swarm providers` lists what is available'
   return ''
 }
+
+/** Replaces `funnelAdvice` for a job with `--total-gpus` that found providers, but too few GPUs. */
+export function totalAdvice({
+  totalGpus,
+  funnel
+}: {
+  totalGpus?: number | undefined
+  funnel: JobFunnel
+}): string | undefined {
+  if (totalGpus === undefined) return undefined
+  if (poolCapacity(funnel) > 0) return 'pools start no providers for --total-gpus; use --nodes and --gpus'
+  const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
+  return funnel.bids > 0 && !isBusy ? 'lower --total-gpus; `swarm providers` lists what is available' : undefined
+}

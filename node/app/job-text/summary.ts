@@ -18,7 +18,7 @@ import { gpuAdvice, regionAdvice } from './elsewhere.ts'
 import { priceLines } from './prices.ts'
 import { programAdvice } from './program-advice.ts'
 import { nameOf } from './text.ts'
-import { funnelAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
+import { funnelAdvice, totalAdvice, funnelLine, poolProblemLines, refusalLines, restrictionLines } from './refusals.ts'
 import type { Submission } from '../submit/job/submission.ts'
 import { ReachKind } from '../../network/reach-kind.ts'
 import picocolors from 'picocolors'
@@ -292,7 +292,7 @@ export function failureLines(
     if (funnel.refusals.some(({ code }) => code === RefusalCode.price))
       lines.push(...priceLines(view).map((line) => `  ${line}`))
     lines.push(...poolProblemLines(funnel).map((line) => `  ${line}`))
-    const advice = funnelAdvice(funnel, view.nodes, alternativeAdvice)
+    const advice = totalAdvice(view) ?? funnelAdvice(funnel, view.nodes, alternativeAdvice)
     lines.push(...restrictionLines(view))
     if (advice !== '') lines.push(`${colors.dim('→')} ${advice}`)
   }

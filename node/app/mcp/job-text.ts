@@ -6,7 +6,7 @@ import { duration, listed, metricsText } from '../format/units.ts'
 import { labelLine } from '../job-text/labels.ts'
 import { exitCodeOf, hasRun, outcomeText } from '../job-text/outcome.ts'
 import { programAdvice } from '../job-text/program-advice.ts'
-import { funnelAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
+import { funnelAdvice, totalAdvice, funnelLine, poolProblemLines, refusalLines } from '../job-text/refusals.ts'
 import { resultNotices } from '../job-text/summary.ts'
 import { fittingLines, MAX_TOOL_RESPONSE_BYTES } from './long-answers.ts'
 import { nameText, quoted } from './program-output.ts'
@@ -153,7 +153,7 @@ async function finalCost(client: ApiClient, view: JobView): Promise<string> {
 /** Explains why no provider ran the job, and what to change. */
 async function noProviderText(client: ApiClient, view: JobView): Promise<string> {
   const { peer } = await responseJson(client.status.$get())
-  const advice = funnelAdvice(view.funnel, view.nodes)
+  const advice = totalAdvice(view) ?? funnelAdvice(view.funnel, view.nodes)
   return [
     jobLine(view),
     ...(await missingResultLines(client, view)),

@@ -22,6 +22,7 @@ import { Port, Rank } from './forward.ts'
 import { IN_PLACE_ONLY_IN_JOBS } from '../../jobs/fields/in-place.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
 import { pathProblem } from '../../files/archive/names.ts'
+import { TOTAL_ONLY_IN_JOBS } from '../../jobs/fields/total.ts'
 
 export const PythonVersion = z.string().regex(/^3\.\d{1,2}$/, 'must be a version like 3.12')
 
@@ -236,6 +237,7 @@ export const ProgramJobSchema = SubmitFields.omit(
 )
   .refine(({ needs }) => needs.sync === undefined, { path: ['needs', 'sync'], error: SYNC_ONLY_IN_JOBS })
   .refine(({ needs }) => needs.maxNodes === undefined, { path: ['needs', 'maxNodes'], error: RANGE_ONLY_IN_JOBS })
+  .refine(({ needs }) => needs.totalGpus === undefined, { path: ['needs', 'totalGpus'], error: TOTAL_ONLY_IN_JOBS })
   .refine(({ inPlace }) => inPlace !== true, { path: ['inPlace'], error: IN_PLACE_ONLY_IN_JOBS })
 
 /** The job of a pipeline step. The step supplies its name, working directory and output. */
@@ -300,7 +302,7 @@ export const ResultAskSchema = z.object({
 /** The `swarm run` flags that a re-run may override. None of them refers to a local file. */
 export const OVERRIDABLE_FLAGS = [
   ...(['nodes', 'maxNodes', 'minNodes', 'gpus', 'cpus', 'memory', 'region', 'maxPrice', 'acceptClaimed'] as const),
-  ...(['maxTime', 'maxCost', 'duration', 'wait', 'prefer', 'name', 'note'] as const)
+  ...(['maxTime', 'maxCost', 'duration', 'wait', 'prefer', 'name', 'note', 'totalGpus'] as const)
 ]
 /**
  * A request to re-run a job. `flags` holds overrides by flag name, with values as on the command line. Null removes a

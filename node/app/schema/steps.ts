@@ -4,6 +4,7 @@ import { AbsolutePath } from './common.ts'
 import { FolderSchema, ProgramName, StepJobSchema, SubmitSchema } from './jobs.ts'
 import { SYNC_ONLY_IN_JOBS } from '../../jobs/fields/sync.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../jobs/fields/range.ts'
+import { TOTAL_ONLY_IN_JOBS } from '../../jobs/fields/total.ts'
 
 /** `without` lists paths to exclude from a step's upload. A map's relative `inputs` are resolved against `from`. */
 export const StepsSubmitSchema = z.object({
@@ -31,6 +32,7 @@ export const StepsSubmitSchema = z.object({
         })
         .refine(({ job, map }) => map === undefined || job.needs.sync === undefined, SYNC_ONLY_IN_JOBS)
         .refine(({ job, map }) => map === undefined || job.needs.maxNodes === undefined, RANGE_ONLY_IN_JOBS)
+        .refine(({ job, map }) => map === undefined || job.needs.totalGpus === undefined, TOTAL_ONLY_IN_JOBS)
     )
     .min(1)
     .max(256)

@@ -8,6 +8,7 @@ import type { ProviderListing, SwarmNode } from '../../jobs/node.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
 import type { DeputyView } from './schema.ts'
 import { findBlockedWebhook, needsThisMachine } from './webhooks.ts'
+import { fitsGpu } from '../../../protocol/fit/units.ts'
 
 export interface CheckedJob {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>
@@ -49,17 +50,30 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
   const { providers } = await node.providers({ ...needs, archiveBytes: 0, requirements: '', dataBytes: 0 })
   const allowed = providers.filter(({ peer, poolOf }) => isInAudience(node.people.contacts, rules, poolOf ?? peer))
   const self = allowed.find((provider) => provider.self)
-  if (self !== undefined && needs.gpus !== undefined && needs.nodes === 1 && hasFreeGpus(node, needs.gpus.count))
+  if (
+    self !== undefined &&
+    needs.gpus !== undefined &&
+    needs.nodes === 1 &&
+    hasFreeGpus(node, needs.totalGpus ?? needs.gpus.count)
+  )
     return "this machine's own GPU is free for it"
   const joined = new Set(node.tokens.view.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
   const isPooled = ({ pool, poolOf }: ProviderListing): boolean => pool !== undefined || poolOf !== undefined
   const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !joined.has(provider.peer))
-  if (usable.length < needs.nodes) {
+  if (!areEnough(usable, needs)) {
     if (allowed.some(isPooled)) return 'it needs a pool'
     if (allowed.some(({ peer }) => joined.has(peer))) return 'it needs a machine of your join tokens'
     if (self !== undefined) return 'it needs this machine as a provider'
   }
   return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined
+}
+
+function areEnough(providers: readonly ProviderListing[], needs: CheckedJob['needs']): boolean {
+  const { gpus, nodes, totalGpus } = needs
+  if (totalGpus === undefined || gpus === undefined) return providers.length >= nodes
+  return (
+    providers.flatMap(({ advert }) => advert.units).filter((unit) => fitsGpu(needs, gpus, unit)).length >= totalGpus
+  )
 }
 
 function hasFreeGpus({ provider }: Node, count: number): boolean {

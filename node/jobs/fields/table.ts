@@ -293,6 +293,16 @@ export const JOB_FIELDS = {
       page: '../guides/ray-programs.md#autoscaling'
     }
   ),
+  totalGpus: field(
+    integer(1, 256),
+    'number of GPUs in all, on as few providers as possible, instead of --nodes; --gpus selects their model and memory',
+    {
+      topic: 'multiNode',
+      to: 'needs.totalGpus',
+      not: ['study', 'service', 'notebook'],
+      page: '../guides/torchrun.md#use-unequal-machines'
+    }
+  ),
   minNodes: field(
     integer(1, 256),
     'keep running after losing providers, as long as this many remain (default: all are required)',

@@ -21,7 +21,7 @@ export function queueViews(state: ProviderState, self: PeerId, clock: Clock): Qu
       sinceAt: Math.round(wallMs - (monoMs - sinceMono)),
       nodes: needs.nodes,
       gpus: needs.gpus?.count ?? 0,
-      ...omitUndefined({ place, gpuKind: needs.gpus && gpuKindOf(needs.gpus) })
+      ...omitUndefined({ place, totalGpus: needs.totalGpus, gpuKind: needs.gpus && gpuKindOf(needs.gpus) })
     })
   )
 }

@@ -83,6 +83,7 @@ function earliestSlot(id: string, schedules: readonly Schedule[]): Slot | undefi
     .sort((a, b) => Number(b.job.isReserved === true) - Number(a.job.isReserved === true))
   if (candidates[0] === undefined) return undefined
   const { nodes, maxTimeMs } = candidates[0].job
+  const [totalGpus] = candidates.flatMap(({ job }) => job.totalGpus ?? [])
   const times = new Set(candidates.map(({ opensAt }) => opensAt))
   for (const { taken } of candidates) for (const { untilAt } of [...taken.values()].flat()) times.add(untilAt)
   for (const startAt of [...times].filter(Number.isFinite).sort((a, b) => a - b)) {
@@ -93,9 +94,26 @@ function earliestSlot(id: string, schedules: readonly Schedule[]): Slot | undefi
       const isFree = (gpu: number): boolean =>
         !taken.get(gpu)?.some((other) => overlaps(other) && !(other.isRunning && job.yielded?.includes(gpu)))
       const free = job.gpus.filter(isFree)
-      return free.length < job.count ? [] : { peer, gpus: free.slice(0, job.count) }
+      return free.length < job.count ? [] : { peer, gpus: free.slice(0, totalGpus ?? job.count) }
     })
-    if (machines.length >= nodes) return { startAt, untilAt, machines: machines.slice(0, nodes) }
+    const chosen = totalGpus === undefined ? firstOf(machines, nodes) : largestOf(machines, totalGpus)
+    if (chosen !== undefined) return { startAt, untilAt, machines: chosen }
+  }
+  return undefined
+}
+
+function firstOf(machines: Slot['machines'], nodes: number): Slot['machines'] | undefined {
+  return machines.length < nodes ? undefined : machines.slice(0, nodes)
+}
+
+/** The fewest machines that have a total of GPUs. */
+function largestOf(machines: Slot['machines'], totalGpus: number): Slot['machines'] | undefined {
+  const chosen: Slot['machines'] = []
+  let missing = totalGpus
+  for (const { peer, gpus } of machines.toSorted((a, b) => b.gpus.length - a.gpus.length)) {
+    chosen.push({ peer, gpus: gpus.slice(0, missing) })
+    missing -= gpus.length
+    if (missing <= 0) return chosen
   }
   return undefined
 }

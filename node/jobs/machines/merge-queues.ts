@@ -50,8 +50,12 @@ export function asOwn(row: QueueJob, own: NonNullable<QueueJob['own']>, givesUpA
 }
 
 /** Busy providers may still queue such a job, but it waits for its user and not for them, so it has no estimate. */
-export function asUnconfirmed({ id, gpus, nodes, maxTimeMs }: QueueJob, own: NonNullable<QueueJob['own']>): QueueJob {
-  return { id, state: 'waiting', own, gpus, nodes, maxTimeMs, isReserved: false, needsConfirmation: true, machines: [] }
+export function asUnconfirmed(
+  { id, gpus, isTotal, nodes, maxTimeMs }: QueueJob,
+  own: NonNullable<QueueJob['own']>
+): QueueJob {
+  const size = { gpus, nodes, ...omitUndefined({ isTotal }) }
+  return { id, state: 'waiting', own, ...size, maxTimeMs, isReserved: false, needsConfirmation: true, machines: [] }
 }
 
 function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
@@ -60,7 +64,7 @@ function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   const { id, count, maxTimeMs, nodes: asked } = leases[0] ?? (parts[0] as Part)
   const user = parts.find((part) => part.user !== undefined)?.user
   const nodes = Math.max(asked, leases.length)
-  const row = { id, ...omitUndefined({ user }), gpus: count * nodes, nodes, maxTimeMs }
+  const row = { id, ...omitUndefined({ user }), gpus: count * nodes, ...totalOf(parts), nodes, maxTimeMs }
   const since = (some: readonly Part[]): number => Math.min(...some.map(({ at, ageMs }) => at - ageMs))
   if (leases.length > 0) {
     const untilAt = Math.max(...leases.map((lease) => endOf(lease, slots)))
@@ -80,6 +84,14 @@ function rowOf(parts: readonly Part[], slots: readonly Slot[]): QueueJob {
   }
 }
 
+/** Older providers do not report a total. */
+function totalOf(
+  parts: ReadonlyArray<{ totalGpus?: number | undefined }>
+): { gpus: number; isTotal: true } | undefined {
+  const [gpus] = parts.flatMap(({ totalGpus }) => totalGpus ?? [])
+  return gpus === undefined ? undefined : { gpus, isTotal: true }
+}
+
 /** A map's worker ends before its time limit if a waiting job is expected on its GPUs. */
 function endOf({ peer, gpus, at, leftMs = 0 }: Part, slots: readonly Slot[]): number {
   const successors = slots.filter(({ machines }) =>
@@ -89,9 +101,19 @@ function endOf({ peer, gpus, at, leftMs = 0 }: Part, slots: readonly Slot[]): nu
 }
 
 /** An own job that no provider reports. */
-function unreportedRow(id: string, { nodes, gpus, termMs }: Requirements): QueueJob {
+function unreportedRow(id: string, needs: Requirements): QueueJob {
+  const { nodes, gpus, termMs } = needs
   const total = (gpus?.count ?? 0) * nodes
-  return { id, state: 'waiting', gpus: total, nodes, maxTimeMs: termMs, isReserved: false, machines: [] }
+  return {
+    id,
+    state: 'waiting',
+    gpus: total,
+    ...totalOf([needs]),
+    nodes,
+    maxTimeMs: termMs,
+    isReserved: false,
+    machines: []
+  }
 }
 
 /** Undefined for a machine that is no provider. */

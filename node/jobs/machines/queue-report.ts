@@ -41,7 +41,7 @@ export function queueReport(view: QueueView, to: PeerId, members: Pick<MemberNam
     grant.units.map(({ unit }) => gpuIds.indexOf(unit)).filter((index) => index >= 0)
   const describe = ({ requester, job, needs }: Pick<Waiting, 'requester' | 'job' | 'needs'>) => ({
     id: rowIdOf(job),
-    ...omitUndefined({ user: members.agreedName({ requester, job }, to) }),
+    ...omitUndefined({ user: members.agreedName({ requester, job }, to), totalGpus: needs.totalGpus }),
     maxTimeMs: span(Math.min(needs.termMs, maxTermMs))
   })
 

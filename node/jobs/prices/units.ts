@@ -3,10 +3,10 @@ import { unitsPerNode } from '../../../protocol/market/bid.ts'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { mostNodes } from '../../../protocol/messages/roster.ts'
 
-type JobSize = Pick<Requirements, 'nodes' | 'maxNodes'> & Partial<Pick<Requirements, 'gpus'>>
+type JobSize = Pick<Requirements, 'nodes' | 'maxNodes' | 'totalGpus'> & Partial<Pick<Requirements, 'gpus'>>
 
 export function paidUnits(needs: JobSize): number {
-  return mostNodes(needs) * unitsPerNode(needs)
+  return needs.totalGpus ?? mostNodes(needs) * unitsPerNode(needs)
 }
 
 export function unitsField(needs: JobSize): { unitsPerJob?: number } {

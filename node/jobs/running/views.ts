@@ -50,7 +50,7 @@ function phaseOf(state: Job['state']): JobPhase {
 export function jobView(state: PeerState, job: Job, record: JobRecord | undefined, wallMs = Date.now()): JobView {
   const live = liveOf(state.requester, job.job)
   const gang = gangOf(job)
-  const { gpus, cpus, memoryMib, nodes } = asUnsplit(job).spec.needs
+  const { gpus, cpus, memoryMib, nodes, totalGpus } = asUnsplit(job).spec.needs
   const isRestarting = job.again === true && job.state === JobState.salvaging
   return {
     job: job.job,
@@ -61,8 +61,8 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     submittedAt: job.submittedAt,
     startedAt: gang?.startedAt,
     endedAt: job.endedAt,
-    nodes: job.plan.length === 0 ? nodes : job.spec.needs.nodes,
-    ...omitUndefined({ maxNodes: job.spec.needs.maxNodes }),
+    nodes: job.plan.length === 0 ? nodes : plannedNodes(job),
+    ...omitUndefined({ maxNodes: job.spec.needs.maxNodes, totalGpus }),
     command: job.spec.command,
     requested: { ...(gpus && { gpus: formatGpuRequest(gpus) }), cpus, memoryMib },
     ...(job.spec.dryRun && { dryRun: true }),
@@ -106,6 +106,11 @@ export function jobView(state: PeerState, job: Job, record: JobRecord | undefine
     ...waitingView(job, live),
     ...unpayableView(job)
   }
+}
+
+/** The plan of a job with a total of GPUs lists only its members. */
+function plannedNodes({ spec: { needs }, plan }: Job): number {
+  return needs.totalGpus === undefined ? needs.nodes : plan.length
 }
 
 /**

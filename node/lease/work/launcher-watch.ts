@@ -3,17 +3,13 @@
  * cause is a Python that Swarm's hooks do not reach.
  */
 import { type BlockList, isIPv6 } from 'node:net'
-import { basename } from 'node:path'
 import { pause, within } from '../../core/waiting.ts'
 import { MESH_JOB_API_PORT } from '../../files/job-api/mesh-agent.ts'
 import type { JobActivity } from '../../machine/privileged/host/activity.ts'
 import { RayPort } from '../runtime/ray/ports.ts'
 import { SHARED_PORT } from '../shared/shared.ts'
+import { launcherOf } from './launchers.ts'
 
-const LAUNCHERS = [
-  ...['torchrun', 'torch.distributed.run', 'torch.distributed.launch'],
-  ...['accelerate launch', 'accelerate-launch', 'accelerate.commands.launch', 'deepspeed', 'deepspeed.launcher.runner']
-]
 /** Samples become rarer: ranks stay connected while they train, and a closed connection stays listed for a minute. */
 const MIN_INTERVAL_MS = 200
 const MAX_INTERVAL_MS = 5000
@@ -56,7 +52,5 @@ function isProgramPort(port: number): boolean {
 }
 
 function isLauncher(command: readonly string[]): boolean {
-  const words = command.filter((word) => !word.startsWith('-')).map((word) => basename(word))
-  const [name = '', subcommand] = words.slice(/^python[\d.]*$/.test(words[0] ?? '') ? 1 : 0)
-  return LAUNCHERS.includes(name) || LAUNCHERS.includes(`${name} ${subcommand}`)
+  return launcherOf(command) !== undefined
 }

@@ -56,3 +56,10 @@ test('a job with one member, and one whose members train for themselves, has onl
       []
     )
 })
+
+test('if any member of a total has several GPUs, no command is itself a process of the training', (t) => {
+  const variables = rankVariables({ ...place, gpus: 1, gpusByRank: [4, 1] })
+  t.like(variables, { SWARM_NODE_GPUS: '4,1', PET_NPROC_PER_NODE: '1', PET_NNODES: '2' })
+  for (const name of OF_A_PROCESS) t.false(name in variables, name)
+  t.like(rankVariables({ ...place, gpus: 1, gpusByRank: [1, 1] }), { RANK: '1', WORLD_SIZE: '2' })
+})

@@ -12,8 +12,10 @@ export interface RankInfo {
   rank: number
   /** The members' mesh addresses by rank. */
   addresses: readonly string[]
-  /** The number of leased GPUs of each member. */
+  /** The number of GPUs that this member has leased. */
   gpus: number
+  /** With `--total-gpus`: the members' numbers of GPUs by rank, which may differ. */
+  gpusByRank?: readonly number[] | undefined
   /**
    * Whether all members set the same variables. Older providers set fewer, so their programs would never join the
    * process group, and this member would hang.
@@ -25,7 +27,8 @@ export interface RankInfo {
   layers?: readonly number[] | undefined
 }
 
-export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: RankInfo): Record<string, string> {
+export function rankVariables(info: RankInfo): Record<string, string> {
+  const { rank, addresses, gpus, gpusByRank, isShared, env, layers } = info
   const trainsIndependently = env['WORLD_SIZE'] === '1'
   const world = trainsIndependently ? [] : addresses
   const worldRank = trainsIndependently ? 0 : rank
@@ -34,10 +37,13 @@ export function rankVariables({ rank, addresses, gpus, isShared, env, layers }: 
     SWARM_NUM_NODES: String(addresses.length),
     SWARM_NODE_IPS: addresses.join(','),
     SWARM_GPUS_PER_NODE: String(gpus),
+    ...(gpusByRank && { SWARM_NODE_GPUS: gpusByRank.join(',') }),
     ...(layers && { SWARM_SPLIT_LAYERS: layers.join(',') }),
     ...torchrunVariables(worldRank, world, gpus),
     NODE_RANK: String(worldRank),
-    ...(isShared && world.length > 1 ? trainingVariables(worldRank, world.length, gpus) : {})
+    ...(isShared && world.length > 1
+      ? trainingVariables(worldRank, world.length, Math.max(gpus, ...(gpusByRank ?? [])))
+      : {})
   }
 }
 
@@ -54,7 +60,10 @@ function torchrunVariables(rank: number, [master = '127.0.0.1', ...others]: read
   }
 }
 
-/** Variables that join the members' programs into one process group. Without them, each would train independently. */
+/**
+ * Variables that join the members' programs into one process group. Without them, each would train independently.
+ * @param gpus those of the largest member: if it needs a launcher, all do
+ */
 function trainingVariables(rank: number, nodes: number, gpus: number): Record<string, string> {
   return {
     // LLaMA-Factory, ms-swift and others pass it on to torchrun.

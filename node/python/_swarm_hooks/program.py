@@ -58,6 +58,10 @@ def install_for_launchers() -> None:
     if is_joint:
         observe("torch.optim.optimizer", lazy("_swarm_ray.trainings", "watch"))
         require("torch.distributed.distributed_c10d", launchers.note_process_group)
+    if is_joint and "SWARM_NODE_GPUS" in os.environ:
+        require("torch.distributed.distributed_c10d", lazy("_swarm_ray.total", "check_world_size"))
+        # torch 1 has no hooks for steps.
+        observe("torch.optim.optimizer", lazy("_swarm_ray.total", "check_steps"))
 
 
 def _replace_init(ray: "Any") -> None:

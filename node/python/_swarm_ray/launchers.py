@@ -10,6 +10,7 @@ import re
 import sys
 
 from _swarm_hooks.finder import stop
+from _swarm_ray import total
 
 # The first release whose launcher can do without SSH.
 _DEEPSPEED_WITHOUT_SSH = (0, 14, 5)
@@ -104,10 +105,19 @@ def _prepare(argv, name):
         _say(f"{name} gets no flags for the other providers: NNODES is set, but not the variables of --per-node")
         return
     _avoid_used_port()
-    flags = launcher(_given(argv[first:]), nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
+    given = _given(argv[first:])
+    flags = launcher(given, nodes, int(os.environ["SWARM_GPUS_PER_NODE"]))
+    if launcher is _accelerate and total.counts() and "num_processes" in given:
+        _remove_process_count(argv)
     argv[first:first] = flags
     if flags and launcher is not _torchrun:
         _say(f"{' '.join([name, *argv[1:first]])} also gets {' '.join(flags)}")
+
+
+def _remove_process_count(argv):
+    """The user's total is right, but accelerate would divide it evenly among the members."""
+    at = next(at for at, word in enumerate(argv) if re.match("--num[-_]processes(=|$)", word))
+    del argv[at : at + (1 if "=" in argv[at] else 2)]
 
 
 def _node_count():
@@ -146,18 +156,35 @@ def _accelerate(given, nodes, gpus):
     """Rank and address are never the user's, not even in a file: they are known only now."""
     flags = _place(given, "--machine_rank", "--main_process_ip", "--main_process_port")
     config = _accelerate_config(given.get("config_file"))
+    flags += (_accelerate_total if total.counts() else _accelerate_size)(given, config, nodes, max(1, gpus))
+    if gpus == 0 and not given.keys() & {"cpu", "multi_gpu", "tpu", "use_deepspeed", "use_fsdp"}:
+        flags += ["--cpu"]
+    if "use_deepspeed" in given or config.get("distributed_type") == "DEEPSPEED":
+        flags += ["--deepspeed_multinode_launcher", "standard"]
+    return flags
+
+
+def _accelerate_size(given, config, nodes, own):
+    flags = []
     machines, processes = (int(given.get(name) or config.get(name, 0)) for name in ("num_machines", "num_processes"))
-    own = max(1, gpus)
     # A number that fits one member comes from a command for one machine. accelerate then starts as many on each.
     if machines < 2 and "num_machines" not in given and not 0 < processes <= own:
         machines = nodes
         flags += ["--num_machines", str(machines)]
     if machines > 1 and processes == 0:
         flags += ["--num_processes", str(machines * own)]
-    if gpus == 0 and not given.keys() & {"cpu", "multi_gpu", "tpu", "use_deepspeed", "use_fsdp"}:
-        flags += ["--cpu"]
-    if "use_deepspeed" in given or config.get("distributed_type") == "DEEPSPEED":
-        flags += ["--deepspeed_multinode_launcher", "standard"]
+    return flags
+
+
+def _accelerate_total(given, config, nodes, own):
+    """accelerate starts `num_processes / num_machines` processes here, and torchrun's rendezvous adds them up."""
+    total.require_value({**config, **given}, "num_processes", sum(total.counts()))
+    total.require_value(given, "num_machines", nodes)
+    flags = ["--num_machines", str(nodes), "--num_processes", str(nodes * own)]
+    # Otherwise a member with one GPU would start no torchrun, and the others would wait for it.
+    has_strategy = given.keys() & {"cpu", "multi_gpu", "tpu", "use_deepspeed", "use_fsdp", "use_megatron_lm"}
+    if not has_strategy and config.get("distributed_type", "NO") == "NO":
+        flags += ["--multi_gpu"]
     return flags
 
 
@@ -184,8 +211,14 @@ def _deepspeed(given, nodes, gpus):
     if have and tuple(map(int, re.findall(r"\d+", have)[:3])) < _DEEPSPEED_WITHOUT_SSH:
         _say(f"DeepSpeed {have} trains separately on each provider. Use `torchrun` instead of `deepspeed`")
         return []
+    slots = total.counts() or [max(1, gpus)] * nodes
+    if total.counts():
+        total.require_value(given, "num_nodes", nodes)
+        # DeepSpeed applies this number to every host.
+        for count in slots:
+            total.require_value(given, "num_gpus", count)
     with tempfile.NamedTemporaryFile("w", prefix="swarm-hostfile-", delete=False) as file:
-        file.writelines(f"rank{rank} slots={max(1, gpus)}\n" for rank in range(nodes))
+        file.writelines(f"rank{rank} slots={count}\n" for rank, count in enumerate(slots))
     return ["--no_ssh", "--hostfile", file.name, *_place(given, "--node_rank", "--master_addr", "--master_port")]
 
 
@@ -203,9 +236,14 @@ def _torchrun(given, nodes, gpus):
     """It reads variables, but some flags are for one machine alone."""
     endpoint = given.get("rdzv_endpoint", "")
     is_local = "standalone" in given or endpoint.startswith(_THIS_MACHINE)
+    if total.counts():
+        total.require_value(given, "nproc_per_node", gpus)
+        total.require_value(given, "nnodes", nodes)
     if not is_local and given.get("nnodes") not in ("1", "1:1"):
         return []
     flag = "--standalone" if "standalone" in given else f"--rdzv-endpoint={endpoint}" if is_local else "--nnodes=1"
+    if total.counts():
+        total.refuse(f"each would train separately because of {flag}", "Remove that flag")
     _say(f"each of the {nodes} providers trains separately because of {flag}. Remove it for multi-node training")
     # The program must not look for the others either.
     for name in ("NNODES", "PL_TRAINER_NUM_NODES", "LT_NUM_NODES"):

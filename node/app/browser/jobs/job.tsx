@@ -168,7 +168,7 @@ function OpenNotebook({ job }: { job: string }): JSX.Element {
 }
 
 function requestedResourcesText(
-  { nodes, maxNodes }: JobView,
+  { nodes, maxNodes, totalGpus }: JobView,
   { gpus, cpus, memoryMib }: NonNullable<JobView['requested']>
 ): string {
   const perProvider = [
@@ -176,6 +176,8 @@ function requestedResourcesText(
     ...(cpus > 0 ? [count(cpus, 'core')] : []),
     ...(memoryMib > 0 ? [`${memory(memoryMib)} of memory`] : [])
   ]
+  if (totalGpus !== undefined)
+    return `${count(totalGpus, 'GPU')} in all${gpus === '1' ? '' : ` (${gpus})`}, on providers with ${listed(perProvider.slice(1))}`
   if (maxNodes !== undefined) return `${nodes} to ${maxNodes} providers, each with ${listed(perProvider)}`
   return `${count(nodes, 'provider')}${nodes > 1 ? ', each' : ''} with ${listed(perProvider)}`
 }

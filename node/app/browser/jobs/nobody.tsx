@@ -2,7 +2,7 @@
 import { waitsForText } from '../../../core/text/waits-for.ts'
 import type { JSX } from 'preact'
 import { obstacleIn } from '../../../../protocol/requester/payment/obstacles.ts'
-import { funnelAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
+import { funnelAdvice, totalAdvice, poolProblemLines, refusalLines } from '../../job-text/refusals.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { Button } from '../parts/controls.tsx'
 import { Card, IS_REMOTE_VIEWER } from '../parts/layout.tsx'
@@ -48,7 +48,7 @@ export function NoProviderCard({ view }: { view: JobView }): JSX.Element | null 
     .filter(({ code }) => waiting === undefined || (code !== 'busy' && code !== 'draining'))
     .toSorted((a, b) => b.count - a.count)
   const lines = refusalLines({ refusals }, 'YOUR-PEER-ID')
-  const advice = waiting?.closed === undefined ? funnelAdvice(funnel, nodes) : ''
+  const advice = waiting?.closed === undefined ? (totalAdvice(view) ?? funnelAdvice(funnel, nodes)) : ''
   return (
     <Card
       title={phase === 'ended' ? 'No provider accepted the job' : 'Waiting for a provider'}

@@ -9,6 +9,7 @@ import { retryText, memberLostText, nameOf, reason, memberChangeText } from '../
 import { Card, ChartDataTable } from '../parts/layout.tsx'
 import type { TimelineView } from './job-api.ts'
 import { poolWaitText, type WaitingForBusy } from '../../../core/text/waiting-for-busy.ts'
+import { wantedText } from '../../format/members.ts'
 
 interface TimelineEntry {
   at: number
@@ -96,7 +97,7 @@ function entriesOf(event: LogEvent, view: JobView): TimelineEntry[] {
   switch (event.event) {
     case 'job:offered':
       return entry(
-        `Asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`
+        `Asked the network for ${wantedText(view)}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`
       )
     case 'job:waiting':
       return entry(waitText(event))

@@ -22,7 +22,7 @@ export function addDevCommands(program: Command, excludedFlags: ReadonlySet<stri
     .option('--idle <TIME>', 'stop after this long with no running program, typing or edit (default: 30m)')
   for (const option of addRunFlags(new Command()).options) {
     const name = option.attributeName()
-    if (excludedFlags.has(name) || name === 'nodes' || name === 'maxNodes') continue
+    if (excludedFlags.has(name) || ['nodes', 'maxNodes', 'totalGpus'].includes(name)) continue
     option.description = HELP_OVERRIDES[name] ?? option.description
     dev.addOption(option)
   }

@@ -6,7 +6,7 @@ import { TRAINING_FIELDS } from '../../engines/training/flags.ts'
 
 /** `swarm run` flags that apply only to a user's own program. */
 const EXCLUDED_RUN_FLAGS =
-  'nodes maxNodes minNodes perNode sync shared replaceSlow workingDir data ray image extra group setup setupInputs repository gitHistory include shellEnv inPlace unset'.split(
+  'nodes maxNodes totalGpus minNodes perNode sync shared replaceSlow workingDir data ray image extra group setup setupInputs repository gitHistory include shellEnv inPlace unset'.split(
     ' '
   )
 

@@ -18,7 +18,12 @@ export async function debugJob(invocation: Invocation<{ rank?: string }>): Promi
   const { out, err, json } = invocation.output
   const { rank } = rankQuery(invocation.flags.rank)
   const { client, socket, job } = await connectToJob(invocation)
-  const { phase, nodes, maxNodes = nodes } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
+  const {
+    phase,
+    nodes,
+    totalGpus,
+    maxNodes = totalGpus ?? nodes
+  } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const hint = `see how it ended: swarm job wait ${job}`
   if (phase === 'finishing' || phase === 'ended') throw new UsageError(`job ${job} has ended`, hint)
   using interrupt = listenForInterrupt()

@@ -13,6 +13,7 @@ import type { Steps } from '../../format/steps.ts'
 import type { Submission } from '../../submit/job/submission.ts'
 import { printJobFailure } from '../../job-text/summary.ts'
 import { count } from '../../format/units.ts'
+import { paceWarning } from '../../job-text/pace.ts'
 
 /**
  * Waits for the plan and prints it to stdout. The exit code is 0, or 121 if there is no plan and no pool could provide
@@ -47,6 +48,8 @@ export async function printDryRun(options: {
       isPriceCeiling: view.isPriceCeiling,
       tokenRate: planned?.['tokenRate'],
       range: planned?.['range'],
+      totalGpus: view.totalGpus,
+      paceWarning: options.needs.perNode === true ? paceWarning(rows, view.totalGpus !== undefined) : undefined,
       poolStarts,
       egress: planned?.['egress'] ?? 'none',
       image: planned?.['image'],
@@ -61,7 +64,8 @@ export async function printDryRun(options: {
   else if (planned !== undefined && rows.length > 0) {
     output.out.line(planTable(output.out, rows, view.members, dependencyKindOf(planned)))
     output.err.line(timeLine(rows))
-    for (const line of planNotes(planned, rows, (options.needs.minNodes ?? 0) > 0)) output.err.line(line)
+    const { minNodes = 0, perNode } = options.needs
+    for (const line of planNotes(planned, rows, minNodes > 0, perNode)) output.err.line(line)
   }
   const relaxed = events.filter(({ event }) => event === 'job:relaxed')
   const shown = relaxed.filter((each) => each === relaxed.at(-1) || 'pypiTorch' in each || 'driverBelow' in each)
@@ -71,7 +75,8 @@ export async function printDryRun(options: {
 }
 
 /** Returns the number of missing providers if pools could start them all, or else undefined. */
-function poolStartsOf({ outcome, nodes, funnel }: JobView): number | undefined {
+function poolStartsOf({ outcome, nodes, funnel, totalGpus }: JobView): number | undefined {
+  if (totalGpus !== undefined) return undefined
   const missing = nodes - funnel.bids
   return outcome?.cause === EndCause.noProvider && missing > 0 && missing <= poolCapacity(funnel) ? missing : undefined
 }

@@ -51,6 +51,7 @@ import { recordRecipe } from '../../connection/own-recipes.ts'
 import { recordSubmission } from '../apply/in-place.ts'
 import { withInPlaceSetting } from '../apply/setting.ts'
 import { detachedPrices } from '../../job-text/price-notes.ts'
+import { maySpanNodes } from '../../../../protocol/fit/total.ts'
 
 /** After Ctrl+C during a submission, wait this long for the job's ID, since the node may already have accepted it. */
 const ID_TIMEOUT_MS = 500
@@ -205,7 +206,7 @@ export async function submitAndFollow(invocation: Invocation<RunFlags>, options:
     return ExitCode.ok
   }
   if (err.isBrief !== true) err.line(`job ${err.colors.bold(job)}`)
-  if (needs.perNode === true && needs.nodes === 1 && needs.sync === undefined && options.isConverted !== true)
+  if (needs.perNode === true && !maySpanNodes(needs) && needs.sync === undefined && options.isConverted !== true)
     err.line(err.colors.dim('  --per-node with one node: the program is started once, as rank 0 of 1'))
   const { submittedAt } = await responseJson(client.jobs[':job'].$get({ param: { job } }))
   const packed = `packed ${count(archive.files, 'file')}, ${bytes(archive.sizeBytes)}`

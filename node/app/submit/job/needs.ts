@@ -11,6 +11,7 @@ import { CREDITS } from '../../../../protocol/payment/money.ts'
 import { IN_PLACE_ONLY_IN_JOBS } from '../../../jobs/fields/in-place.ts'
 import { RANGE_ONLY_IN_JOBS } from '../../../jobs/fields/range.ts'
 import { JOB_FIELDS } from '../../../jobs/fields/table.ts'
+import { TOTAL_ONLY_IN_JOBS, USE_NODES } from '../../../jobs/fields/total.ts'
 
 /** Labels a flag in error messages: `--max-price`, or file, line and field if a job file set it. */
 export type LabelOf = (key: string) => string
@@ -72,7 +73,7 @@ export function withBudgetUnit<Job extends { needs: CostLimits }>(
   return unit === CREDITS ? job : { ...job, needs: { ...job.needs, limitUnit: unit } }
 }
 
-type NodeFlags = Pick<FieldFlags, 'nodes' | 'maxNodes'>
+type NodeFlags = Pick<FieldFlags, 'nodes' | 'maxNodes' | 'totalGpus'>
 
 /** Splits `--nodes 1..8` into `nodes` and `maxNodes`. @throws UsageError */
 export function expandRange<Flags extends NodeFlags>(flags: Flags): Flags {
@@ -87,15 +88,25 @@ export function expandRange<Flags extends NodeFlags>(flags: Flags): Flags {
   return { ...flags, nodes, maxNodes }
 }
 
-/** Prepares the flags of a file or an earlier job for overrides. A new `--nodes` replaces both ends of their range. */
-export function withoutReplacedRange<Flags extends NodeFlags>(flags: Flags, overrides: { nodes?: unknown }): Flags {
-  const { maxNodes: _, ...fixed } = flags
+/**
+ * Prepares the flags of a file or an earlier job for overrides. A new `--nodes` or `--total-gpus` replaces their size:
+ * both ends of a range, or a total.
+ */
+export function withoutReplacedRange<Flags extends NodeFlags>(
+  flags: Flags,
+  overrides: { nodes?: unknown; totalGpus?: unknown }
+): Flags {
+  const { maxNodes: _maxNodes, ...fixed } = flags
+  const { nodes: _nodes, totalGpus: _totalGpus, ...unsized } = fixed
+  // Null removes a field, and sets no new size.
+  if ((overrides.nodes ?? overrides.totalGpus ?? null) !== null) return unsized as Flags
   return overrides.nodes === undefined ? flags : (fixed as Flags)
 }
 
 /** For workloads that scale by their number of jobs. @throws UsageError */
 export function refuseRange(flags: NodeFlags, fix = 'autoscale a service with --replicas, like 1..8'): void {
   if (expandRange(flags).maxNodes !== undefined) throw new UsageError(RANGE_ONLY_IN_JOBS, fix)
+  if (flags.totalGpus !== undefined) throw new UsageError(TOTAL_ONLY_IN_JOBS, USE_NODES)
 }
 
 /** For workloads, whose many results cannot be applied. @throws UsageError */
@@ -115,9 +126,18 @@ export function readNeeds(rawFlags: FieldFlags, label: LabelOf = flagLabel): Nee
       `${label('sync')} runs the program on every provider`,
       'remove --no-per-node or perNode: false'
     )
-  if (flags.minNodes !== undefined) readInteger(label('minNodes'), flags.minNodes, 1, needs.nodes)
+  const isTotal = needs.totalGpus !== undefined
+  if (isTotal && flags.nodes !== undefined)
+    throw new UsageError(
+      `${label('totalGpus')} chooses the number of providers`,
+      `remove it, or remove ${label('nodes')}`
+    )
+  if (flags.minNodes !== undefined && !isTotal) readInteger(label('minNodes'), flags.minNodes, 1, needs.nodes)
+  const gpuFlag = flags.gpus ?? (isTotal ? '1' : undefined)
   const minima = readPart('gpus', flags, label)
-  if (flags.gpus === undefined || isNoGpu(flags.gpus))
+  if (isTotal && isNoGpu(gpuFlag ?? ''))
+    throw new UsageError(`${label('totalGpus')} asks for GPUs, but ${label('gpus')} for none`, 'use --nodes for CPUs')
+  if (gpuFlag === undefined || isNoGpu(gpuFlag))
     return { ...needs, gpus: undefined, ...(flags.memory === undefined ? {} : { packed: true }) }
-  return { ...needs, gpus: { ...gpus(label('gpus'), flags.gpus), ...minima } }
+  return { ...needs, gpus: { ...gpus(label('gpus'), gpuFlag), ...minima } }
 }

@@ -29,6 +29,7 @@ import { rangeProblem } from '../../../jobs/fields/range.ts'
 import { uploadRoot } from '../../../files/archive/upload-root.ts'
 import { localPathsOf } from '../local-paths.ts'
 import { readRepository, withRelativeScripts } from '../repository.ts'
+import { totalProblem } from '../../../jobs/fields/total.ts'
 
 /** The flags as commander returns them. */
 export interface RunFlags extends FieldFlags, UnsetFlag {
@@ -88,7 +89,9 @@ export function readSubmission(
   const needs = readNeeds(flags, label)
   // No error for `--gpus 0`, which also overrides a job file's driver requirements.
   const unusedGpuFlag =
-    flags.gpus === undefined ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0') : undefined
+    (flags.gpus ?? flags.totalGpus) === undefined
+      ? MINIMA.find((key) => flags[key] !== undefined && flags[key] !== '0')
+      : undefined
   if (unusedGpuFlag !== undefined)
     throw new UsageError(
       `${label(unusedGpuFlag)} applies to GPUs, but the job requests none`,
@@ -128,6 +131,7 @@ export function readSubmission(
   const localPaths = localPathsOf(dir, { repository }, env)
   const problem =
     inPlaceProblem({ inPlace: flags.inPlace, localPaths, env: programEnv }) ??
+    totalProblem({ needs, command, env: programEnv, image, split }, dir, root) ??
     rangeProblem({ needs, command, env: programEnv, image }) ??
     syncProblem({ needs, command, env: programEnv, image }) ??
     volumesProblem(parseVolumes(volume)) ??

@@ -8,6 +8,7 @@ import { convertSkyPilot } from './skypilot.ts'
 import { convertSlurm } from './slurm.ts'
 import { expandRange } from '../job/needs.ts'
 import { UsageError } from '../../command/errors.ts'
+import { USE_NODES } from '../../../jobs/fields/total.ts'
 
 const CONVERTERS = { SkyPilot: convertSkyPilot, dstack: convertDstack, Slurm: convertSlurm }
 
@@ -25,6 +26,8 @@ export function convert(tool: Tool, file: string, typed: TaskInvocation): Conver
       `a range of nodes autoscales a Ray job, but a ${tool} task needs a fixed number of providers`,
       'give --nodes one number'
     )
+  if (typed.flags.totalGpus !== undefined)
+    throw new UsageError(`a ${tool} task needs the same number of GPUs on every provider`, USE_NODES)
   const task = new Conversion(file, typed)
   CONVERTERS[tool](task)
   if (typed.flags.perNode === false)

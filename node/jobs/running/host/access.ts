@@ -14,6 +14,7 @@ import type { Access } from '../../../files/transfer/access.ts'
 import type { LeaseInfo } from '../../../lease/work/parts/context.ts'
 import { addsWorkers, isOriginal, replacementNumber } from '../../../../protocol/messages/roster.ts'
 import { partialData } from '../../../../protocol/provider/demands.ts'
+import { gpusByRank } from '../../../../protocol/fit/total.ts'
 
 /**
  * The first version whose nodes set all variables of `node/lease/work/rank-variables.ts`. Nodes of release 0.2.0 do
@@ -98,6 +99,7 @@ export function leaseInfo(state: PeerState, lease: LeaseKey, self: PeerId): Leas
     archiveSketch: needs.archiveSketch,
     features: needs.features,
     gpus: needs.gpus,
+    gpusByRank: commit && gpusByRank(commit),
     gpuVersions: {
       driver: row.grant.versions.driver ?? '',
       compute: row.grant.units.flatMap((unit) => unit.compute || [])

@@ -101,6 +101,7 @@ export function hostSettings(
         Feature.strict,
         Feature.subdir,
         Feature.sync,
+        Feature.totalGpus,
         Feature.urls,
         Feature.include,
         ...(levelHas(isolation.sandbox, 'mounts') && host.attachMissing === undefined ? [Feature.inPlace] : []),

@@ -48,8 +48,8 @@ import { imageNeed, packagesNeed } from './image-demands.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { digestOfFile } from '../../../core/disk/file-bytes.ts'
 import { isUrl } from '../../../files/buckets/address.ts'
-import { mostNodes } from '../../../../protocol/messages/roster.ts'
 import { localDirOf } from '../../ray-hints.ts'
+import { mayBeMultiNode } from '../../fields/size.ts'
 
 interface PackedRequirements {
   file: string
@@ -185,7 +185,7 @@ function withVolumeFeature(needs: JobSubmission['needs'], { volume }: JobSubmiss
 
 /** One provider needs no mount. */
 function withShared(needs: JobSubmission['needs'], { shared = [] }: JobSubmission): JobSubmission['needs'] {
-  return mostNodes(needs) > 1 && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
+  return mayBeMultiNode(needs) && shared.length > 0 ? withFeature(needs, Feature.shared) : needs
 }
 
 /** An older provider would start the program in `/work`, which is the root of a repository. */

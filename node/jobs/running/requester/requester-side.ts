@@ -43,9 +43,9 @@ import { gangOf } from '../../../../protocol/requester/job.ts'
 import { rulesOf } from '../../../../protocol/requester/state.ts'
 import { uploadAgain } from './buckets.ts'
 import type { WorkloadCosts } from '../../costs/ledger.ts'
-import { mostNodes } from '../../../../protocol/messages/roster.ts'
 import { extensionObstacle } from '../../../../protocol/requester/waiting.ts'
 import { formatDuration } from '../../../core/text/duration.ts'
+import { mayBeMultiNode } from '../../fields/size.ts'
 
 /** Orders phases by progress. `JobPhase` lists them in order, except for `waiting`. */
 function phaseIndex(phase: Job.JobPhase): number {
@@ -136,7 +136,7 @@ export class RequesterSide {
   async #reportProviderHistory({ needs, split }: JobSpec): Promise<void> {
     const { interpreter, people } = this.parts
     await reportPastFailures(this.parts, this)
-    if (mostNodes(needs) > 1 || split !== undefined) this.#reportLinks()
+    if (mayBeMultiNode(needs) || split !== undefined) this.#reportLinks()
     interpreter.report({ type: 'pastRuns', runs: await this.#pastRuns.all(this.#state.requester) })
     interpreter.report({ type: 'contacts', contacts: people.contacts })
     this.reportNetworkSize()

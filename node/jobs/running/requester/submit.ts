@@ -7,7 +7,7 @@ import { SwarmError } from '../../../../protocol/errors.ts'
 import { jobIdOf } from '../../../../protocol/job-id.ts'
 import type { Alternative, AudienceRule, Demands, JobSpec } from '../../../../protocol/job-spec.ts'
 import type { Dataset, PeerId } from '../../../../protocol/messages/messages.ts'
-import { survivesLosses, mostNodes } from '../../../../protocol/messages/roster.ts'
+import { survivesLosses } from '../../../../protocol/messages/roster.ts'
 import { hasCeiling } from '../../../../protocol/payment/prices.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { assemble } from '../../../files/archive/patch/patch-file.ts'
@@ -49,6 +49,8 @@ import { inPlaceProblem } from '../../fields/in-place.ts'
 import { expectsLocalPath, localMountsOf } from '../../fields/local-paths.ts'
 import { findLocalPathWarning } from '../../../files/archive/include/local-path.ts'
 import { rangeProblem, withRange } from '../../fields/range.ts'
+import { totalProblem, withTotal } from '../../fields/total.ts'
+import { mayBeMultiNode } from '../../fields/size.ts'
 
 /** A job that is stored locally and not yet offered. */
 export interface PackedJob extends SubmittedJob {
@@ -83,6 +85,8 @@ export async function packJob(
   signal?: AbortSignal
 ): Promise<PackedJob> {
   refuseHiddenTargets(submission.notify)
+  const unequal = totalProblem(submission)
+  if (unequal !== undefined) throw new NodeError(NodeErrorCode.totalRefused, unequal.join(': '))
   const unscalable = rangeProblem(submission)
   if (unscalable !== undefined) throw new NodeError(NodeErrorCode.rangeRefused, unscalable.join(': '))
   const problem = syncProblem(submission)
@@ -92,7 +96,7 @@ export async function packJob(
   const misplaced = inPlaceProblem(submission)
   if (misplaced !== undefined) throw new NodeError(NodeErrorCode.inPlaceRefused, misplaced.join(': '))
   try {
-    const complete = withStrict(withRange({ ...submission, needs: withSync(submission.needs) }))
+    const complete = withStrict(withRange({ ...submission, needs: withTotal(withSync(submission.needs)) }))
     return await packAndStore(complete, options, signal)
   } catch (cause) {
     if (cause instanceof SwarmError || !isDiskFull(cause)) throw cause
@@ -249,7 +253,7 @@ function retentionOf({ result = 'here', times }: JobSubmission): Pick<JobRecord,
 async function comparisonOf(submission: JobSubmission): Promise<Pick<JobRecord, 'comparison'>> {
   const { needs, env, origin, split } = submission
   const isIndependent = needs.perNode && (env['WORLD_SIZE'] === '1' || env['SWARM_MPI'] === 'local')
-  if (mostNodes(needs) < 2 || isIndependent || origin?.isReplica === true || split !== undefined) return {}
+  if (!mayBeMultiNode(needs) || isIndependent || origin?.isReplica === true || split !== undefined) return {}
   // Such a job outlives its lead, so it cannot use `--shared`.
   if (survivesLosses(needs)) return {}
   const usesOutput = await mentions(submission, /SWARM_OUTPUT|\/ray\/output|_swarm_call/)
@@ -394,7 +398,7 @@ function isTrialOrReplica({ origin }: { origin?: JobSubmission['origin'] }): boo
  */
 function withAudienceRules(spec: JobSpec, only: AudienceRule[]): JobSpec {
   if (only.length === 0) return spec
-  if (mostNodes(spec.needs) === 1) return { ...spec, only }
+  if (!mayBeMultiNode(spec.needs)) return { ...spec, only }
   const withRelayCommit = <D extends Demands>(demands: D): D => ({
     ...demands,
     needs: { ...demands.needs, relayCommit: true }

@@ -59,6 +59,8 @@ export interface LeaseInfo {
   ridesOutOutages?: boolean
   /** Whether every member runs the job's command (`--per-node`). */
   isPerNode?: boolean
+  /** With `--total-gpus`: the members' numbers of GPUs. */
+  gpusByRank?: readonly number[] | undefined
   /** This member's role in a job with `--sync`. */
   sync?: SyncRole | undefined
   /** Whether this member joined a running attempt with `--sync`. Its writes are discarded. */

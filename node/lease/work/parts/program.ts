@@ -322,9 +322,9 @@ export class LeaseProgram {
     const { network, effect, info } = this.#options
     const gpus = effect.units.filter(isGpu).length
     const addresses = network.members.map(({ address }) => address)
-    const { joinsTrainings: isShared = false, sync, split } = info() ?? {}
+    const { joinsTrainings: isShared = false, sync, split, gpusByRank } = info() ?? {}
     return {
-      ...rankVariables({ rank, addresses, gpus, isShared, env, layers: split?.layers }),
+      ...rankVariables({ rank, addresses, gpus, gpusByRank, isShared, env, layers: split?.layers }),
       ...(sync && syncVariables(sync))
     }
   }

@@ -18,6 +18,8 @@ class Fields(TypedDict, total=False):
     nodes: int
     # autoscale a Ray job up to this many providers; nodes 1..8 sets both numbers (default: no autoscaling)
     max_nodes: int
+    # number of GPUs in all, on as few providers as possible, instead of nodes; gpus selects their model and memory
+    total_gpus: int
     # keep running after losing providers, as long as this many remain (default: all are required)
     min_nodes: int
     # run the program on every provider, as torchrun and similar launchers require (default: run it once)

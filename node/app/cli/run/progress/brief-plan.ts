@@ -37,10 +37,10 @@ export function isFree({ priceMicroPerGpuHour, payment }: PlanRow): boolean {
 /** The plan's costs and warnings. Before a question, also its providers and its expected time. */
 export function briefPlanLines(
   planned: LogEvent,
-  { isElastic, asks }: { isElastic: boolean; asks: boolean }
+  { isElastic, isPerNode, asks }: { isElastic: boolean; isPerNode?: boolean; asks: boolean }
 ): string[] {
   const rows = (planned['plan'] ?? []) as PlanRow[]
-  const notes = planNotes(planned, rows.map(withoutStatistics), isElastic)
+  const notes = planNotes(planned, rows.map(withoutStatistics), isElastic, isPerNode)
   if (!asks || isHarmless(planned)) return notes
   const chosen = rows.filter(({ role }) => role === 'member')
   return [`plan: run on ${listed(chosen.map(providerText))}`, ...replacementLines(rows), ...notes, timeLine(rows)]

@@ -51,6 +51,7 @@ import { type LatestScalar, latestScalars, type ScalarCurve } from '../../../../
 import { createPreparationPrinter } from './preparation.ts'
 import { scalarsText } from '../../../format/scalars.ts'
 import { currentPriceLines, type Priced } from '../../../job-text/prices.ts'
+import { wantedText } from '../../../format/members.ts'
 
 /** Without a terminal, the program's metrics are printed at most this often. */
 const REPORT_INTERVAL_MS = 10_000
@@ -62,6 +63,8 @@ export interface ProgressContext {
   showPlan: boolean
   /** Whether the job may restart after losing a provider. */
   isElastic?: boolean
+  /** Whether every member runs the program. */
+  isPerNode?: boolean | undefined
   /** Whether the user is prompted before the job starts. */
   asks?: boolean | undefined
 }
@@ -221,14 +224,14 @@ function planKey(plan: readonly PlanRow[]): string {
 
 /** Shows an event on the way to the start without bids and leases. Returns false for any other event. */
 function showBriefly(context: EventContext, event: LogEvent, view: JobView): boolean {
-  const { steps, sink, relayed, planLines, isElastic = false, asks = false } = context
+  const { steps, sink, relayed, planLines, isElastic = false, isPerNode = false, asks = false } = context
   switch (event.event) {
     case 'job:offered':
       if (event['isSplit'] === true) return false
-      steps.now(view.nodes === 1 ? 'looking for a provider' : `looking for ${view.nodes} providers`)
+      steps.now(`looking for ${view.nodes === 1 && view.totalGpus === undefined ? 'a provider' : wantedText(view)}`)
       return true
     case 'job:planned': {
-      const lines = briefPlanLines(event, { isElastic, asks })
+      const lines = briefPlanLines(event, { isElastic, isPerNode, asks })
       steps.now('')
       if (lines.some((line) => !planLines.has(line))) for (const line of lines) steps.note(line)
       planLines.clear()
@@ -264,7 +267,7 @@ function showEvent(context: EventContext, event: LogEvent, view: JobView): void 
       if (event['isSplit'] === true) return steps.now('no single provider fits; asking your machines and friends')
       steps.done(
         'offer',
-        `asked the network for ${count(view.nodes, 'provider')}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`,
+        `asked the network for ${wantedText(view)}${event.attempt === 1 ? '' : ` (attempt ${event.attempt})`}`,
         event.t
       )
       return steps.now('collecting bids')
@@ -366,7 +369,7 @@ function showOutcome({ steps, sink }: Pick<ProgressContext, 'steps' | 'sink'>, e
 }
 
 function printPlan(
-  { steps, sink, showPlan: isShown, isElastic, asks, plan: rows }: EventContext,
+  { steps, sink, showPlan: isShown, isElastic, isPerNode, asks, plan: rows }: EventContext,
   event: LogEvent,
   view: JobView
 ): void {
@@ -377,7 +380,7 @@ function printPlan(
     `${count(rows.length, 'bid')}, chose ${listed(chosen)}  ${sink.colors.dim(funnelLine(view.funnel))}`,
     event.t
   )
-  for (const line of planNotes(event, rows, isElastic === true)) steps.note(line)
+  for (const line of planNotes(event, rows, isElastic === true, isPerNode)) steps.note(line)
   const environmentKind = dependencyKindOf(event)
   if (environmentKind !== undefined) steps.note(readinessLine(rows, environmentKind))
   // Unless the user is about to be prompted, print the time estimate only if there is one.

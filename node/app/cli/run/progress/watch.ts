@@ -58,7 +58,8 @@ export async function watchJob(options: WatchOptions): Promise<number> {
   })
   const showPlan = output.err.isTerminal || options.asks
   const isElastic = (options.needs?.minNodes ?? 0) > 0
-  const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, asks: options.asks })
+  const isPerNode = options.needs?.perNode
+  const progress = createProgress({ steps, sink: output.err, showPlan, isElastic, isPerNode, asks: options.asks })
   let latest: JobView | undefined
   const logSink = output.json ? output.err : output.out
   const clearingSink = {
