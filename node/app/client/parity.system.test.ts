@@ -68,6 +68,10 @@ const JOBS: Row[] = [
     warnings: ['/tmp/ck is neither uploaded nor downloaded']
   },
   {
+    job: { command, totalGpus: 6, gpus: '24GB..' },
+    submission: { needs: { nodes: 1, totalGpus: 6, gpus: { count: 1, minMemoryGb: 24 } } }
+  },
+  {
     job: { command, image: '127.0.0.1:1/lab/train:1', data: { model: 'hf:lab/gated', code: 'train.py' } },
     submission: {
       image: '127.0.0.1:1/lab/train:1',
