@@ -1,12 +1,12 @@
 import test from 'ava'
-import { featureMismatch } from '../../../../protocol/fit/features.ts'
-import { totalProblem, withTotal } from '../../../jobs/fields/total.ts'
-import { paidUnits } from '../../../jobs/prices/units.ts'
-import type { UsageError } from '../../command/errors.ts'
-import { ProgramJobSchema, SubmitSchema } from '../../schema/jobs.ts'
-import { changedFields } from '../requests.ts'
-import { refuseRange } from './needs.ts'
-import { readSubmission, type RunFlags, type Submission } from './submission.ts'
+import { featureMismatch } from '../../../protocol/fit/features.ts'
+import { totalProblem, withTotal } from '../../jobs/fields/total.ts'
+import { paidUnits } from '../../jobs/prices/units.ts'
+import type { UsageError } from '../command/errors.ts'
+import { ProgramJobSchema, SubmitSchema } from '../schema/jobs.ts'
+import { changedFields } from './requests.ts'
+import { refuseRange } from './job/needs.ts'
+import { readSubmission, type RunFlags, type Submission } from './job/submission.ts'
 
 const read = (flags: RunFlags, command = 'torchrun -m train'): Submission =>
   readSubmission({ totalGpus: 6, perNode: true, workingDir: 'none', ...flags }, command.split(' '), {}, false)
