@@ -11,6 +11,7 @@ export const COMMAND_ROWS: Readonly<Record<string, readonly CommandRow[]>> = {
   run: [
     ['--name fresh --only nobody -- true', NO_FRIEND],
     ['--output new/job --data other -- true', /no dataset/],
+    ['--output new/job --total-gpus 6 -- mpirun true', /same number of GPUs/],
     ['refused-steps.yaml', NO_FRIEND]
   ],
   cancel: [['--all each other', /other/]],

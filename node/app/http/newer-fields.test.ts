@@ -35,6 +35,7 @@ test('a job with newer fields never reaches a node that would ignore them', asyn
   }))
     await t.throwsAsync(post(route, body), { message: /has no autoscaling/ })
   await t.throwsAsync(post('jobs', { inPlace: true }), { message: /has no --in-place/ })
+  await t.throwsAsync(post('jobs', { needs: { totalGpus: 6 } }), { message: /has no --total-gpus/ })
   t.is(posts, 0)
   await post('jobs', {
     name: 'shared',

@@ -25,7 +25,9 @@ export interface LeaseMpiOptions {
   /** The prefix of paths in the sandbox. Empty if it has its own mount namespace. */
   root: string
   /** Returns the job's details, once they are known. `driver` is the job's lead. */
-  info: () => { isPerNode?: boolean; driver: PeerId | undefined } | undefined
+  info: () =>
+    | { isPerNode?: boolean; gpusByRank?: readonly number[] | undefined; driver: PeerId | undefined }
+    | undefined
   /** The lease's units. */
   effect: { units: readonly UnitOffer[] }
   /** Aborted when no program of the lease runs any more. */
@@ -74,7 +76,8 @@ export class LeaseMpi {
       root,
       addresses: [launcher, ...members.filter((member) => member !== launcher)].map(({ address }) => address),
       slots: effect.units.filter(isGpu).length || Math.max(1, cpus),
-      hasGpus: effect.units.some(isGpu)
+      hasGpus: effect.units.some(isGpu),
+      isUnequal: new Set(info()?.gpusByRank).size > 1
     }
     // Listen only if the sandbox has its own mount namespace, so that `root` is empty. With prefixed paths, Open MPI
     // would not find the launcher's working directory here, and would silently run in the home directory.

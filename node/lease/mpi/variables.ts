@@ -13,18 +13,29 @@ export interface MpiLayout {
   /** How many processes Open MPI starts on each member if the command has no `-n`. */
   slots: number
   hasGpus: boolean
+  /** Whether the members have different numbers of GPUs, which no mapping of MPI's launchers follows. */
+  isUnequal?: boolean
   /** The prefix of paths in the sandbox; see `rootOf`. */
   root: string
 }
 
+const REFUSING_AGENT = `#!/bin/sh
+echo 'swarm: MPI needs the same number of GPUs on every provider. Replace --total-gpus with --nodes and --gpus' >&2
+sleep 1; kill -9 $PPID
+exit 255
+`
+
 /** The contents of `MPI_FOLDER`, by file name. */
-export function mpiFiles({ addresses, slots, root }: MpiLayout): Record<string, string> {
+export function mpiFiles({ addresses, slots, root, isUnequal }: MpiLayout): Record<string, string> {
   const agentArgs = `-I -S ${root}${SandboxPaths.swarm}/_swarm_attach/mpi_agent.py ${addresses[0]} ${MPI_LAUNCH_PORT} "$@"`
   return {
     'openmpi-hosts': addresses.map((address) => `${address} slots=${slots}\n`).join(''),
     // Hydra is MPICH's launcher. With slots, it would fill the first member before it uses the second.
     'hydra-hosts': addresses.map((address) => `${address}\n`).join(''),
-    agent: `#!/bin/sh
+    agent:
+      isUnequal === true
+        ? REFUSING_AGENT
+        : `#!/bin/sh
 for python in ${root}${SandboxPaths.runtime}/bin/python python3; do
   "$python" -I -S -c '' 2> /dev/null && exec "$python" ${agentArgs}
 done

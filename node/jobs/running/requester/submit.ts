@@ -37,7 +37,7 @@ import { archiveOwner } from '../../../files/transfer/blobs.ts'
 import type { JobRecord } from '../../../files/transfer/job-files.ts'
 import { inputsOf } from './job-inputs.ts'
 import { type Lineage, originOf } from './lineage.ts'
-import { mentions, mentionsRay, needsRayAtOnce } from '../../ray-hints.ts'
+import { localDirOf, mentions, mentionsRay, needsRayAtOnce } from '../../ray-hints.ts'
 import { packSource, type SourceOptions } from './source.ts'
 import { withRequirementsText } from '../../snapshot.ts'
 import { syncProblem, withSync } from '../../fields/sync.ts'
@@ -51,6 +51,7 @@ import { findLocalPathWarning } from '../../../files/archive/include/local-path.
 import { rangeProblem, withRange } from '../../fields/range.ts'
 import { totalProblem, withTotal } from '../../fields/total.ts'
 import { mayBeMultiNode } from '../../fields/size.ts'
+import { uploadRoot } from '../../../files/archive/upload-root.ts'
 
 /** A job that is stored locally and not yet offered. */
 export interface PackedJob extends SubmittedJob {
@@ -85,7 +86,8 @@ export async function packJob(
   signal?: AbortSignal
 ): Promise<PackedJob> {
   refuseHiddenTargets(submission.notify)
-  const unequal = totalProblem(submission)
+  const dir = localDirOf(submission)
+  const unequal = totalProblem(submission, dir, uploadRoot(dir, submission))
   if (unequal !== undefined) throw new NodeError(NodeErrorCode.totalRefused, unequal.join(': '))
   const unscalable = rangeProblem(submission)
   if (unscalable !== undefined) throw new NodeError(NodeErrorCode.rangeRefused, unscalable.join(': '))
