@@ -9,13 +9,14 @@ import { systemClock } from '../../core/clock.ts'
 import { DiskStore } from './disk-store.ts'
 import { StoreRegistry } from './store-registry.ts'
 import { EventLog } from '../../core/events/events.ts'
-import { RequesterCopies } from './requester-copy.ts'
+import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
+import { RequesterCopies, type RequesterCopiesOptions } from './requester-copy.ts'
 
 const JOB = 'j-00112233445566aa'
 const COPY_EVERY_MS = 20
 
 /** A provider's store, this node's stores, and the copies between them. */
-async function setUp(t: ExecutionContext) {
+async function setUp(t: ExecutionContext, options: Partial<RequesterCopiesOptions> = {}) {
   const dir = mkdtempSync(join(tmpdir(), 'swarm-copies-'))
   const theirs = await DiskStore.open(join(dir, 'theirs'))
   const stores = new StoreRegistry(join(dir, 'mine'), systemClock)
@@ -41,7 +42,8 @@ async function setUp(t: ExecutionContext) {
     events,
     onlyProvider,
     copyEveryMs: COPY_EVERY_MS,
-    openEveryMs: 0
+    openEveryMs: 0,
+    ...options
   })
   t.teardown(async () => {
     await copies.stop()
@@ -138,6 +140,60 @@ test.serial('a program that stores nothing for a long time is still asked each m
   await passInterval()
   t.like(await kept(), { text: 'one' })
 })
+
+/** A running job with a long poll that the test answers, and intervals that it lets pass. */
+async function withLongPoll(t: ExecutionContext) {
+  const clock = install({ toFake: ['setInterval', 'clearInterval'] })
+  t.teardown(() => clock.uninstall())
+  const polls: Array<PromiseWithResolvers<boolean> & { signal: AbortSignal }> = []
+  const parts = await setUp(t, {
+    openEveryMs: Infinity,
+    awaitChange: async (_holder, _request, signal) => {
+      const poll = { ...Promise.withResolvers<boolean>(), signal }
+      polls.push(poll)
+      return await poll.promise
+    }
+  })
+  const pass = async (intervals: number): Promise<void> => {
+    for (let round = 0; round < intervals; round++) {
+      await new Promise((resolve) => setImmediate(resolve))
+      await parts.copies.settled(JOB)
+      clock.tick(COPY_EVERY_MS)
+    }
+    await parts.copies.settled(JOB)
+  }
+  parts.events.emit({ event: 'job:started', job: JOB, attempt: 1 })
+  await pass(5)
+  return { ...parts, polls, pass }
+}
+
+test.serial('a long poll replaces the requests until a change, which is copied and confirmed', async (t) => {
+  const { events, copies, asked, polls, pass, put, kept } = await withLongPoll(t)
+  polls[0]?.resolve(false)
+  await pass(5)
+  t.deepEqual([asked.length, polls.length], [1, 2])
+  await put('swarm-trial/checkpoint', 'one')
+  polls[1]?.resolve(true)
+  await pass(5)
+  t.like(await kept(), { text: 'one' })
+  t.deepEqual([asked.length, polls.length], [3, 3])
+  events.emit({ event: 'job:ended', job: JOB })
+  await copies.settled(JOB)
+  t.true(polls[2]?.signal.aborted, "the job's end does not wait for the poll")
+})
+
+for (const [what, code, pollCount] of [
+  ['a provider without long polls is asked at each interval', TransferErrorCode.badRequest, 1],
+  ['a long poll that was cut is followed by a request, and tried again', TransferErrorCode.cut, 2]
+] as const)
+  test.serial(what, async (t) => {
+    const { polls, pass, put, kept } = await withLongPoll(t)
+    await put('swarm-trial/checkpoint', 'one')
+    polls[0]?.reject(new TransferError(code, 'no'))
+    await pass(5)
+    t.like(await kept(), { text: 'one' })
+    t.is(polls.length, pollCount)
+  })
 
 test('other jobs are not copied, and a job that stores nothing is asked less and less often', async (t) => {
   const { copies, asked, progress } = await setUp(t)

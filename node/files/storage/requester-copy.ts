@@ -6,6 +6,7 @@
 import { KeyedQueue } from '../../core/queues.ts'
 import { EndCause, type JobId, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { EventLog, LogEvent } from '../../core/events/events.ts'
+import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import { compareVersions, type StorageVersion } from './entry.ts'
 import { restoreStorage } from './restore.ts'
 import { PROGRAM_STORAGE, type StorageSpec } from './room.ts'
@@ -40,6 +41,8 @@ export interface RequesterCopiesOptions {
   onEnded?: (job: JobId) => Promise<void>
   /** The interval of periodic copies. @default 60000 */
   copyEveryMs?: number
+  /** A long poll, which replaces the periodic requests while the storage does not change. */
+  awaitChange?: StorageService['awaitChange']
   /** Overrides `OPEN_EVERY_MS`, for tests. @default 600000 */
   openEveryMs?: number
 }
@@ -53,6 +56,8 @@ class CopyState {
   isEmpty = false
   /** The latest version that was copied completely. */
   completeVersion?: StorageVersion
+  /** The provider's version, if the last request found nothing to copy and nothing is left to confirm. */
+  idleVersion: StorageVersion | undefined
   /** When the local copy was last confirmed to be complete. */
   openedMs = 0
 }
@@ -61,7 +66,8 @@ class CopyState {
 export class RequesterCopies {
   readonly #options: RequesterCopiesOptions
   readonly #jobs = new Map<JobId, CopyState>()
-  readonly #timers = new Map<JobId, NodeJS.Timeout>()
+  /** Aborting one ends a job's periodic copies. */
+  readonly #pollings = new Map<JobId, AbortController>()
   readonly #stopping = new AbortController()
   readonly #unsubscribe: () => void
   /** Serializes each job's copies, and their final removal. */
@@ -75,7 +81,7 @@ export class RequesterCopies {
   async stop(): Promise<void> {
     this.#unsubscribe()
     this.#stopping.abort()
-    for (const timer of this.#timers.values()) clearInterval(timer)
+    for (const polling of this.#pollings.values()) polling.abort()
     await this.#queue.idle()
   }
 
@@ -91,7 +97,7 @@ export class RequesterCopies {
     const isWithdrawn = event.event === 'job:lease-ended' && event['cause'] === EndCause.withdrawn
     // A job that autoscales also has workers, but its storage is copied only from the lead.
     const peer = this.#options.onlyProvider(job)
-    if (isWithdrawn && (peer ?? event.peer) === event.peer && this.#timers.has(job)) this.#onWithdrawn(job, event)
+    if (isWithdrawn && (peer ?? event.peer) === event.peer && this.#pollings.has(job)) this.#onWithdrawn(job, event)
     if (peer === undefined) return
     // This node may have restarted while the program ran.
     const isRunning = event.event === 'job:started' || (event.event === 'job:resumed' && event['state'] === 'running')
@@ -102,13 +108,30 @@ export class RequesterCopies {
   #onRunning(job: JobId, event: LogEvent): void {
     const { copyEveryMs = COPY_EVERY_MS, onlyProvider } = this.#options
     const peer = onlyProvider(job)
-    const copyPeriodically = (): void => {
+    const polling = new AbortController()
+    let { awaitChange } = this.#options
+    let isWaiting = false
+    const copyPeriodically = async (): Promise<void> => {
+      if (isWaiting) return
       const state = this.#jobs.get(job)
+      if (awaitChange !== undefined && peer !== undefined && state?.idleVersion !== undefined) {
+        isWaiting = true
+        const request = { job, attempt: event.attempt ?? 1, seen: state.idleVersion }
+        const hasChanged = await awaitChange(peer, request, polling.signal).catch((error: unknown) => {
+          // Providers up to 0.7.0 have no long poll.
+          if (error instanceof TransferError && error.code === TransferErrorCode.badRequest) awaitChange = undefined
+          return true
+        })
+        isWaiting = false
+        if (polling.signal.aborted || (!hasChanged && (state.isEmpty || this.#isFresh(state)))) return
+      }
       if (state?.isEmpty === true) state.reportsSkipped = state.reportsToSkip
       this.#onProgress(job, { ...event, ...(peer && { peer }) })
     }
-    clearInterval(this.#timers.get(job))
-    this.#timers.set(job, setInterval(copyPeriodically, copyEveryMs).unref())
+    const timer = setInterval(() => void copyPeriodically(), copyEveryMs).unref()
+    polling.signal.addEventListener('abort', () => clearInterval(timer))
+    this.#pollings.get(job)?.abort()
+    this.#pollings.set(job, polling)
   }
 
   /**
@@ -129,9 +152,13 @@ export class RequesterCopies {
     this.#queue.run(job, copyAndConfirm).catch(() => {})
   }
 
+  #isFresh({ openedMs }: CopyState): boolean {
+    return performance.now() - openedMs < (this.#options.openEveryMs ?? OPEN_EVERY_MS)
+  }
+
   #onEnded(job: JobId): void {
-    clearInterval(this.#timers.get(job))
-    this.#timers.delete(job)
+    this.#pollings.get(job)?.abort()
+    this.#pollings.delete(job)
     this.#queue.run(job, async () => await this.#options.onEnded?.(job)).catch(() => {})
     if (!this.#jobs.delete(job)) return
     this.#queue.run(job, async () => await this.#options.storages.stores.forget(job)).catch(() => {})
@@ -169,13 +196,15 @@ export class RequesterCopies {
   async #copyFrom(peer: PeerId, job: JobId, attempt: number, state: CopyState): Promise<'all' | 'some' | 'nothing'> {
     const { self, storages, events, room = PROGRAM_STORAGE } = this.#options
     const source = storages.source(self, job, attempt)
+    state.idleVersion = undefined
     const index = await source
       .index(peer, AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(10_000)]), state.completeVersion)
       .catch(() => undefined)
     if (index === undefined) return 'nothing'
     const isUnchanged =
       state.completeVersion !== undefined && compareVersions(index.version, state.completeVersion) === 0
-    if (isUnchanged && performance.now() - state.openedMs < (this.#options.openEveryMs ?? OPEN_EVERY_MS)) return 'all'
+    if (isUnchanged || index.entries.length === 0) state.idleVersion = index.version
+    if (isUnchanged && this.#isFresh(state)) return 'all'
     if (!isUnchanged && index.entries.length === 0) return 'nothing'
     const store = await storages.stores.acquire(job, { requester: self, retentionMs: RETENTION_MS })
     const isUpToDate = (): boolean =>

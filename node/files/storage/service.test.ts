@@ -3,7 +3,7 @@ import { streamPair } from '@libp2p/utils'
 import test, { type ExecutionContext } from 'ava'
 import { systemClock } from '../../core/clock.ts'
 import { scratch } from '../data/_sets.ts'
-import { type StorageRequest, StreamReader } from '../transfer/wire.ts'
+import { type ChangeRequest, type StorageRequest, StreamReader } from '../transfer/wire.ts'
 import { entryOf, save } from './_checkpoints.ts'
 import { PROGRAM_STORAGE } from './room.ts'
 import { StorageService } from './service.ts'
@@ -12,15 +12,19 @@ const JOB = 'j-0123456789abcdef'
 const { signal } = new AbortController()
 
 /** A requester that also holds its job's storage, and whose streams lead back to itself. */
-async function open(t: ExecutionContext) {
+async function open(t: ExecutionContext, onRequest = (): void => {}) {
   const clock = { ...systemClock, now: 0, monoMs: () => clock.now }
   const served: Array<Promise<void>> = []
   const openStream = async () => {
     const [near, far] = await streamPair()
     served.push(
-      new StreamReader(far)
-        .json()
-        .then(async (request) => await service.serve(far, request as StorageRequest, 'me', signal))
+      new StreamReader(far).json().then(async (json) => {
+        const request = json as StorageRequest | ChangeRequest
+        onRequest()
+        await (request.kind === 'change'
+          ? service.serveChange(far, request, signal)
+          : service.serve(far, request, 'me', signal))
+      })
     )
     return near
   }
@@ -60,6 +64,31 @@ test('the requester gets the list of checkpoints unless it has this version, and
   t.deepEqual(service.copied(JOB), { changes: 2, silentMs: 30 })
   service.forgetCopied(JOB)
   t.is(service.copied(JOB), undefined)
+})
+
+test('a long poll ends at a change or after a while, and the requester counts as present meanwhile', async (t) => {
+  let arrival = Promise.withResolvers<void>()
+  const { service, store, clock, served } = await open(t, () => arrival.resolve())
+  const poll = async (seen = store.version) => {
+    arrival = Promise.withResolvers<void>()
+    const answer = service.awaitChange('holder', { job: JOB, attempt: 1, seen }, signal)
+    await arrival.promise
+    return { answer }
+  }
+  await service.source('me', JOB, 1).index('holder', signal, store.version)
+  await Promise.all(served)
+  t.true(await (await poll({ attempt: 0, seq: 1 })).answer)
+
+  clock.now = 40_000
+  const unchanged = await poll()
+  t.deepEqual(service.copied(JOB), { changes: 2, silentMs: 0 })
+  clock.now += 15_000
+  t.false(await unchanged.answer)
+
+  const changed = await poll()
+  await save(store, 'ccc')
+  t.true(await changed.answer)
+  t.is(service.copied(JOB)?.changes, 2, 'a long poll confirms no copy')
 })
 
 test('a ticket is valid for one peer, job and attempt', async (t) => {

@@ -10,6 +10,7 @@
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
@@ -18,7 +19,7 @@ import type { Config } from '../../core/config/index.ts'
 import { sendTransferRequest, requestTransferJson, type Dialler, readTransferBody } from '../transfer/ask.ts'
 import { TransferError, TransferErrorCode } from '../transfer/errors.ts'
 import type { StorageAccess } from '../transfer/server.ts'
-import { sendBytes, sendJson, sendLine, type StorageRequest } from '../transfer/wire.ts'
+import { type ChangeRequest, sendBytes, sendJson, sendLine, type StorageRequest } from '../transfer/wire.ts'
 import { compareVersions, indexIn, type StorageVersion } from './entry.ts'
 import type { StorageSource } from './restore.ts'
 import type { StorageSpec } from './room.ts'
@@ -33,6 +34,9 @@ export interface RequesterCopyStatus {
 }
 
 const SWEEP_EVERY_MS = 600_000
+/** How long a long poll is held. The requester gives up on a silent stream after 20 s. */
+const LONG_POLL_MS = 15_000
+const CHECK_VERSION_EVERY_MS = 200
 const MAX_TICKET_BYTES = 1024
 const MAX_INDEX_BYTES = 8 * 1024 * 1024
 const MIB = 1024 * 1024
@@ -157,6 +161,25 @@ export class StorageService implements StorageAccess {
       status.requests -= 1
       status.askedMono = this.#options.clock.monoMs()
     }
+  }
+
+  /** Resolves with true once the holder's storage has another version than `seen`, or with false after a while. */
+  async awaitChange(holder: PeerId, request: Omit<ChangeRequest, 'kind'>, signal: AbortSignal): Promise<boolean> {
+    return (await requestTransferJson(this.#options.network, holder, { kind: 'change', ...request }, signal)) !== false
+  }
+
+  /** Answers `awaitChange`. It does not open the store, which would keep it from being closed and deleted. */
+  async serveChange(stream: Stream, { job, seen }: ChangeRequest, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options
+    const untilMono = clock.monoMs() + LONG_POLL_MS
+    const hasChanged = (): boolean => compareVersions(this.stores.openVersion(job) ?? seen, seen) !== 0
+    while (clock.monoMs() < untilMono && !hasChanged()) {
+      const status = this.#copyStatusByJob.get(job)
+      if (status !== undefined) status.askedMono = clock.monoMs()
+      await delay(CHECK_VERSION_EVERY_MS)
+      if (stream.status !== 'open' || signal.aborted) return stream.abort(new Error('no longer wanted'))
+    }
+    await sendJson(stream, hasChanged(), signal)
   }
 
   /** The status of the requester's copy. Undefined if the requester has never sent a request. */

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import type { JobId, PeerId } from '../../../protocol/messages/messages.ts'
 import type { Clock } from '../../core/clock.ts'
 import { DiskStore } from './disk-store.ts'
+import type { StorageVersion } from './entry.ts'
 import { readJson } from '../../core/text/json.ts'
 import { KeyedQueue } from '../../core/queues.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
@@ -76,6 +77,11 @@ export class StoreRegistry {
     } finally {
       await this.release(job)
     }
+  }
+
+  /** The version of a job's store while it is open. A closed one cannot change. */
+  openVersion(job: JobId): StorageVersion | undefined {
+    return this.#openStores.get(job)?.store.version
   }
 
   /** Reads a store's metadata. Returns undefined if the store does not exist. */

@@ -169,7 +169,7 @@ export async function startNetwork(t: ExecutionContext, servings: Array<Serving 
         ticket: () => '',
         serve: async (stream) => await stream.close()
       },
-      saved: { serve: async (stream) => await stream.close() },
+      saved: { serve: async (stream) => await stream.close(), serveChange: async (stream) => await stream.close() },
       spans: async () => [{ step: 'tunnel', startAt: 1, ms: 2 }],
       emit: () => {},
       metrics: createMetrics()

@@ -39,6 +39,7 @@ const ACCESS_CHECKS: Readonly<Record<TransferRequest['kind'], Exclude<keyof Acce
   data: 'mayFollow',
   paths: 'mayFollow',
   usage: 'mayFollow',
+  change: 'mayFollow',
   dashboard: 'mayAttach',
   port: 'mayAttach',
   shell: 'mayAttach',

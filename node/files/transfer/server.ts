@@ -24,6 +24,7 @@ import {
   sendLine,
   type DoubleLeaseRequest,
   type StepSpan,
+  type ChangeRequest,
   type StorageRequest,
   StreamReader,
   type TransferRequest
@@ -39,7 +40,7 @@ const MAX_CONNECTIONS = 1024
  * Long-lived requests that stay open while a job runs. They have their own limit, so that a requester with many jobs
  * here can still send other requests.
  */
-const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket']
+const FEED_KINDS: ReadonlyArray<TransferRequest['kind']> = ['log', 'paths', 'usage', 'bucket', 'change']
 /** How long a peer may take to send its request. */
 const REQUEST_TIMEOUT_MS = 10_000
 
@@ -72,7 +73,9 @@ export interface ServerOptions {
   /** Serves the files that attempts left in a job's checkpoint storage on this node. */
   storages: StorageAccess
   /** Serves the automatic backup of files that programs wrote outside that storage. */
-  saved: Pick<StorageAccess, 'serve'>
+  saved: Pick<StorageAccess, 'serve'> & {
+    serveChange(stream: Stream, request: ChangeRequest, signal: AbortSignal): Promise<void>
+  }
   uploader: Pick<Uploader, 'serve'>
   directUploads: Pick<DirectUploads, 'serve'>
   /** How long each phase of an attempt took on this node. */
@@ -174,6 +177,8 @@ export class TransferServer {
         return await this.#options.storages.serve(stream, request, from, this.#stopping.signal)
       case 'saved':
         return await this.#options.saved.serve(stream, request, from, this.#stopping.signal)
+      case 'change':
+        return await this.#options.saved.serveChange(stream, request, this.#stopping.signal)
       case 'upload':
       case 'patch':
         return await this.#options.uploader.serve(reader, request, from, this.#stopping.signal)

@@ -33,6 +33,8 @@ const HUB_REQUEST = z.discriminatedUnion('ask', [
 ])
 export type RequesterHubRequest = z.infer<typeof HUB_REQUEST>
 
+const STORAGE_VERSION = z.object({ attempt: z.int(), seq: z.int() })
+
 /**
  * One request. Files (archives, outputs and complete logs) are fetched over `/swarm/blob/1.0.0`.
  */
@@ -70,8 +72,10 @@ const REQUEST = z.discriminatedUnion('kind', [
     sha256: z.union([z.literal(''), DIGEST]),
     ticket: z.string().regex(/^[\w-]{1,512}$/),
     /** The index version that the client has. If it is still the latest, the response omits the entries. */
-    have: z.object({ attempt: z.int(), seq: z.int() }).optional()
+    have: STORAGE_VERSION.optional()
   }),
+  /** A long poll, which is answered when `saved` has another version than `seen`, or after a while. Since 0.8.0. */
+  z.object({ kind: z.literal('change'), ...JOB_FIELDS, seen: STORAGE_VERSION }),
   /** A TCP connection to a port inside the lease's network. Since 0.2.0. */
   z.object({ kind: z.literal('port'), ...JOB_FIELDS, port: z.int().min(1).max(65_535) }),
   /**
@@ -109,6 +113,7 @@ const REQUEST = z.discriminatedUnion('kind', [
 ])
 export type TransferRequest = z.infer<typeof REQUEST>
 export type StorageRequest = Extract<TransferRequest, { kind: 'storage' | 'saved' }>
+export type ChangeRequest = Extract<TransferRequest, { kind: 'change' }>
 export type DoubleLeaseRequest = Extract<TransferRequest, { kind: 'promise' }>
 export type UploadRequest = Extract<TransferRequest, { kind: 'upload' | 'patch' }>
 export type BucketRequest = Extract<TransferRequest, { kind: 'bucket' }>

@@ -202,6 +202,7 @@ export function openExchange(
       storages: saved,
       room: BACKUP_STORAGE,
       copyEveryMs,
+      awaitChange: async (...args) => await saved.awaitChange(...args),
       onEnded
     })
   )
