@@ -14,7 +14,8 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { LOST_ALL_MS } from '../../../../protocol/limits.ts'
 import type { PeerId } from '../../../../protocol/messages/messages.ts'
 import { isRelayed } from '../addresses.ts'
-import { PING_PROTOCOL, type SwarmLibp2p } from '../swarm-libp2p.ts'
+import type { SwarmLibp2p } from '../swarm-libp2p.ts'
+import { createPing } from './ping.ts'
 import { isAcknowledging, retransmissionsTo } from './retransmissions.ts'
 
 const CHECK_INTERVAL_MS = 1000
@@ -89,6 +90,7 @@ export function createPulse(
   monoMs = (): number => performance.now(),
   kernel = { retransmissionsTo, isAcknowledging }
 ) {
+  const ping = createPing(BUSY_PING_TIMEOUT_MS)
   const activities = new WeakMap<Connection, Activity>()
   /** When each peer last sent a message, and when it last sent one or was probed. */
   const peers = new Map<PeerId, { messageAt: number; checkedAt: number }>()
@@ -131,12 +133,6 @@ export function createPulse(
   }
   const watchAll = (connections: readonly Connection[]): void => {
     for (const connection of connections) activityOf(connection).watchedUntil = monoMs() + WATCH_MS
-  }
-  /** Any response proves liveness, even a rejected stream. */
-  const ping = async (connection: Connection): Promise<void> => {
-    const signal = AbortSignal.timeout(BUSY_PING_TIMEOUT_MS)
-    const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
-    await stream.close({ signal }).catch((error: Error) => stream.abort(error))
   }
   /** On a relayed connection, TCP ACKs come from the relay and prove nothing about the peer. */
   const isHostAlive = ({ remoteAddr }: Connection): boolean =>
