@@ -8,7 +8,7 @@ import { projectFile, writeProject } from '../../node/files/transfer/upload/_pro
 import { forwardPort } from './_forward.ts'
 import { missingCommits as missing, type Release, unpackRelease } from './_releases.ts'
 import { TIMEOUT_MS } from './_running.ts'
-import { sentBytes } from './_sent-bytes.ts'
+import { sentBytes } from './sent-bytes.ts'
 import { NEEDS, Stage, test as canRun } from './_stage.ts'
 import { makeIndex } from './_wheels.ts'
 import type { NodePlan } from './plan.ts'

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { projectFile, writeProject } from '../../node/files/transfer/upload/_projects.ts'
-import { sentBytes } from './_sent-bytes.ts'
+import { sentBytes } from './sent-bytes.ts'
 import { NEEDS, Stage, test as it } from './_stage.ts'
 import type { NodePlan } from './plan.ts'
 

@@ -36,7 +36,7 @@ export interface Comparison extends Pick<Recording, 'failures' | 'violations' | 
   jobs: Record<'simulator' | 'testnet', JobRow[]>
 }
 
-/** The metrics that follow from event logs. */
+/** The metrics that follow from event logs, and from the counters of network interfaces. */
 const COMPARED = [
   'offers',
   'jobs_completed',
@@ -53,7 +53,8 @@ const COMPARED = [
   'detection_time mean',
   'detection_time max',
   'partition_detection_time mean',
-  'restart_time mean'
+  'restart_time mean',
+  'wire_bytes_sent mean'
 ]
 
 /** @throws UsageError if the scenario cannot be replayed; the signal's reason if it aborts */

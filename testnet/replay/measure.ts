@@ -15,7 +15,7 @@ const unknownWork = (): { usefulMs: number; wastedMs: number } => ({ usefulMs: 0
 export function measure(
   scenario: Scenario,
   { seed, schedule, endedMs }: Pick<RunResult, 'seed' | 'schedule' | 'endedMs'>,
-  { churn, partitions, jobs, logs }: Recording
+  { churn, partitions, jobs, logs, wireBytes }: Recording
 ): Pick<RunResult, 'metrics' | 'jobs'> {
   const kernel = { now: 0 }
   const metrics = new Collector(endedMs, () => kernel.now)
@@ -61,5 +61,6 @@ export function measure(
   }
   kernel.now = endedMs
   jobMetrics.finish([])
+  for (const bytes of wireBytes) metrics.sample('wire_bytes_sent', bytes)
   return { metrics: withZeroCounters(metrics.values(), JOB_METRICS), jobs: jobMetrics.table.rows }
 }

@@ -4,11 +4,13 @@ import type { LogLine } from '../../protocol/checker/checker.ts'
 import { playSchedule } from '../local/churn.ts'
 import { eventLines } from '../local/history.ts'
 import type { NodePlan } from '../local/plan.ts'
+import { HOST_NAMESPACE } from '../local/namespaces.ts'
+import { sentBytes } from '../local/sent-bytes.ts'
 import { until } from '../local/process.ts'
 import type { ChurnEvent } from '../sim/churn/schedule.ts'
 import { type PartitionChange, partitionChanges, Partitions } from '../sim/net/partitions.ts'
 import type { RunResult } from '../sim/result.ts'
-import type { Scenario } from '../sim/scenario/scenario.ts'
+import { measuredFromMs, type Scenario } from '../sim/scenario/scenario.ts'
 import type { JobRow } from '../sim/workload/job-row.ts'
 import type { ScenarioNodes } from './nodes.ts'
 import { partitionsOf } from '../sim/population.ts'
@@ -21,6 +23,8 @@ export interface Recording {
   jobs: Array<Pick<JobRow, 'plan' | 'node'> & { t: number; id?: string }>
   /** The event log of each node. */
   logs: LogLine[][]
+  /** What left each node's interface in the measured phase. Empty on loopback, where all nodes share one. */
+  wireBytes: number[]
   /** What could not be done. */
   failures: string[]
   violations: string[]
@@ -37,7 +41,7 @@ export class Player {
   #real: ScenarioNodes
   #options: PlayOptions
   #beganAt = 0
-  #recording: Recording = { churn: [], partitions: [], jobs: [], logs: [], failures: [], violations: [] }
+  #recording: Recording = { churn: [], partitions: [], jobs: [], logs: [], wireBytes: [], failures: [], violations: [] }
 
   constructor(scenario: Scenario, run: RunResult, real: ScenarioNodes, options: PlayOptions) {
     this.#scenario = scenario
@@ -58,7 +62,11 @@ export class Player {
         const jobs = this.#run.jobs.map((row) =>
           this.#attempt(`job ${row.plan.id ?? row.plan.number}`, this.#submit(row))
         )
-        tasks = [...jobs, this.#attempt('a partition', this.#playPartitions())]
+        tasks = [
+          ...jobs,
+          this.#attempt('a partition', this.#playPartitions()),
+          this.#attempt('counting bytes', this.#countWireBytes())
+        ]
       },
       onEvent: ({ node, event, atMs }) => {
         this.#recording.churn.push({ t: atMs, node: nodes.indexOf(node), event, identity: 0 })
@@ -99,6 +107,15 @@ export class Player {
       this.#recording.partitions.push({ ...change, t: Date.now() - this.#beganAt })
       this.#say(`a partition ${change.begins ? 'begins' : 'ends'}`)
     }
+  }
+
+  async #countWireBytes(): Promise<void> {
+    const { nodes } = this.#real
+    if (nodes.some(({ namespace }) => namespace === HOST_NAMESPACE)) return
+    await this.#waitUntil(measuredFromMs(this.#scenario))
+    const before = nodes.map(sentBytes)
+    await this.#waitUntil(this.#run.endedMs)
+    this.#recording.wireBytes = nodes.map((node, index) => sentBytes(node) - (before[index] ?? 0))
   }
 
   async #attempt(what: string, task: Promise<void>): Promise<void> {

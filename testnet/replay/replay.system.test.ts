@@ -27,5 +27,6 @@ test(`${NEEDS} jobs and a partition have the same outcome on real nodes as in th
   t.like(row('offers'), { simulator: 2, testnet: 2 })
   t.like(row('jobs_completed'), { simulator: 1, testnet: 1 })
   t.is(typeof row('partition_detection_time mean')?.difference, 'number')
+  t.is(typeof row('wire_bytes_sent mean')?.difference, 'number')
   t.regex(readFileSync(join(out, 'testnet-jobs.csv'), 'utf8'), /^testnet,3,n0,1,2,.*,succeeded,/m)
 })

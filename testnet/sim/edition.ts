@@ -6,21 +6,23 @@
  *   rejoined after a message was published, confidence intervals needed only two runs, and the short-job warning also
  *   applied to jobs of equal length.
  * - Edition 2 left out counters that stayed at zero, so their means were too high. A lost lead was no suspicion.
- * - Edition 3 is the current one.
+ * - Edition 3 had no `wire_bytes_sent`.
+ * - Edition 4 is the current one.
  */
 import type { MetricValues } from './metrics/values.ts'
 import { SCHEDULING_METRICS } from './metrics/scheduling.ts'
 
-export type Edition = 1 | 2 | 3
+export type Edition = 1 | 2 | 3 | 4
 
 /** The edition of new results. */
-export const EDITION: Edition = 3
+export const EDITION: Edition = 4
 
 /** The edition that added each metric, if it was not the first. */
 const ADDED_IN: Readonly<Record<string, number>> = {
   record_first_time: 2,
   restart_time: 3,
   discovery_time: 3,
+  wire_bytes_sent: 4,
   ...Object.fromEntries(Object.keys(SCHEDULING_METRICS).map((name) => [name, 3]))
 }
 

@@ -10,6 +10,7 @@ import type { AccessLinks } from './net/links.ts'
 import type { Latency } from './net/latency.ts'
 import type { Purpose, Stream } from './math/random.ts'
 import type { Traffic } from './net/traffic.ts'
+import type { WireBytes } from './net/wire.ts'
 import type { Tunnel } from './net/routes.ts'
 import type { Change, LoadedModules, Request, SeenLookup, SeenMessage } from './scenario/modules.ts'
 import type { Scenario } from './scenario/scenario.ts'
@@ -25,6 +26,8 @@ export interface World {
   readonly latency: Latency
   readonly links: AccessLinks
   readonly metrics: Recorder
+  /** Absent without jobs, since it models Swarm's own nodes. */
+  readonly wire?: WireBytes | undefined
   /** The churn schedule. Absent in tests without churn. */
   readonly schedule?: Schedule
   /** 1 for nodes that are online and responsive. */

@@ -100,6 +100,7 @@ export class PopulationPart implements Part {
     const { online, classOf, metrics } = this.#world
     const isOnline = change === 'up' || change === 'resume' ? 1 : 0
     this.#addOnline(classOf[node] as number, isOnline - (online[node] as number))
+    this.#world.wire?.keepAlive(node)
     online[node] = isOnline
     this.#world.identity[node] = identity
     metrics.count(COUNTERS[change])

@@ -140,6 +140,7 @@ export class Run {
   finish(): RunResult {
     const { world } = this
     for (const part of this.#parts) part.finish()
+    world.wire?.record(world.metrics)
     const values = metricsOf(this.#edition, world.metrics.values())
     const declared = Object.fromEntries(this.#parts.flatMap(({ metrics = {} }) => Object.entries(metrics)))
     return {

@@ -12,6 +12,7 @@ import { Partitions } from './net/partitions.ts'
 import { createLatency, placeNodes } from './scenario/placement.ts'
 import { Routes, type Tunnel } from './net/routes.ts'
 import { TrafficCounters } from './net/traffic.ts'
+import { WireBytes } from './net/wire.ts'
 import type { Watch, World } from './part.ts'
 import type { Traffic } from './net/traffic.ts'
 import { Purpose, Stream } from './math/random.ts'
@@ -61,6 +62,7 @@ export class RunWorld implements World {
   readonly watch: Watch = {}
   readonly listener: TraceListener | undefined
   readonly traffic: TrafficCounters
+  readonly wire: WireBytes | undefined
   #measuring = false
   #streams: Stream[][] = []
   #hasLinkLimits: boolean
@@ -100,6 +102,7 @@ export class RunWorld implements World {
       this.#routes = new Routes({ udp, relayBytesPerMs: placement.relayBytesPerMs, online, latency, seed, isCut })
     }
     this.traffic = new TrafficCounters(this.nodes)
+    this.wire = scenario.workload.jobs && new WireBytes(this.online, () => this.kernel.now)
     this.metrics = new Collector(durationMs(scenario), () => this.kernel.now)
   }
 
@@ -116,6 +119,7 @@ export class RunWorld implements World {
   measure(): void {
     this.#measuring = true
     this.metrics.isMeasuring = true
+    this.wire?.measure()
   }
 
   stream(purpose: Purpose, node = -1): Stream {
@@ -134,6 +138,7 @@ export class RunWorld implements World {
     if (!this.#measuring) return arrivesAt
     if (arrivesAt === -1) this.traffic.lost()
     else this.traffic.received(to, bytes, traffic)
+    this.wire?.message(from, to, bytes, arrivesAt !== -1 && this.online[to] === 1)
     return arrivesAt
   }
 

@@ -150,8 +150,13 @@ export class KadPart implements Part {
       ids: peers,
       firstKind,
       kad,
-      send: (from, to, bytes, isReply) =>
-        world.deliver(members.nodeOf[from] as number, members.nodeOf[to] as number, bytes, 'dht', isReply),
+      send: (from, to, bytes, isReply) => {
+        const sender = members.nodeOf[from] as number
+        const receiver = members.nodeOf[to] as number
+        // kad-dht opens a stream for each request.
+        if (isReply) world.wire?.stream(receiver, sender)
+        return world.deliver(sender, receiver, bytes, 'dht', isReply)
+      },
       onLookup: (result) => this.#onLookup(result),
       stream: new Stream(seed, Purpose.latency, KAD_STREAM),
       rules: world.modules.lookup?.(),

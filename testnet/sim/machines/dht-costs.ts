@@ -28,7 +28,9 @@ export class DhtCosts {
   connect(node: number, peer: number): void {
     if (!this.isLarge || this.#world.nodes <= MAX_CONNECTIONS || this.#world.online[peer] === 0) return
     const wasOpen = this.#use(node, peer)
-    if (!this.#use(peer, node) || !wasOpen) this.#exchange(node, peer, HANDSHAKE_BYTES, HANDSHAKE_BYTES)
+    if (this.#use(peer, node) && wasOpen) return
+    this.#exchange(node, peer, HANDSHAKE_BYTES, HANDSHAKE_BYTES)
+    this.#world.wire?.handshake(node, peer)
   }
 
   /** Counts what a put costs besides the advert. */
@@ -41,6 +43,7 @@ export class DhtCosts {
     for (const peer of peers) {
       this.connect(node, peer)
       this.#exchange(node, peer, KAD_DHT.requestBytes, KAD_DHT.answerBytes)
+      this.#world.wire?.stream(node, peer)
     }
   }
 

@@ -136,7 +136,7 @@ export class JobMetrics {
   onHang(node: number, hangs: boolean): void {
     for (const lease of this.#leases.values()) {
       if (lease.node !== node) continue
-      this.table.addLease(lease)
+      this.#countLease(lease)
       lease.usableSince = hangs ? Infinity : this.#world.kernel.now
     }
   }
@@ -163,7 +163,7 @@ export class JobMetrics {
     metrics.count('work_useful_ms', Math.max(0, usefulMs))
     metrics.count('work_wasted_ms', Math.max(0, wastedMs))
     metrics.count('work_overhead_ms', Math.max(0, leasedMs - usefulMs - wastedMs))
-    for (const lease of this.#leases.values()) this.table.addLease(lease)
+    for (const lease of this.#leases.values()) this.#countLease(lease)
     this.table.finish()
     for (const node of providers) this.#world.metrics.sample('reward_micro', this.#earningsByNode.get(node) ?? 0)
   }
@@ -261,11 +261,18 @@ export class JobMetrics {
     trace.call(this.#world, JOB_TRACE_CODES.doubled, node, line.epoch ?? 0)
   }
 
+  /** Counts the time since the lease began, or its provider last resumed. */
+  #countLease(lease: Lease): void {
+    this.table.addLease(lease)
+    const requester = this.#jobs.get(lease.job)?.node
+    if (requester !== undefined) this.#world.wire?.lease(lease.node, requester, lease.usableSince)
+  }
+
   #endLease(key: string): void {
     const lease = this.#leases.get(key)
     if (lease === undefined) return
     this.#leases.delete(key)
-    this.table.addLease(lease)
+    this.#countLease(lease)
     for (const unit of this.#unitsByLease.get(key) ?? []) {
       const leases = this.#leasesByUnit.get(unit)
       leases?.delete(key)

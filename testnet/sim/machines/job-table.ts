@@ -6,7 +6,10 @@ import { gpusByNode, type JobRow, onlineGpuMsOf, recordJobRows } from '../worklo
 import type { JobPlan } from '../workload/jobs.ts'
 
 /** What the job metrics need of a run. A testnet's event logs can provide it too. */
-export type MeasuredWorld = Pick<World, 'scenario' | 'schedule' | 'metrics' | 'measuring' | 'isCut' | 'trace'> & {
+export type MeasuredWorld = Pick<
+  World,
+  'scenario' | 'schedule' | 'metrics' | 'measuring' | 'isCut' | 'trace' | 'wire'
+> & {
   readonly kernel: { readonly now: number }
 }
 

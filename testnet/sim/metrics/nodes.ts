@@ -29,6 +29,12 @@ export const NODE_METRICS = {
     better: 'less',
     what: 'Bytes that one node sent, in all and by class of traffic (dht, gossip, control, data).'
   },
+  wire_bytes_sent: {
+    kind: 'distribution',
+    unit: 'bytes',
+    better: 'less',
+    what: "An estimate of the bytes that left one node's network interface, with headers, ACKs, stream negotiation, pings and keep-alives. Only in scenarios with jobs."
+  },
   bytes_received: {
     kind: 'distribution',
     unit: 'bytes',
