@@ -49,9 +49,17 @@ export type Effect =
   | { type: 'pool'; action: PoolAction }
   /**
    * Finds matching providers, in the DHT and among remembered peers: a random sample, or with `byPrice` the cheapest.
-   * The result is a `candidates` report.
+   * The result is a `candidates` report. With `withNeighbors`, a `neighbors` report comes first, at once.
    */
-  | { type: 'lookup'; job: JobId; attempt: number; needs: Requirements; limit: number; byPrice?: true }
+  | {
+      type: 'lookup'
+      job: JobId
+      attempt: number
+      needs: Requirements
+      limit: number
+      byPrice?: true
+      withNeighbors?: true
+    }
   /**
    * When a hold (a short reservation of units before the lease) is granted: creates the network namespace, keys, tunnel
    * device and sandbox, and downloads the archive, all in parallel.

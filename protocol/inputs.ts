@@ -119,6 +119,8 @@ export type Report =
    * advert is a tombstone, which withdraws the provider.
    */
   | { type: 'advertSeen'; seq: number; ended: boolean }
+  /** Connected peers that subscribe to a job's offer topics: at most a lookup's `limit`, chosen at random. */
+  | { type: 'neighbors'; job: JobId; attempt: number; peers: PeerId[] }
   /** The result of a `lookup`. If too few providers match, `unfit` says why the others do not. */
   | {
       type: 'candidates'

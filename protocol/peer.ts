@@ -91,6 +91,7 @@ const REQUESTER_REPORTS: ReadonlySet<Report['type']> = new Set([
   'pastFailures',
   'pastRuns',
   'pastLinks',
+  'neighbors',
   'candidates',
   'stepsMeasured',
   'resultFetched',

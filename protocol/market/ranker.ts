@@ -54,6 +54,8 @@ export interface MarketView {
   volumesAt?: (row: ReceivedBid) => JobVolume[]
   /** Whether a bidder is an own machine, a friend or a member. Only their word on how full they are counts. */
   isTrusted?: (peer: PeerId) => boolean
+  /** Whether the earliest of equal bids wins, because its provider is the nearest. */
+  prefersNear?: boolean
 }
 
 /** The default view: no measurements, and a preference for speed. */
@@ -101,7 +103,8 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
       const gpusLeft = (row: ReceivedBid): number => gpusLeftOf(row, needs, view.isTrusted) ?? Number.MAX_SAFE_INTEGER
       const byHash = (a: ReceivedBid, b: ReceivedBid): number =>
         (tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1
-      rows.sort((a, b) => byOrder(a, b) || gpusLeft(a) - gpusLeft(b) || byHash(a, b))
+      const arrivalMs = (row: ReceivedBid): number => (view.prefersNear === true ? row.atMonoMs : 0)
+      rows.sort((a, b) => byOrder(a, b) || gpusLeft(a) - gpusLeft(b) || arrivalMs(a) - arrivalMs(b) || byHash(a, b))
       const mayExplore = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
       const explored = mayExplore ? exploreFirst(rows, needs) : rows
       // Exploration is not worth refilling a volume.

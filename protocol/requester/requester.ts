@@ -66,6 +66,7 @@ import {
   closeBids,
   onBid,
   onCandidates,
+  onNeighbors,
   onOfferRefused,
   onTurnedAway,
   onOfferUnreachable,
@@ -234,6 +235,7 @@ function onReport(transition: Transition, report: Report): void {
     onStandbyCandidates(transition, report)
     return onCandidates(transition, report)
   }
+  if (report.type === 'neighbors') return onNeighbors(transition, report)
   if (report.type === 'resultFetched') return finishing.onResultFetched(transition, report)
   if (report.type === 'stepsMeasured') return onStepsMeasured(transition, report)
   if (report.type === 'contacts') return onContacts(transition, report.contacts)

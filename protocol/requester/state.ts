@@ -88,6 +88,9 @@ export interface JobLive extends ReturnType<typeof emptyLive> {
   foundBusy?: { fitKey: string; at: number; bids: number }
   /** Kept across offers, until a search begins. */
   parked?: Parking | undefined
+  /** How many lookups this search has made. Present while it asks only samples of providers, without gossip. */
+  lookups?: number | undefined
+  hasAskedNeighbors?: true
   /** Whether this offer went only to the providers where the job is parked. */
   isRefresh?: true
   /** The attempt whose lead no longer exists, according to its pool. */

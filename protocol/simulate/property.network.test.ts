@@ -1,5 +1,7 @@
 import test from 'ava'
-import { ONE_SEED, runSeed, SEEDS, Totals } from './_seeds.ts'
+import { createRng } from '../rng.ts'
+import { hash, ONE_SEED, runSeed, SEEDS, Totals } from './_seeds.ts'
+import { drawScenario } from './scenario.ts'
 
 /** How many seeds one test runs. With several tests a long run shows its progress. */
 const BATCH = 50
@@ -35,3 +37,10 @@ test('the same seed gives the same run', (t) => {
   const two = runSeed(t, 7, true)
   t.deepEqual(one, two)
 })
+
+for (const [from, to] of ranges.filter((_, at) => at % 6 === 0)) {
+  test(`the invariants hold if searches begin with a sample: seeds ${from} to ${to - 1}`, (t) => {
+    for (let seed = from; seed < to; seed++)
+      runSeed(t, seed, true, { ...drawScenario(seed, createRng(seed), true, hash), networkNodes: 10_000 })
+  })
+}

@@ -89,8 +89,10 @@ export class World {
     }
   }
 
-  #lookup({ job, attempt, limit }: Extract<Effect, { type: 'lookup' }>): void {
+  #lookup({ job, attempt, limit, withNeighbors }: Extract<Effect, { type: 'lookup' }>): void {
     const all = this.#options.providers(job)
+    if (withNeighbors)
+      this.#reportLater(0, 5, { type: 'neighbors', job, attempt, peers: all.filter(() => this.#chance(500)) })
     const found = this.#options.faulty() ? all.filter(() => this.#chance(800)) : all
     const peers = found.slice(0, limit).map((peer) => ({ peer, name: peer }))
     this.#reportLater(20, 400, {

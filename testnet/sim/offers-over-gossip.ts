@@ -68,6 +68,12 @@ export class GossipOffers implements PubSub {
       this.#gossip.publish(from, slot, bytes, payload)
   }
 
+  neighbors(node: number, topics: readonly string[]): number[] {
+    const { peer, maxLinks, degree } = this.#gossip.model.overlay
+    const connected = peer.subarray(node * maxLinks, node * maxLinks + (degree[node] as number))
+    return [...connected].filter((other) => topics.some((topic) => this.#subscriptions.get(other)?.has(topic)))
+  }
+
   #slotsOf(node: number): Set<string> {
     return new Set([...(this.#subscriptions.get(node) ?? [])].map((topic) => this.#slot(topic)))
   }

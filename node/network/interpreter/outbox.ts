@@ -2,6 +2,8 @@
  * Runs the effects that use the network: signs and sends messages, publishes offers, stores adverts (a provider's
  * signed description of its resources), and looks up providers.
  */
+import { offerTopics } from '../../../protocol/advert/keys.ts'
+import { pick } from '../../../protocol/advert/sample.ts'
 import type { Sign } from '../../../protocol/messages/envelope.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import type { Effect } from '../../../protocol/effects.ts'
@@ -91,8 +93,12 @@ export class Outbox {
     )
   }
 
-  lookup({ job, attempt, needs, limit, byPrice }: Extract<Effect, { type: 'lookup' }>): void {
+  lookup({ job, attempt, needs, limit, byPrice, withNeighbors }: Extract<Effect, { type: 'lookup' }>): void {
     const { network, report } = this.#options
+    if (withNeighbors) {
+      const subscribers = new Set(offerTopics(needs).flatMap((topic) => network.subscribers?.(topic) ?? []))
+      report({ type: 'neighbors', job, attempt, peers: pick([...subscribers], limit, Math.random) })
+    }
     const friends = this.#options.friends()
     // Includes this node, because a provider also sends its own job offers to itself.
     const directPeers = [network.self, ...friends.map(({ peer }) => peer)]

@@ -31,6 +31,7 @@ export interface Network {
   readonly self: PeerId
   send(to: PeerId, channel: Channel, envelope: Uint8Array): Promise<void>
   publish(topics: string[], envelope: Uint8Array): Promise<number>
+  subscribers?(topic: string): PeerId[]
   advertise(advert: Uint8Array): Promise<number>
   lookup(
     needs: Requirements,

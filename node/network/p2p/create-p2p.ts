@@ -284,6 +284,7 @@ export async function createP2p(options: P2pOptions): Promise<P2p> {
       return channels.send(to, channel, envelope)
     },
     publish: (topics, envelope) => gossip.publish(topics, envelope),
+    subscribers: gossip.subscribers,
     subscribe: (topics) => {
       const previousTopics = gossip.topics()
       gossip.subscribe(topics)

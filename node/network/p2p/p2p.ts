@@ -66,6 +66,8 @@ export interface P2p {
   send(to: PeerId, channel: Channel, envelope: Uint8Array): Promise<void>
   /** Publishes to all topics with subscribers. Resolves with the number of peers that got it. */
   publish(topics: string[], envelope: Uint8Array): Promise<number>
+  /** The connected peers that are subscribed to a topic. */
+  subscribers(topic: string): PeerId[]
   /** Replaces the offer topics that this node is subscribed to. */
   subscribe(topics: string[]): void
   /**

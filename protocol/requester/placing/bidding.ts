@@ -25,7 +25,7 @@ import { isSplit } from '../split.ts'
 import { awaitsBenchmark } from '../payment/benchmarks.ts'
 import { ceilingMismatch, payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { firstPrices, lacksPrices } from '../payment/prices.ts'
-import { openOffer, publish, sendOfferTo } from './offer.ts'
+import { openOffer, publish, sendOfferTo, widenSearch } from './offer.ts'
 import { onNoGang, defersSplit } from './failed-search.ts'
 import { feasibleBids, allAnswered, isAwaited } from './answers.ts'
 
@@ -45,6 +45,14 @@ export function onCandidates(transition: Transition, report: Extract<Report, { t
   const { seen, matched, unfit = [] } = report
   sendOfferTo(transition, job, peers, { lookupDone: true, seen, matched, unfit })
   closeWhenDone(transition, job)
+}
+
+/** Neighbors answer long before the lookup ends, because their connections are open. */
+export function onNeighbors(transition: Transition, report: Extract<Report, { type: 'neighbors' }>): void {
+  const job = offeredJob(transition, report.job, report.attempt)
+  if (job === undefined) return
+  const peers = report.peers.filter((peer) => !isRuledOut(job, peer))
+  sendOfferTo(transition, job, peers, { hasAskedNeighbors: true })
 }
 
 /** A peer has one bid for each attempt. A later one replaces it. */
@@ -125,8 +133,8 @@ export function onWindow(transition: Transition, job: Job): void {
 }
 
 /**
- * Closes bidding and ranks the bids. With too few, a sampled offer is repeated to all providers. Failing that,
- * `no-gang.ts` decides.
+ * Closes bidding and ranks the bids. With too few, an offer that only a sample has answered goes to more providers.
+ * Failing that, `no-gang.ts` decides.
  * @param isEarly whether the bidding window still has time left
  */
 export function closeBids(transition: Transition, id: JobId, isEarly = false): void {
@@ -134,6 +142,10 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   const bids = feasibleBids(transition, job)
   if (isSplit(job) && defersSplit(transition, job, bids, isEarly)) return
   const choice = chooseGang(transition, job, bids)
+  if (transition.live(id).lookups !== undefined && mayImprove(job, choice)) {
+    if (isEarly && !transition.live(id).lookupDone) return transition.timer(BID_GRACE_MS, id, 'window')
+    if (widenSearch(transition, job, choice.ranked !== undefined)) return
+  }
   if (transition.live(id).oneIn > 1 && mayImprove(job, choice)) {
     publish(transition, job, 0)
     transition.emit(job, 'job:offered-to-all', { bids: bids.length })

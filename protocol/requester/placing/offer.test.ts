@@ -17,7 +17,11 @@ test('a submitted job is offered by gossip and directly to the candidates of the
 })
 
 const submit = (script: Script, spec = specOf()): Script => script.input(submitOf(spec))
-const inNetworkOf = (nodes: number): Script => new Script().report({ type: 'networkSize', nodes })
+/** A private network, where every search gossips. */
+const inNetworkOf = (nodes: number): Script =>
+  new Script()
+    .report({ type: 'networkSize', nodes })
+    .report({ type: 'paymentPolicy', monthlyLimit: undefined, isPrivate: true })
 const published = ({ effects }: Script): number[] =>
   effects.flatMap((effect) => (effect.type === 'publish' && effect.body.type === 'jobOffer' ? [effect.body.oneIn] : []))
 

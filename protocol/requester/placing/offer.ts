@@ -1,6 +1,7 @@
 /** Sends a job's offer, by gossip and directly (README, section 5). */
 import { GOSSIP_GRACE_MS, MAX_DIRECT_OFFERS, OFFER_TTL_MS } from '../../limits.ts'
 import { offerTopics } from '../../advert/keys.ts'
+import type { Effect } from '../../effects.ts'
 import type { Command } from '../../inputs.ts'
 import { oneInFor } from '../../market/answers.ts'
 import type { JobId, PeerId } from '../../messages/messages.ts'
@@ -15,6 +16,7 @@ import { isSplit } from '../split.ts'
 import { payingNeeds } from '../payment/allowance.ts'
 import { feasibleBids, isAwaited } from './answers.ts'
 import { isKnownBusy, peersToRefresh } from './parking.ts'
+import { asksNeighbors, beginsWithSample, hasLongQueues, nextSamplingStep, sampleSize } from '../sampling/sampling.ts'
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
 export function submitJob(transition: Transition, command: Extract<Command, { type: 'submitJob' }>): void {
@@ -63,19 +65,53 @@ export function openOffer(transition: Transition, id: JobId, isSplitOffer = fals
   transition.scheduleRepeat(id)
 }
 
-/** Gossips the offer, and looks up providers in the DHT. */
+/** Looks up providers in the DHT. Meanwhile, the offer goes out by gossip, or to this node's neighbors. */
 function search(transition: Transition, job: Job): void {
   const { job: id } = job
   if (transition.live(id).parked !== undefined) transition.updateLive(id, { parked: undefined })
-  const needs = payingNeeds(transition, job)
-  const limit = Math.max(MAX_DIRECT_OFFERS, 4 * needs.nodes)
   const isBusy = isKnownBusy(transition, job)
-  const oneIn = isBusy ? 0 : oneInFor(Math.max(needs.nodes, job.spec.bidsWanted ?? 0), transition.state.networkNodes)
-  publish(transition, job, oneIn)
   const order = seeksCheapest(transition, job) && !isBusy && { byPrice: true as const }
   if (order) transition.updateLive(id, { advertPrices: {} })
-  transition.effects.push({ type: 'lookup', job: id, attempt: job.attempt, needs, limit, ...order })
-  transition.emit(job, 'job:offered', { topics: offerTopics(needs), oneIn })
+  if (beginsWithSample(transition, job)) {
+    transition.updateLive(id, { lookups: 1, publishedMonoMs: transition.at.monoMs })
+    transition.timer(GOSSIP_GRACE_MS, id, 'window')
+    const neighbors = asksNeighbors(transition) && { withNeighbors: true as const }
+    transition.effects.push({ ...lookupOf(transition, job), ...order, ...neighbors })
+    return transition.emit(job, 'job:offered', { topics: [], oneIn: 0, isSample: true })
+  }
+  const oneIn = isBusy ? 0 : respondersOneIn(transition, job)
+  publish(transition, job, oneIn)
+  transition.effects.push({ ...lookupOf(transition, job), ...order })
+  transition.emit(job, 'job:offered', { topics: offerTopics(job.spec.needs), oneIn })
+}
+
+/** Asks another sample, or gossips, after the samples so far did not suffice. Returns whether it did. */
+export function widenSearch(transition: Transition, job: Job, hasGang: boolean): boolean {
+  const { job: id } = job
+  const { lookups = 0 } = transition.live(id)
+  const step = nextSamplingStep(transition, job, feasibleBids(transition, job).length, hasGang)
+  transition.updateLive(id, { lookups: step === 'lookUp' ? lookups + 1 : undefined })
+  if (step === 'settle') return false
+  if (step === 'lookUp') {
+    transition.updateLive(id, { advertPrices: undefined, lookupDone: false })
+    transition.effects.push(lookupOf(transition, job))
+  } else {
+    const isScarce = transition.live(id).matched < MAX_DIRECT_OFFERS || hasLongQueues(transition, job)
+    const oneIn = isScarce ? 0 : respondersOneIn(transition, job)
+    publish(transition, job, oneIn)
+    transition.emit(job, 'job:gossiped', { topics: offerTopics(job.spec.needs), oneIn })
+  }
+  transition.startPhaseTimer(id)
+  return true
+}
+
+function lookupOf(transition: Transition, job: Job): Extract<Effect, { type: 'lookup' }> {
+  const needs = payingNeeds(transition, job)
+  return { type: 'lookup', job: job.job, attempt: job.attempt, needs, limit: sampleSize(job) }
+}
+
+function respondersOneIn({ state }: Transition, { spec }: Job): number {
+  return oneInFor(Math.max(spec.needs.nodes, spec.bidsWanted ?? 0), state.networkNodes)
 }
 
 function volumeHolders({ state, context }: Transition, { spec }: Job): PeerId[] {

@@ -17,7 +17,7 @@ class Market extends Script {
   readonly gossipMinutes: number[] = []
   readonly attemptsAt: Record<string, Set<number>> = {}
 
-  submit(needs: Partial<Requirements> = {}, networkNodes = 1_000, waitMinutes = 600): this {
+  submit(needs: Partial<Requirements> = {}, networkNodes = 500, waitMinutes = 600): this {
     this.report({ type: 'networkSize', nodes: networkNodes })
     return this.input(submitOf(specOf({ waitMs: waitMinutes * MINUTE_MS }, needs))).run(0.1)
   }
@@ -122,7 +122,7 @@ test('a job that is alone in its queues keeps searching every few minutes', (t) 
 })
 
 test('a parked job asks everybody before it gives up', (t) => {
-  const market = new Market().submit({}, 1_000, 3)
+  const market = new Market().submit({}, 500, 3)
   t.is(market.gossipIn(2.8), 0)
   t.is(market.gossipIn(1), 1)
   t.is(market.job().outcome?.cause, 'no-provider')
@@ -161,10 +161,10 @@ test('a new job skips the sample only if one like it has just had to queue', (t)
     market.wallMs += sleptMs
     return market.input(submitOf(specOf({}, needs), 'j-1111111111111111')).event('job:offered')?.['oneIn']
   }
-  t.deepEqual([oneIn({ archiveBytes: 9 }), oneIn({ memoryMib: 64 }), oneIn({}, 5 * MINUTE_MS)], [0, 15, 15])
+  t.deepEqual([oneIn({ archiveBytes: 9 }), oneIn({ memoryMib: 64 }), oneIn({}, 5 * MINUTE_MS)], [0, 7, 7])
 })
 
 test('a gang that waits despite many bids does not make other jobs ask everybody', (t) => {
   const market = Object.assign(new Market(), { idle: PROVIDERS.slice(5) }).submit({ nodes: 16 })
-  t.like(market.input(submitOf(specOf(), 'j-1111111111111111')).event('job:offered'), { oneIn: 15 })
+  t.like(market.input(submitOf(specOf(), 'j-1111111111111111')).event('job:offered'), { oneIn: 7 })
 })

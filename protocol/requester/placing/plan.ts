@@ -142,7 +142,11 @@ function splitChoice(
 }
 
 /** The ranker's inputs: what this peer knows of the providers' speeds, and the user's preferences. */
-export function viewFor({ state, at, context }: Transition, { spec }: Job, bids: readonly ReceivedBid[]): MarketView {
+export function viewFor(
+  { state, at, context }: Transition,
+  { job, spec }: Job,
+  bids: readonly ReceivedBid[]
+): MarketView {
   const { prefer, doneBy } = spec
   // Bids carry speed notes, which are other requesters' measurements of the provider. In an untrusted network
   // (`onlyProved`), Sybil identities could forge any number of them.
@@ -159,6 +163,8 @@ export function viewFor({ state, at, context }: Transition, { spec }: Job, bids:
     speeds,
     prefer,
     isTrusted: trustTest(state),
+    // Each requester has other neighbors, so their jobs spread without the hash.
+    prefersNear: state.live[job]?.hasAskedNeighbors === true,
     withinMs: doneBy === undefined ? undefined : doneBy - at.wallMs,
     volumesAt: ({ peer, bid }) => volumesAt(spec, state.contacts, { peer, versions: bid.versions })
   }

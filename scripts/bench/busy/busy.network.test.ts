@@ -36,3 +36,12 @@ test('a misspelled or impossible parameter is refused', (t) => {
   for (const word of ['provider=10', 'old=50', 'churn=daily', 'load='])
     t.throws(() => parseCase([word]), { message: /--help lists the parameters/ })
 })
+
+test('in a large network, samples fill old and current providers with gangs, and little is gossiped', (t) => {
+  const values = measure('providers=700 gang=3 old=0.5 oldRequesters=0 mixed=1 minutes=2')
+  const { utilization = 0, offersPerS = 0 } = values
+  t.like(values, { violations: 0, failedJobs: 0 })
+  t.true(utilization >= 0.98, `utilization ${utilization}`)
+  t.true(Number(values['started/3']) > 0)
+  t.true(offersPerS < 0.6, `${offersPerS} offers per second`)
+})

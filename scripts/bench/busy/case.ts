@@ -20,6 +20,7 @@ export const CASE = z.strictObject({
   private: z.stringbool().default(false).describe('a private network'),
   cheap: amount.max(1).default(0).describe('the share of providers at a third of the price; jobs then prefer cheap'),
   discovery: z.enum(['ideal', 'kademlia']).default('ideal').describe('ideal estimates DHT walks, kademlia runs them'),
+  dials: z.stringbool().default(false).describe('a direct message waits for its handshake'),
   age: amount.default(8).describe('minutes after the fill in which the backlog ages, with thinned gossip'),
   settle: amount.default(2).describe('minutes with full gossip before measuring'),
   minutes: amount.positive().default(10).describe('minutes that are measured')

@@ -11,6 +11,7 @@ import { Run, type RunResult } from '../../../testnet/sim/run.ts'
 import { durationMs, measuredFromMs } from '../../../testnet/sim/scenario/scenario.ts'
 import { quantile } from '../bench.ts'
 import { type Case, COMMON_MODEL, FILL_FROM_MS, FILL_UNTIL_MS, minutesToMs, RARE_MODEL, scenarioOf } from './case.ts'
+import { Dials } from './dials.ts'
 import { ThinnedGossip } from './thinned-gossip.ts'
 
 /** The measured values by name. A name such as `sentKBps/dht` is a part of the value before its slash. */
@@ -27,6 +28,7 @@ export class BusyRun {
   readonly #directBytes = new Map<string, number>()
   readonly #nodesByJob = new Map<string, number>()
   readonly #leases = { all: 0, cheap: 0 }
+  #dials!: Dials
   #gossip!: ThinnedGossip
   /** The GPUs of all jobs that wait or run. */
   #demand = 0
@@ -37,13 +39,19 @@ export class BusyRun {
     this.#spec = spec
     this.#parts = createParts(scenario, EDITION, {
       pubsub: (world, onOffer) => {
-        const mesh = new GossipOffers(this.#parts.find((part) => part instanceof GossipPart) as GossipPart, onOffer)
+        const gossip = this.#parts.find((part) => part instanceof GossipPart) as GossipPart
+        const mesh = new GossipOffers(gossip, onOffer)
+        this.#dials = new Dials(world, gossip.model.overlay)
         this.#gossip = new ThinnedGossip(world, mesh, onOffer, FILL_UNTIL_MS + minutesToMs(spec.age))
         return this.#gossip
       },
       onLine: (line, node) => this.#onLine(line, node),
       onSend: (type, bytes) => {
         if (this.#run.world.measuring) this.#directBytes.set(type, (this.#directBytes.get(type) ?? 0) + bytes)
+      },
+      dialMs: (from, to) => {
+        const ms = this.#dials.connect(from, to)
+        return spec.dials ? ms : 0
       }
     })
     this.#run = new Run(scenario, seed, { parts: this.#parts })
@@ -140,6 +148,7 @@ export class BusyRun {
       ...Object.fromEntries(
         directKinds.map((type) => [`sentKBps/direct/${type}`, (this.#directBytes.get(type) ?? 0) / nodeMs])
       ),
+      withDialsKBps: sent('') + this.#dials.bytes / nodeMs,
       busiestKBps: (distributions['bytes_sent']?.max ?? 0) / ms,
       onlineProviders: gpuMs / ms,
       utilization: ((counters['work_useful_ms'] ?? 0) + (counters['work_wasted_ms'] ?? 0)) / gpuMs,

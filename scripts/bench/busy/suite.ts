@@ -24,7 +24,16 @@ const SIZES = {
   3000: 'age=9.75 settle=0.25 minutes=2',
   10000: 'age=9.75 settle=0.25 minutes=0.5'
 }
-const COLUMNS = ['sentKBps', 'busiestKBps', 'utilization', 'waitMeanS', 'waitMaxS', 'cheapShare', 'cpuSPerMinute']
+const COLUMNS = [
+  'sentKBps',
+  'withDialsKBps',
+  'busiestKBps',
+  'utilization',
+  'waitMeanS',
+  'waitMaxS',
+  'cheapShare',
+  'cpuSPerMinute'
+]
 
 export const SUITE = [
   ...Object.entries(TABLE).map(([name, words]) => ({

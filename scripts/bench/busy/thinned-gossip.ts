@@ -47,6 +47,10 @@ export class ThinnedGossip implements PubSub {
     else this.#mesh.publish(from, topics, bytes, token)
   }
 
+  neighbors(node: number, topics: readonly string[]): number[] {
+    return this.#mesh.neighbors(node, topics)
+  }
+
   onLine({ event }: LogLine, node: number): void {
     if (event === 'lease:granted') this.#states[node] = 'busy'
     if (event === 'lease:ended') this.#states[node] = 'idle'

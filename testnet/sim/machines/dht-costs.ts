@@ -7,7 +7,7 @@ import { isCurrent } from '../scenario/revision.ts'
 /** As in the public profile. Beyond it, a node closes the connection that it has not used for the longest time. */
 const MAX_CONNECTIONS = 300
 /** An estimate of what each side sends for TCP, Noise, protocol negotiation and identify. */
-const HANDSHAKE_BYTES = 1_500
+export const HANDSHAKE_BYTES = 1_500
 const PUT_REPLY_BYTES = 100
 
 export class DhtCosts {

@@ -1,10 +1,26 @@
 /** Runs a state machine's provider lookup, and delivers the result after the latency that the directory reports. */
+import { offerTopics } from '../../../protocol/advert/keys.ts'
 import type { Effect } from '../../../protocol/effects.ts'
 import type { Directory } from './directory.ts'
 import type { Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 import { peerName } from './peers.ts'
 import type { LookupResult } from './holders.ts'
+import type { PubSub } from './pubsub.ts'
+
+/** Reports the connected subscribers of a job's topics, which a node knows without asking. */
+export function reportNeighbors(
+  host: Host,
+  pubsub: PubSub,
+  node: MachineNode,
+  { job, attempt, needs, limit }: Extract<Effect, { type: 'lookup' }>
+): void {
+  const peers = pubsub
+    .neighbors(node.index, offerTopics(needs))
+    .slice(0, limit)
+    .map((peer) => host.peerId(peer))
+  host.later(node, 1, () => node.input({ type: 'report', report: { type: 'neighbors', job, attempt, peers } }))
+}
 
 /**
  * Executes a `lookup` effect. Providers that are offline or have been replaced by the time the result arrives count as

@@ -50,6 +50,7 @@ export class Messenger {
   /** Returns a node's IP network as its peers observe it. Set right after construction. */
   originOf: ((node: number) => string) | undefined
   onSend: ((type: string, bytes: number) => void) | undefined
+  dialMs: ((from: number, to: number) => number) | undefined
   #world: World
   #peers: Peers
   #offers: Offers
@@ -102,7 +103,8 @@ export class Messenger {
     this.onSend?.(body.type, bytes)
     if (MARKET_MESSAGE_TYPES.has(body.type)) this.#world.metrics.count('market_bytes', bytes)
     const arrivesAt = this.#world.deliver(from.index, node, bytes, 'control')
-    if (arrivesAt >= 0) kernel.at(arrivesAt, this.#kinds.message, node, this.#packets.put(packet))
+    const dialMs = this.dialMs?.(from.index, node) ?? 0
+    if (arrivesAt >= 0) kernel.at(arrivesAt + dialMs, this.#kinds.message, node, this.#packets.put(packet))
   }
 
   publish(from: MachineNode, topics: readonly string[], body: Message, ttlMs: number): void {

@@ -23,6 +23,8 @@ export interface MachineModels {
   notesHeartbeats?: boolean
   /** Receives the type and size of every direct message between two nodes. */
   onSend?: (type: string, bytes: number) => void
+  /** How long a direct message waits for its connection. @default 0 */
+  dialMs?: (from: number, to: number) => number
   /** Receives every line of all event logs. */
   onLine?: (line: LogLine, node: number) => void
 }

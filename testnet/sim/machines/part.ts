@@ -17,7 +17,7 @@ import { Announcer } from './announcer.ts'
 import { JOB_TRACE_CODES, JobMetrics } from './job-metrics.ts'
 import { Presence } from './presence.ts'
 import { type Directory, HolderDirectory } from './directory.ts'
-import { lookUpProviders } from './lookup.ts'
+import { lookUpProviders, reportNeighbors } from './lookup.ts'
 import { HOARD_EVERY_MS, Hoarding } from './hoarding.ts'
 import { DeferredActions } from './deferred-actions.ts'
 import { describe, LineLog } from './log.ts'
@@ -249,6 +249,7 @@ export class MachinesPart implements Part, Host {
   lookup(node: MachineNode, effect: Extract<Effect, { type: 'lookup' }>): void {
     const priceOf = (provider: number): number =>
       (this.#peers.existingMachine(provider) ?? this.#offers.kindOf(provider))?.settings.priceMicroPerGpuHour ?? 0
+    if (effect.withNeighbors) reportNeighbors(this, this.#messenger.pubsub as PubSub, node, effect)
     lookUpProviders(this, this.#directory, this.#offers, node, effect, priceOf)
   }
 
@@ -293,6 +294,7 @@ export class MachinesPart implements Part, Host {
     this.#messenger.pubsub = pubsub
     this.#messenger.originOf = this.#models.originOf
     this.#messenger.onSend = this.#models.onSend
+    this.#messenger.dialMs = this.#models.dialMs
     const { adverts } = this
     const options = {
       host: this,

@@ -12,6 +12,8 @@ export interface PubSub {
   unsubscribe(node: number): void
   /** @param token identifies the publication to its receivers */
   publish(from: number, topics: readonly string[], bytes: number, token: number): void
+  /** The peers that a node is connected to, and that subscribe to one of these topics. */
+  neighbors(node: number, topics: readonly string[]): number[]
 }
 
 /** Called when a node receives a publication. */
@@ -19,6 +21,8 @@ export type OnGossip = (node: number, token: number) => void
 
 /** The number of peers that a node forwards to, like GossipSub's D. */
 const FANOUT = 6
+/** The number of peers that a node is connected to, as in the GossipSub model. */
+const CONNECTIONS = 20
 /** The id of the random stream that shapes the trees. */
 const TREES_STREAM_ID = -301
 
@@ -77,6 +81,13 @@ export class TreePubSub implements PubSub {
     const broadcastId = this.#broadcasts.put(broadcast)
     this.#forward(broadcast, broadcastId, from, -1, this.#world.kernel.now)
     if (broadcast.left === 0) this.#broadcasts.take(broadcastId)
+  }
+
+  /** This model keeps no connections, so it draws them anew. */
+  neighbors(node: number, topics: readonly string[]): number[] {
+    const stream = this.#world.stream(Purpose.topology, TREES_STREAM_ID)
+    const connected = new Set(Array.from({ length: CONNECTIONS }, () => stream.below(this.#world.nodes)))
+    return [...connected].filter((peer) => peer !== node && topics.some((topic) => this.#topics.get(topic)?.has(peer)))
   }
 
   /** Handles the arrival of a copy at entry `treeIndex` of a publication's tree. */
