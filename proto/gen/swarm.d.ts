@@ -2080,6 +2080,89 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a GpuCount.
+     * @deprecated Use swarm.GpuCount.$Properties instead.
+     */
+    interface IGpuCount extends swarm.GpuCount.$Properties {
+    }
+
+    /** Represents a GpuCount. */
+    class GpuCount {
+
+        /**
+         * Constructs a new GpuCount.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.GpuCount.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** GpuCount count. */
+        count: number;
+
+        /** GpuCount isFree. */
+        isFree: boolean;
+
+        /** GpuCount startsInMs. */
+        startsInMs?: (number|null);
+
+        /**
+         * Encodes the specified GpuCount message. Does not implicitly {@link swarm.GpuCount.verify|verify} messages.
+         * @param message GpuCount message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.GpuCount.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a GpuCount message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.GpuCount & swarm.GpuCount.$Shape} GpuCount
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.GpuCount & swarm.GpuCount.$Shape;
+
+        /**
+         * Creates a plain object from a GpuCount message. Also converts values to other types if specified.
+         * @param message GpuCount
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.GpuCount, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this GpuCount to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace GpuCount {
+
+        /** Properties of a GpuCount. */
+        interface $Properties {
+
+            /** GpuCount count */
+            count?: (number|null);
+
+            /** GpuCount isFree */
+            isFree?: (boolean|null);
+
+            /** GpuCount startsInMs */
+            startsInMs?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a GpuCount. */
+        type $Shape = swarm.GpuCount.$Properties;
+    }
+
+    /**
      * Properties of a Bid.
      * @deprecated Use swarm.Bid.$Properties instead.
      */
@@ -2157,6 +2240,15 @@ export namespace swarm {
 
         /** Bid gpusLeft. */
         gpusLeft?: (number|null);
+
+        /** Bid gpuCounts. */
+        gpuCounts: swarm.GpuCount.$Properties[];
+
+        /** Bid line. */
+        line?: (number|null);
+
+        /** Bid queue. */
+        queue?: (swarm.QueuePlace.$Properties|null);
 
         /** Bid absence. */
         absence?: (swarm.AbsencePolicy.$Properties|null);
@@ -2261,6 +2353,15 @@ export namespace swarm {
 
             /** Bid gpusLeft */
             gpusLeft?: (number|null);
+
+            /** Bid gpuCounts */
+            gpuCounts?: (swarm.GpuCount.$Properties[]|null);
+
+            /** Bid line */
+            line?: (number|null);
+
+            /** Bid queue */
+            queue?: (swarm.QueuePlace.$Properties|null);
 
             /** Bid absence */
             absence?: (swarm.AbsencePolicy.$Properties|null);
@@ -2566,6 +2667,9 @@ export namespace swarm {
         /** Refusal backfillMs. */
         backfillMs?: (number|null);
 
+        /** Refusal gpuCounts. */
+        gpuCounts: swarm.GpuCount.$Properties[];
+
         /**
          * Encodes the specified Refusal message. Does not implicitly {@link swarm.Refusal.verify|verify} messages.
          * @param message Refusal message or plain object to encode
@@ -2648,6 +2752,9 @@ export namespace swarm {
 
             /** Refusal backfillMs */
             backfillMs?: (number|null);
+
+            /** Refusal gpuCounts */
+            gpuCounts?: (swarm.GpuCount.$Properties[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

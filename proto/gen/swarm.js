@@ -4163,6 +4163,148 @@ return AbsencePolicy.toObject(this, $protobuf.util.toJSONOptions);
 return AbsencePolicy;
 })();
 
+swarm.GpuCount = (function() {
+
+const GpuCount = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+GpuCount.prototype.count = 0;
+GpuCount.prototype.isFree = false;
+GpuCount.prototype.startsInMs = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(GpuCount.prototype, "_startsInMs", {
+get: $util.oneOfGetter($oneOfFields = ["startsInMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+GpuCount.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
+writer.uint32(8).uint32(message.count);
+if (message.isFree != null && $Object.hasOwnProperty.call(message, "isFree") && message.isFree !== false)
+writer.uint32(16).bool(message.isFree);
+if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsInMs"))
+writer.uint32(24).uint64(message.startsInMs);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+GpuCount.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message, value;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.GpuCount();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+if (value = reader.uint32())
+message.count = value;
+else
+delete message.count;
+continue;
+}
+case 2: {
+if (wireType !== 0)
+break;
+if (value = reader.bool())
+message.isFree = value;
+else
+delete message.isFree;
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+message.startsInMs = reader.uint64();
+message._startsInMs = "startsInMs";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+GpuCount.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.defaults) {
+object.count = 0;
+object.isFree = false;
+}
+if (message.count != null && $Object.hasOwnProperty.call(message, "count"))
+object.count = message.count;
+if (message.isFree != null && $Object.hasOwnProperty.call(message, "isFree"))
+object.isFree = message.isFree;
+if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsInMs"))
+if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
+object.startsInMs = typeof message.startsInMs === "number" ? $BigInt(message.startsInMs) : $util.Long.fromBits(message.startsInMs.low >>> 0, message.startsInMs.high >>> 0, true).toBigInt();
+else if (typeof message.startsInMs === "number")
+object.startsInMs = options.longs === $String ? $String(message.startsInMs) : message.startsInMs;
+else
+object.startsInMs = options.longs === $String ? $util.Long.prototype.toString.call(message.startsInMs) : options.longs === $Number ? new $util.LongBits(message.startsInMs.low >>> 0, message.startsInMs.high >>> 0).toNumber(true) : message.startsInMs;
+return object;
+};
+
+GpuCount.prototype.toJSON = function() {
+return GpuCount.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return GpuCount;
+})();
+
 swarm.Bid = (function() {
 
 const Bid = function (properties) {
@@ -4170,6 +4312,7 @@ this.units = [];
 this.addrs = [];
 this.speeds = [];
 this.volumes = [];
+this.gpuCounts = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -4196,6 +4339,9 @@ Bid.prototype.heldArchiveBytes = null;
 Bid.prototype.dataRoomMib = null;
 Bid.prototype.largerGpuBusy = null;
 Bid.prototype.gpusLeft = null;
+Bid.prototype.gpuCounts = $util.emptyArray;
+Bid.prototype.line = null;
+Bid.prototype.queue = null;
 Bid.prototype.absence = null;
 Bid.prototype.payment = null;
 
@@ -4222,6 +4368,18 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Bid.prototype, "_gpusLeft", {
 get: $util.oneOfGetter($oneOfFields = ["gpusLeft"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_line", {
+get: $util.oneOfGetter($oneOfFields = ["line"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Bid.prototype, "_queue", {
+get: $util.oneOfGetter($oneOfFields = ["queue"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4279,6 +4437,13 @@ if (message.imageBytes != null && $Object.hasOwnProperty.call(message, "imageByt
 writer.uint32(120).uint64(message.imageBytes);
 if (message.gpusLeft != null && $Object.hasOwnProperty.call(message, "gpusLeft"))
 writer.uint32(128).uint32(message.gpusLeft);
+if (message.gpuCounts != null && message.gpuCounts.length)
+for (let i = 0; i < message.gpuCounts.length; ++i)
+$root.swarm.GpuCount.encode(message.gpuCounts[i], writer.uint32(138).fork(), _depth + 1).ldelim();
+if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
+writer.uint32(144).uint32(message.line);
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+$root.swarm.QueuePlace.encode(message.queue, writer.uint32(154).fork(), _depth + 1).ldelim();
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 writer.uint32(560).uint64(message.heldArchiveBytes);
 if (message.volumes != null && message.volumes.length)
@@ -4490,6 +4655,28 @@ message.gpusLeft = reader.uint32();
 message._gpusLeft = "gpusLeft";
 continue;
 }
+case 17: {
+if (wireType !== 2)
+break;
+if (!(message.gpuCounts && message.gpuCounts.length))
+message.gpuCounts = [];
+message.gpuCounts.push($root.swarm.GpuCount.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
+case 18: {
+if (wireType !== 0)
+break;
+message.line = reader.uint32();
+message._line = "line";
+continue;
+}
+case 19: {
+if (wireType !== 2)
+break;
+message.queue = $root.swarm.QueuePlace.decode(reader, reader.size(), $undefined, _depth + 1, message.queue);
+message._queue = "queue";
+continue;
+}
 case 135: {
 if (wireType !== 2)
 break;
@@ -4533,6 +4720,7 @@ if (options.arrays || options.defaults) {
 object.units = [];
 object.addrs = [];
 object.speeds = [];
+object.gpuCounts = [];
 object.volumes = [];
 }
 if (options.defaults) {
@@ -4635,6 +4823,15 @@ else
 object.imageBytes = options.longs === $String ? $util.Long.prototype.toString.call(message.imageBytes) : options.longs === $Number ? new $util.LongBits(message.imageBytes.low >>> 0, message.imageBytes.high >>> 0).toNumber(true) : message.imageBytes;
 if (message.gpusLeft != null && $Object.hasOwnProperty.call(message, "gpusLeft"))
 object.gpusLeft = message.gpusLeft;
+if (message.gpuCounts && message.gpuCounts.length) {
+object.gpuCounts = $Array(message.gpuCounts.length);
+for (let j = 0; j < message.gpuCounts.length; ++j)
+object.gpuCounts[j] = $root.swarm.GpuCount.toObject(message.gpuCounts[j], options, _depth + 1);
+}
+if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
+object.line = message.line;
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+object.queue = $root.swarm.QueuePlace.toObject(message.queue, options, _depth + 1);
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
 object.heldArchiveBytes = typeof message.heldArchiveBytes === "number" ? $BigInt(message.heldArchiveBytes) : $util.Long.fromBits(message.heldArchiveBytes.low >>> 0, message.heldArchiveBytes.high >>> 0, true).toBigInt();
@@ -5122,6 +5319,7 @@ return PoolDemand;
 swarm.Refusal = (function() {
 
 const Refusal = function (properties) {
+this.gpuCounts = [];
 if (properties)
 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
 if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -5143,6 +5341,7 @@ Refusal.prototype.price = null;
 Refusal.prototype.queue = null;
 Refusal.prototype.startsInMs = null;
 Refusal.prototype.backfillMs = null;
+Refusal.prototype.gpuCounts = $util.emptyArray;
 
 let $oneOfFields;
 
@@ -5207,6 +5406,9 @@ if (message.startsInMs != null && $Object.hasOwnProperty.call(message, "startsIn
 writer.uint32(240).uint64(message.startsInMs);
 if (message.backfillMs != null && $Object.hasOwnProperty.call(message, "backfillMs"))
 writer.uint32(248).uint64(message.backfillMs);
+if (message.gpuCounts != null && message.gpuCounts.length)
+for (let i = 0; i < message.gpuCounts.length; ++i)
+$root.swarm.GpuCount.encode(message.gpuCounts[i], writer.uint32(258).fork(), _depth + 1).ldelim();
 if (message.closure != null && $Object.hasOwnProperty.call(message, "closure"))
 $root.swarm.Closure.encode(message.closure, writer.uint32(282).fork(), _depth + 1).ldelim();
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))
@@ -5371,6 +5573,14 @@ message.backfillMs = reader.uint64();
 message._backfillMs = "backfillMs";
 continue;
 }
+case 32: {
+if (wireType !== 2)
+break;
+if (!(message.gpuCounts && message.gpuCounts.length))
+message.gpuCounts = [];
+message.gpuCounts.push($root.swarm.GpuCount.decode(reader, reader.size(), $undefined, _depth + 1));
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -5396,6 +5606,8 @@ _depth = 0;
 if (_depth > $util.recursionLimit)
 throw $Error("max depth exceeded");
 let object = {};
+if (options.arrays || options.defaults)
+object.gpuCounts = [];
 if (options.defaults) {
 object.job = "";
 object.attempt = 0;
@@ -5451,6 +5663,11 @@ else if (typeof message.backfillMs === "number")
 object.backfillMs = options.longs === $String ? $String(message.backfillMs) : message.backfillMs;
 else
 object.backfillMs = options.longs === $String ? $util.Long.prototype.toString.call(message.backfillMs) : options.longs === $Number ? new $util.LongBits(message.backfillMs.low >>> 0, message.backfillMs.high >>> 0).toNumber(true) : message.backfillMs;
+if (message.gpuCounts && message.gpuCounts.length) {
+object.gpuCounts = $Array(message.gpuCounts.length);
+for (let j = 0; j < message.gpuCounts.length; ++j)
+object.gpuCounts[j] = $root.swarm.GpuCount.toObject(message.gpuCounts[j], options, _depth + 1);
+}
 if (message.closure != null && $Object.hasOwnProperty.call(message, "closure"))
 object.closure = $root.swarm.Closure.toObject(message.closure, options, _depth + 1);
 if (message.price != null && $Object.hasOwnProperty.call(message, "price"))

@@ -32,6 +32,7 @@ export type Invariant =
   | 'I18'
   | 'I19'
   | 'I20'
+  | 'I22'
 
 /** A violated invariant, with the numbers (from 1) of the lines that show it. */
 export interface Violation {

@@ -11,6 +11,7 @@ import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
 import { isolationMismatch } from '../fit/isolation.ts'
 import { priceMismatch } from '../fit/price.ts'
+import { memberNeeds } from '../fit/total.ts'
 
 /** A bid with its sender and this peer's monotonic time when it arrived. It is valid for `bid.validMs` from then. */
 export interface ReceivedBid {
@@ -40,8 +41,9 @@ export function bidFault(needs: Requirements, bid: OfferedTerms): RefusalCode | 
  * Why a bid or grant does not fit the job, or undefined if it does. The requester checks this again, because the bidder
  * may be wrong, dishonest, or too old to know all requirements.
  */
-export function bidMismatch(needs: Requirements, bid: OfferedTerms): Mismatch | undefined {
+export function bidMismatch(jobNeeds: Requirements, bid: OfferedTerms): Mismatch | undefined {
   const { units, versions } = bid
+  const needs = memberNeeds(jobNeeds, Math.max(1, Math.min(units.length, jobNeeds.totalGpus ?? 1)))
   const count = unitsPerNode(needs)
   const distinctCount = new Set(units.map(({ unit }) => unit)).size
   if (units.length !== count || distinctCount !== count)

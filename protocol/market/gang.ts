@@ -109,6 +109,18 @@ export function countExcluded(
   return { excludedByVersions: bids.length - largest.length, excludedByUdp: largest.length - Math.max(1, ...sizes) }
 }
 
+/** Groups of bids in which any two can work together, in tiers of falling preference. */
+export function compatibleGroups(
+  bids: RankedBid[],
+  needs: VersionNeeds,
+  failedToConnect: FailedToConnect
+): RankedBid[][][] {
+  const tests = joinTests(bids, failedToConnect)
+  return groupsOf(bids, needs).flatMap((groups) =>
+    tests.map((test) => groups.flatMap((group) => joinableGroups(group, 2, test)))
+  )
+}
+
 function groupsOf(bids: RankedBid[], needs: VersionNeeds): RankedBid[][][] {
   const versionsOf = ({ bid }: RankedBid) => bid.versions
   return [...versionGroups(bids, versionsOf, needs), ...crossPythonGroups(bids, versionsOf, needs)]

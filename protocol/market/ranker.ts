@@ -9,6 +9,7 @@ import { type ReceivedBid, unitsPerNode } from './bid.ts'
 import { estimateRuns, type RunTime } from './run-time.ts'
 import { learnSpeeds, speedOf, type Speeds } from './speeds.ts'
 import type { Payment } from '../messages/payment.ts'
+import { maySpanNodes } from '../fit/total.ts'
 
 /** Completion times are compared in whole seconds. Smaller differences are noise, and price breaks ties. */
 const COMPLETION_STEP_MS = 1_000
@@ -105,7 +106,7 @@ export function createCompletionRanker(hash: Hash, estimateSpeed = speedOf): Ran
         (tieBreakers.get(a.peer) ?? '') < (tieBreakers.get(b.peer) ?? '') ? -1 : 1
       const arrivalMs = (row: ReceivedBid): number => (view.prefersNear === true ? row.atMonoMs : 0)
       rows.sort((a, b) => byOrder(a, b) || gpusLeft(a) - gpusLeft(b) || arrivalMs(a) - arrivalMs(b) || byHash(a, b))
-      const mayExplore = needs.nodes === 1 && view.withinMs === undefined && view.prefer !== Preference.cheap
+      const mayExplore = !maySpanNodes(needs) && view.withinMs === undefined && view.prefer !== Preference.cheap
       const explored = mayExplore ? exploreFirst(rows, needs) : rows
       // Exploration is not worth refilling a volume.
       return explored[0] && rows[0] && refillMs(explored[0]) - refillMs(rows[0]) >= MIN_REFILL_MS ? rows : explored

@@ -1,8 +1,9 @@
 /** How long a job will probably run at each provider that bids for it. */
 import { exp, ln } from '../math.ts'
 import type { PeerId, Requirements } from '../messages/messages.ts'
-import { type ReceivedBid, unitsPerNode } from './bid.ts'
+import type { ReceivedBid } from './bid.ts'
 import { type LogEstimate, speedOf, type Speeds } from './speeds.ts'
+import { sizeOf } from './turn.ts'
 
 /** An expected run time with its 90 % prediction interval. */
 export interface RunTime {
@@ -76,12 +77,12 @@ function runTime(work: LogEstimate, speed: LogEstimate, { spread }: Speeds): Run
   return { ms, leastMs, mostMs, spread }
 }
 
-type RunNeeds = Pick<Requirements, 'durationMs' | 'family' | 'nodes' | 'gpus'>
+type RunNeeds = Pick<Requirements, 'durationMs' | 'family' | 'nodes' | 'gpus' | 'totalGpus'>
 
 /** The log of the run time at speed 1. Undefined without a declared or measured duration. */
 function workOf(needs: RunNeeds, { work }: Speeds, logSpeeds: readonly number[]): LogEstimate | undefined {
-  const { durationMs, family = '', nodes } = needs
-  if (durationMs === 0) return work.get(`${family}/${unitsPerNode(needs) * nodes}`)
+  const { durationMs, family = '' } = needs
+  if (durationMs === 0) return work.get(`${family}/${sizeOf(needs)}`)
   const medianLogSpeed = logSpeeds.toSorted((a, b) => a - b)[Math.floor(logSpeeds.length / 2)] ?? 0
   return { log: ln(durationMs) + medianLogSpeed, variance: DECLARED_VARIANCE }
 }

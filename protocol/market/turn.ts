@@ -4,9 +4,10 @@ import type { Requirements } from '../messages/messages.ts'
 /** The waiting time that makes up for one GPU in use. */
 export const DAY_MS = 86_400_000
 
-/** A job's GPUs, or its leases if it has no GPUs. */
-export function sizeOf(needs: Requirements, nodes = needs.nodes): number {
-  return (needs.gpus?.count ?? 1) * nodes
+/** A job's GPUs, or its leases if it has no GPUs. With `nodes`, only those of that many members. */
+export function sizeOf(needs: Pick<Requirements, 'gpus' | 'nodes' | 'totalGpus'>, nodes?: number): number {
+  const count = needs.gpus?.count ?? 1
+  return nodes === undefined ? (needs.totalGpus ?? count * needs.nodes) : count * nodes
 }
 
 /** Jobs with and without GPUs have separate shares. */

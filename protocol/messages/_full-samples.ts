@@ -96,6 +96,9 @@ function full(body: Message): Message {
         dataRoomMib: 20_480,
         largerGpuBusy: true,
         gpusLeft: 3,
+        gpuCounts: [{ count: 1, isFree: true, startsInMs: 1 }],
+        line: 2,
+        queue: { jobs: 2, place: 1 },
         absence,
         payment
       }
@@ -114,6 +117,7 @@ function full(body: Message): Message {
         queue: { jobs: 5, place: 2 },
         startsInMs: 60_000,
         backfillMs: 30_000,
+        gpuCounts: [{ count: 2, isFree: true, startsInMs: 60_000 }],
         closure: { isPaused: true, opensAt: 1_800_000_000_000 }
       }
     case 'poolStatus':

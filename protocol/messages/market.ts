@@ -86,6 +86,14 @@ export interface AbsencePolicy {
   maxMs: number
 }
 
+/** A number of GPUs that a provider could lease to a job that asks for a total. */
+export interface GpuCount {
+  count: number
+  isFree: boolean
+  /** For a count that is not free: as `Refusal.startsInMs`. */
+  startsInMs?: number | undefined
+}
+
 export interface Bid extends AttemptRef {
   type: 'bid'
   /** What this provider would lease for one node. */
@@ -121,6 +129,11 @@ export interface Bid extends AttemptRef {
   largerGpuBusy?: boolean
   /** How many of the provider's GPUs would stay free beside this job. Strangers are not told. */
   gpusLeft?: number
+  /** For a total of GPUs: each count that fits. `units` are those of the largest free one. */
+  gpuCounts?: GpuCount[]
+  /** As in a Refusal, if the job is queued here for a larger count. */
+  line?: number
+  queue?: QueuePlace
   absence?: AbsencePolicy
   /** Absent: the price is in credits. */
   payment?: Payment
@@ -191,6 +204,8 @@ export interface Refusal extends AttemptRef {
   startsInMs?: number
   /** The units are free but claimed. With a time limit up to this, the job would start now. */
   backfillMs?: number
+  /** For a total of GPUs: each count that fits. */
+  gpuCounts?: GpuCount[]
   /** What the provider would bid once it is free and can be paid. Only if the offer has `asksPrice`. */
   price?: Pick<Bid, 'priceMicroPerGpuHour' | 'payment'>
 }

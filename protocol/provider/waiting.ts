@@ -125,7 +125,10 @@ export function pruneQueue(transition: Transition, timedOutLease?: LeaseKey): vo
   const expired = reservations.filter(
     (each) => each.untilMono <= monoMs || leaseKey(each.job, each.attempt) === timedOutLease || hasRun(transition, each)
   )
-  const absentRequesters = expired.flatMap(({ requester, isClaimed }) => (isClaimed ? [] : [requester]))
+  // A job that asks for a total of GPUs queues again at once if it was called for too few.
+  const hasAskedAgain = (reserved: Reservation): boolean =>
+    reserved.needs.totalGpus !== undefined && waiting.some((entry) => isSameJob(entry, reserved))
+  const absentRequesters = expired.flatMap((each) => (each.isClaimed || hasAskedAgain(each) ? [] : [each.requester]))
   const remaining = waiting.filter((entry) => isFresh(transition, entry) && !absentRequesters.includes(entry.requester))
   const hasLease = (claim: Waiting): boolean =>
     rows(transition).some((row) => isSameJob(row, claim) && row.attempt >= claim.attempt && isLive(row.phase))

@@ -11,6 +11,7 @@ import { trimOffer, offerOf } from './job-offer.ts'
 import { JobState } from './job-states.ts'
 import type { Introducing } from './state.ts'
 import type { Transition } from './transition.ts'
+import { maySpanNodes } from '../fit/total.ts'
 
 /** Each round asks `PEERS_PER_ROUND` of the `MAX_CANDIDATES` peers that owe this requester the most. */
 const PEERS_PER_ROUND = 3
@@ -25,7 +26,7 @@ const MAX_LISTED_PROVIDERS = 4
  */
 export function seekIntroductions(transition: Transition, job: Job, busy: readonly PeerId[]): void {
   const { reputation, at } = transition
-  if (job.spec.needs.nodes > 1) return
+  if (maySpanNodes(job.spec.needs)) return
   // The introductions received so far. In each, `at` is the provider at which it is valid.
   const given = (transition.live(job.job).introducing?.given ?? []).filter(({ body }) => body.expiresAt > at.wallMs)
   for (const introduction of given) presentIntroduction(transition, job, introduction)

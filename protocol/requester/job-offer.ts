@@ -9,6 +9,7 @@ import { lacksPrices } from './payment/prices.ts'
 import { hasRevision, Revision } from '../revision.ts'
 import { turnField } from './turn.ts'
 import { sizeOf } from '../market/turn.ts'
+import { memberNeeds } from '../fit/total.ts'
 
 /**
  * Size budgets that keep an offer within 1 KiB (README, section 5). Addresses are ASCII, but a name may have multi-byte
@@ -22,7 +23,8 @@ const ONE_IN_BYTES = 6
 /** The current attempt's offer, in the form that is sent directly to one provider. */
 export function offerOf(transition: Transition, job: Job): JobOffer {
   const { name } = job.spec
-  const needs = payingNeeds(transition, job)
+  // Older providers know no total. They must take the job for a gang that needs one GPU of theirs.
+  const needs = memberNeeds(payingNeeds(transition, job), 1)
   const addrs = takeWithinLength(transition.state.addrs, OFFER_ADDRS_CHARS)
   const { job: id, attempt, trace } = job
   // A job must not claim a provider above its price ceiling.

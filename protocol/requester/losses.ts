@@ -35,7 +35,9 @@ export function lastStarted(job: Job): number {
  * The minimum size of the next attempt. It drops to `minNodes` after a restart, or after two members could not connect
  * (`apart` lists such pairs).
  */
-export function fewestNodes({ spec: { needs }, restarts = 0, apart = [] }: Job): number {
+export function fewestNodes({ spec: { needs }, restarts = 0, apart = [], plan }: Job): number {
+  // A total of GPUs needs every member of its plan.
+  if (needs.totalGpus !== undefined) return Math.max(1, plan.length)
   const mayShrink = restarts > 0 || (needs.minNodes > 0 && apart.length > 0)
   return mayShrink ? Math.max(1, Math.min(needs.minNodes, needs.nodes)) : needs.nodes
 }

@@ -38,6 +38,7 @@ export function bestQueue(job: Job, busy: ReadonlyArray<[PeerId, Refusal]>): Job
     if (best === undefined || compareQueues(candidate, best) < 0) best = candidate
   }
   const backfillMs = busy.map(([, each]) => each.backfillMs ?? 0).sort((a, b) => b - a)[job.spec.needs.nodes - 1]
+  if (job.spec.needs.totalGpus !== undefined) return best
   return best && { ...best, ...(backfillMs && { backfillMs }) }
 }
 

@@ -368,7 +368,7 @@ export function funnelOf(
   const backfillMs = refusals.map((each) => each.backfillMs ?? 0).sort((a, b) => b - a)[needs.nodes - feasible - 1]
   return {
     ...emptyFunnel(),
-    ...(backfillMs && { backfillMs }),
+    ...(backfillMs && needs.totalGpus === undefined && { backfillMs }),
     seen,
     matched: Math.max(live.matched, feasible),
     unfit: live.unfit,

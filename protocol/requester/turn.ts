@@ -15,7 +15,7 @@ export function unitsInUse({ jobs }: RequesterState, needs: Requirements): numbe
     .filter(({ state, spec }) => LEASED_STATES.includes(state) && isSameKind(spec.needs, needs))
     .reduce((sum, job) => {
       const { members = [], lost = {} } = gangOf(job) ?? {}
-      return sum + sizeOf(job.spec.needs, members.filter(({ peer }) => lost[peer] === undefined).length)
+      return sum + members.flatMap(({ peer, units }) => (lost[peer] === undefined ? units : [])).length
     }, 0)
 }
 

@@ -11,7 +11,7 @@ import type { ProviderSettings } from '../../provider-settings.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { allocate, sharedUnit, takenUnits } from '../allocation.ts'
 import { LeasePhase, takesUnits } from '../lease-phases.ts'
-import type { Waiting } from '../queue-state.ts'
+import type { Reservation, Waiting } from '../queue-state.ts'
 import type { LeaseRow } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { rows, orphanInMs } from '../units.ts'
@@ -137,7 +137,10 @@ export function backfillRule(transition: Transition): (entry: Waiting, units: re
   let claims: Waiting[] | undefined
   return (entry, units) => {
     if (isAtSlotLimit(transition, entry)) return true
-    if (queueOf(transition).reservations.some((reservation) => isSameJob(reservation, entry))) return false
+    // A job that asks for a total of GPUs may want more than were reserved for it.
+    const covers = (reserved: Reservation): boolean =>
+      isSameJob(reserved, entry) && units.length <= reserved.units.length
+    if (queueOf(transition).reservations.some(covers)) return false
     claims ??= claimsOf(transition)
     if (claims.length === 0) return false
     const ahead = claimsAhead(transition, entry, claims)

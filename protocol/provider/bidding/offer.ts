@@ -55,6 +55,8 @@ import { chargeProblem, knowsRequester, priceFor } from '../price.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { noteClaim, outlookOf } from './backfill.ts'
 import { isTrusted } from './fair-share.ts'
+import type { Waiting } from '../queue-state.ts'
+import { countsField, needsByCount } from './total.ts'
 
 /** Assumed download rate before any rate was measured (100 Mbit/s). */
 export const ASSUMED_BYTES_PER_SECOND = 12_500_000
@@ -80,7 +82,8 @@ export function onJobOffer(transition: Transition, message: MessageOf<'jobOffer'
     if (via === 'direct') transition.send(from, cachedBid.bid)
     return
   }
-  const problem = requestProblem(transition, from, body)
+  const [needs = body.needs] = needsByCount(transition.state.live.settings, body.needs)
+  const problem = requestProblem(transition, from, needs === body.needs ? body : { ...body, needs })
   if (problem === undefined) return makeBid(transition, request, body, via)
   if (problem.closure !== undefined) return refuseForNow(transition, message, problem, via)
   // The job may start here once its requester has a monthly limit, or this node can read its chain again.
@@ -102,8 +105,23 @@ function refuseForNow(
   // While it is still open, a job that is too long for today must not reserve units.
   const isQueued = body.waits === true && reason.code === RefusalCode.draining
   if (!isQueued) dequeue(transition, request)
-  const queued = isQueued && queueRefused(transition, entryOf(transition, request, body), MAX_BUSY_MS, 'direct')
-  transition.send(from, refusal('jobOffer', body, { ...reason, ...queued, ...statedPrice(transition, from, body) }))
+  const entries = entriesOf(transition, request, body)
+  const queued = isQueued && queueRefused(transition, entries[0] as Waiting, MAX_BUSY_MS, 'direct')
+  const counts = countsField(transition, entries)
+  transition.send(
+    from,
+    refusal('jobOffer', body, { ...reason, ...queued, ...counts, ...statedPrice(transition, from, body) })
+  )
+}
+
+/** The offer as a queue entry. A total of GPUs has one for each count that fits, the smallest first. */
+function entriesOf(transition: Transition, request: Attempt, body: JobOffer): Waiting[] {
+  if (body.needs.totalGpus === undefined) return [entryOf(transition, request, body)]
+  if (!hasRevision(transition.options, Revision.current))
+    return [entryOf(transition, request, { ...body, needs: { ...body.needs, totalGpus: undefined } })]
+  return needsByCount(transition.state.live.settings, body.needs).map((needs) =>
+    entryOf(transition, request, { ...body, needs })
+  )
 }
 
 function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 'gossip' | 'direct'): void {
@@ -117,28 +135,45 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
   const isIgnoredIfBusy = via === 'gossip' && !queuesGossip(transition, from, body)
   // In a busy network, most offers end here.
   if (!hasRoom && isIgnoredIfBusy) return
-  const entry = entryOf(transition, request, body)
-  const select = (isEvictable?: (row: LeaseRow) => boolean, offered = settings): UnitOffer[] | undefined =>
-    hasRoom ? unitsFor(transition, offered, entry, isEvictable) : undefined
+  const entries = entriesOf(transition, request, body)
+  const select = (
+    entry: Waiting,
+    isEvictable?: (row: LeaseRow) => boolean,
+    offered = settings
+  ): UnitOffer[] | undefined => (hasRoom ? unitsFor(transition, offered, entry, isEvictable) : undefined)
   // A packed job shares the CPU unit. Prefer a free slot of it, which preempts no hold (another job's short
   // reservation).
-  const slot = body.needs.packed === true ? select() : undefined
-  const units = slot ?? select(isPreemptible) ?? select(canEnd)
+  const freeUnits = entries.map((entry) => {
+    const slot = body.needs.packed === true ? select(entry) : undefined
+    return slot ?? select(entry, isPreemptible) ?? select(entry, canEnd)
+  })
+  const largest = freeUnits.findLastIndex((each) => each !== undefined)
+  const units = freeUnits[largest]
+  const entry = entries[Math.max(0, largest)] as Waiting
   if (units === undefined) {
     if (isIgnoredIfBusy) return
     const busy = busyReason(transition, request)
     const queued = queueRefused(transition, entry, busy.retryAfterMs ?? 0, via)
     if (via === 'gossip') return
-    const isBlockedBySelfTest = select(isPreemptible, { ...settings, testing: [] }) !== undefined
+    const isBlockedBySelfTest = select(entry, isPreemptible, { ...settings, testing: [] }) !== undefined
     const price = statedPrice(transition, from, body)
     return isBlockedBySelfTest
       ? undefined
       : transition.send(
           from,
-          refusal('jobOffer', body, { ...busy, ...queued, ...outlookOf(transition, entry), ...price })
+          refusal('jobOffer', body, {
+            ...busy,
+            ...queued,
+            ...outlookOf(transition, entry),
+            ...countsField(transition, entries),
+            ...price
+          })
         )
   }
   dequeue(transition, request)
+  // The job may need more GPUs than are free here, so it is called when that changes.
+  const larger = isIgnoredIfBusy ? undefined : entries[largest + 1]
+  const { line, queue } = larger === undefined ? {} : queueRefused(transition, larger, MAX_BUSY_MS, 'direct')
   const notes = notesFor(transition.state.live.speeds, from, body.needs.family)
   // Speed notes (requesters' signed speed measurements) reveal who has used this provider, so a stranger gets only
   // those about its own program.
@@ -174,6 +209,9 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     ...udpReport(settings),
     ...absenceFor(transition, from),
     ...gpusLeftField(transition, settings, request, units),
+    ...countsField(transition, entries, freeUnits),
+    ...(line !== undefined && { line }),
+    ...(queue && { queue }),
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),
@@ -292,6 +330,8 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
   if (gpus !== undefined && (!Number.isInteger(gpus.count) || gpus.count < 1)) {
     return mismatch(RefusalCode.badRequest, 'gpus.count', gpus.count, '1 or more')
   }
+  if (needs.totalGpus !== undefined && needs.totalGpus < (gpus?.count ?? Infinity))
+    return mismatch(RefusalCode.badRequest, 'totalGpus', needs.totalGpus, 'at least gpus.count')
   const hardwareMismatch =
     unitMismatch(needs, settings.units) ??
     driverMismatch(gpus, versions, settings.units) ??

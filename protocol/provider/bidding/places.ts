@@ -10,6 +10,7 @@ import { inServingOrder, isTrusted } from './fair-share.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { outlookOf } from './backfill.ts'
 import { isSameKind } from '../../market/turn.ts'
+import { countsField, needsByCount } from './total.ts'
 
 export const QUEUE_POSITIONS_TIMER = 'provider/places'
 
@@ -103,13 +104,15 @@ export function sendQueuePositions(transition: Transition): void {
   )
   const line = countWaiting(transition)
   for (const [entry, queue] of moved) {
+    const entries = needsByCount(transition.state.live.settings, entry.needs).map((needs) => ({ ...entry, needs }))
     const busy = {
       code: RefusalCode.busy,
       retryAfterMs: MAX_BUSY_MS,
       final: false,
       line,
       queue,
-      ...outlookOf(transition, entry)
+      ...outlookOf(transition, entry),
+      ...countsField(transition, entries)
     }
     transition.send(entry.requester, refusal('jobOffer', entry, busy))
   }

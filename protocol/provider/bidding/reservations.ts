@@ -39,6 +39,8 @@ import { trustTierOf } from './fair-share.ts'
 import { nextInQueue, isOwnerOrFriend, type NextInQueue, hasPriority } from './waiting-order.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import { isSameKind, sizeOf } from '../../market/turn.ts'
+import { memberNeeds } from '../../fit/total.ts'
+import { needsByCount } from './total.ts'
 
 /**
  * Older versions do not understand Free and must poll. At the front of the queue, they are told to retry after this
@@ -85,12 +87,25 @@ function canBeServed({ at }: Transition, { againMono }: Waiting): boolean {
   return againMono <= at.monoMs + RESERVATION_MS - POLL_TOLERANCE_MS && againMono > at.monoMs - POLL_TOLERANCE_MS
 }
 
+/** A job that asks for a total of GPUs gets all that are free, since the next jobs would otherwise take the rest. */
+function largestStartable(transition: Transition, settings: ProviderSettings, entry: Waiting): Requirements {
+  if (entry.needs.totalGpus === undefined) return entry.needs
+  const taken = takenUnits(transition, queueOf(transition).reservations)
+  const isHeldBack = backfillRule(transition)
+  const largest = needsByCount(settings, entry.needs).findLast((needs) => {
+    const units = allocate(settings, needs, taken)
+    return units !== undefined && !isHeldBack({ ...entry, needs }, units)
+  })
+  return largest ?? entry.needs
+}
+
 function reserve(
   transition: Transition,
   settings: ProviderSettings,
   { entry, isShare, introduced }: NextInQueue
 ): void {
-  const { requester, job, attempt, needs, againMono } = entry
+  const { requester, job, attempt, againMono } = entry
+  const needs = largestStartable(transition, settings, entry)
   const { reservations, waiting, draw } = queueOf(transition)
   // Redraw the lottery only if its winner is served, so that a polling requester keeps its position.
   const isFirst = nextInQueue(transition, waiting)?.entry === entry
@@ -225,12 +240,13 @@ export function endWait(
   const { reservations, share } = queueOf(transition)
   const reserved = reservations.find((each) => isSameJob(each, request))
   if (reserved === undefined) return undefined
-  // The granted slot may differ from the reserved one, and must not be counted twice.
-  const units = reserved.units.some(isSlot) ? granted.map(({ unit }) => unit) : reserved.units
+  // The granted slot or count may differ from the reserved one, and must not be counted twice.
+  const mayDiffer = reserved.units.some(isSlot) || reserved.needs.totalGpus !== undefined
+  const units = mayDiffer ? granted.map(({ unit }) => unit) : reserved.units
   const lease = leaseKey(request.job, request.attempt)
   updateQueue(transition, {
     reservations: reservations.map((each) => (each === reserved ? { ...each, units, isClaimed: true } : each)),
-    ...(reserved.isShare ? { share: withRun(share, lease, reserved.needs) } : {})
+    ...(reserved.isShare ? { share: withRun(share, lease, memberNeeds(reserved.needs, granted.length)) } : {})
   })
   return reserved.introduced
 }

@@ -25,6 +25,7 @@ import { type RefusalReason, refusal } from '../../messages/make.ts'
 import { changedSinceAward } from '../demands.ts'
 import { isOriginal, isReplacement } from '../../messages/roster.ts'
 import { readDeposit } from './deposit.ts'
+import { gpusByRank } from '../../fit/total.ts'
 
 /** Answers a Commit with the Lease or a Refusal. A repeated Commit gets the same Lease again. */
 export function onCommit(transition: Transition, message: MessageOf<'commit'>): void {
@@ -125,6 +126,7 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
   if (!peers.includes(driver)) return mismatch(RefusalCode.badRequest, 'driver', driver, 'a member')
   return (
     delegatesProblem(delegates, peers, driver) ??
+    totalProblem(row, body) ??
     // An added worker was asked only for the rest of the term.
     termsProblem(
       row,
@@ -132,6 +134,13 @@ export function commitProblem(transition: Transition, row: LeaseRow, body: Commi
     ) ??
     changedSinceAward(row, body, transition.options.self)
   )
+}
+
+/** Members derive their ranks from the grants, so these must add up to the total that was awarded. */
+function totalProblem({ needs }: LeaseRow, body: Commit): RefusalReason | undefined {
+  const granted = gpusByRank(body)?.reduce((sum, count) => sum + count, 0)
+  if (granted === needs.totalGpus && granted === body.totalGpus) return undefined
+  return mismatch(RefusalCode.badRequest, 'totalGpus', granted ?? 'none', needs.totalGpus ?? 'none')
 }
 
 /** An added Ray worker's rank is its position. Any other added member follows the originals, and replaces one. */

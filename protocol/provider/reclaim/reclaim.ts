@@ -10,6 +10,7 @@ import { endLeases } from '../release.ts'
 import { leaseKey, type LeaseRow, type ProviderState } from '../state.ts'
 import { timerKey, type Transition } from '../transition.ts'
 import { dequeue, isSameJob, queueOf, updateQueue } from '../waiting.ts'
+import { sizeOf } from '../../market/turn.ts'
 
 /** How long guests may take to save and pack their work before the units are no longer kept for the owner. */
 const STOPPING_MS = MAX_GRACE_MS + 3_600_000
@@ -63,7 +64,7 @@ export function planReclaim(
 
 /** Map workers first, then small jobs, then those that can restart, then the youngest. */
 function byLeastLoss(a: LeaseRow, b: LeaseRow): number {
-  const size = ({ grant, needs }: LeaseRow): number => (needs.divisible === true ? 0 : grant.units.length * needs.nodes)
+  const size = ({ needs }: LeaseRow): number => (needs.divisible === true ? 0 : sizeOf(needs))
   return size(a) - size(b) || Math.sign(b.needs.minNodes) - Math.sign(a.needs.minNodes) || b.heldMono - a.heldMono
 }
 

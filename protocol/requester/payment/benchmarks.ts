@@ -3,6 +3,8 @@ import { bidFault, type ReceivedBid } from '../../market/bid.ts'
 import type { Job } from '../job.ts'
 import type { Transition } from '../transition.ts'
 import { paymentMismatch } from './allowance.ts'
+import { bidsByCount } from '../../market/total.ts'
+import type { Bid, PeerId } from '../../messages/messages.ts'
 
 /** How long to wait for benchmarks: longer than a benchmark may take, and shorter than a bid is valid. */
 const WAIT_MS = 20_000
@@ -17,7 +19,7 @@ export function requestBenchmarks(
   job: Job,
   bids: ReadonlyArray<Pick<ReceivedBid, 'peer' | 'bid'>>
 ): boolean {
-  const unmeasured = bids.filter(({ peer, bid }) => {
+  const isUnmeasured = (peer: PeerId, bid: Bid): boolean => {
     const { field, have } = paymentMismatch(transition, job, peer, bid) ?? {}
     return (
       field === 'gpuCheck' &&
@@ -25,6 +27,10 @@ export function requestBenchmarks(
       transition.allows(job, peer) &&
       bidFault(job.spec.needs, bid) === undefined
     )
+  }
+  const unmeasured = bids.flatMap(({ peer, bid: whole }) => {
+    const bid = bidsByCount(job.spec.needs, whole).find((each) => isUnmeasured(peer, each))
+    return bid === undefined ? [] : { peer, bid }
   })
   for (const { peer, bid } of unmeasured) transition.emit(job, 'provider:unmeasured', { peer, units: bid.units })
   return unmeasured.length > 0

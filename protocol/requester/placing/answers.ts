@@ -5,6 +5,7 @@ import type { Job } from '../job.ts'
 import type { JobLive } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { paymentMismatch } from '../payment/allowance.ts'
+import { bidsByCount } from '../../market/total.ts'
 
 /** This attempt's bids that meet the job's requirements, can be paid, and come from allowed providers. */
 export function feasibleBids(transition: Transition, job: Job): ReceivedBid[] {
@@ -12,7 +13,7 @@ export function feasibleBids(transition: Transition, job: Job): ReceivedBid[] {
     (row) =>
       bidFault(job.spec.needs, row.bid) === undefined &&
       transition.allows(job, row.peer) &&
-      paymentMismatch(transition, job, row.peer, row.bid) === undefined
+      bidsByCount(job.spec.needs, row.bid).some((bid) => paymentMismatch(transition, job, row.peer, bid) === undefined)
   )
 }
 

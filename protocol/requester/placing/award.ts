@@ -25,6 +25,7 @@ import { holdsStage, stageNeeds } from './split.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { isSamePayment } from '../../payment/money.ts'
 import { waitLeftMs } from '../waiting.ts'
+import { memberNeeds } from '../../fit/total.ts'
 
 /** Refusals of an Award that are due to contention, not to a faulty provider. */
 const BUSY_CODES: readonly RefusalCode[] = [RefusalCode.busy, RefusalCode.preempted, RefusalCode.superseded]
@@ -236,13 +237,14 @@ export function grantFault(transition: Transition, job: Job, grant: LeaseGrant, 
   if (grant.priceMicroPerGpuHour > row.priceMicroPerGpuHour) return RefusalCode.price
   const lacksPayee = grant.payment?.chain !== undefined && grant.payee === undefined
   if (!isSamePayment(grant.payment, row.payment) || lacksPayee) return RefusalCode.price
+  if (job.spec.needs.totalGpus !== undefined && grant.units.length !== row.units.length) return RefusalCode.gpuCount
   if (!holdsStage(job, row, grant)) return RefusalCode.gpuMemory
   return bidFault(job.spec.needs, grant) ?? paymentMismatch(transition, job, from, grant)?.code
 }
 
 export function awardOf(transition: Transition, job: Job, row: PlanRow): Award {
   const { name, archive, groupList } = job.spec
-  const needs = payingNeeds(transition, job)
+  const needs = memberNeeds(payingNeeds(transition, job), row.units.length, job.plan.length)
   const { payment } = row
   const { wallet } = transition.state
   const { job: id, attempt, trace } = job

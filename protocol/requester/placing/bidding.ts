@@ -28,6 +28,8 @@ import { firstPrices, lacksPrices } from '../payment/prices.ts'
 import { openOffer, publish, sendOfferTo, widenSearch } from './offer.ts'
 import { onNoGang, defersSplit } from './failed-search.ts'
 import { feasibleBids, allAnswered, isAwaited } from './answers.ts'
+import { nodesToSeek } from '../../fit/total.ts'
+import { awaitsLargerBid, noteBidderQueue, noteBusyBidders, supplyOf } from './total.ts'
 
 /**
  * Sends the offer directly to the candidates from the DHT lookup, so that a lost gossip message only delays the job.
@@ -60,9 +62,10 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
   const job = offeredJob(transition, message.body.job, message.body.attempt)
   if (job === undefined || !transition.allows(job, message.from)) return
   const received: ReceivedBid = { peer: message.from, bid: message.body, atMonoMs: transition.at.monoMs }
-  const countBefore = feasibleBids(transition, job).length
+  const countBefore = supplyOf(job, feasibleBids(transition, job))
   transition.note(job.job, 'bids', message.from, received)
-  const countAfter = feasibleBids(transition, job).length
+  const countAfter = supplyOf(job, feasibleBids(transition, job))
+  noteBidderQueue(transition, job, message)
   transition.emit(job, 'job:bid', {
     peer: message.from,
     name: message.body.name,
@@ -72,7 +75,7 @@ export function onBid(transition: Transition, message: Signed<Bid>): void {
   // the price turns away.
   const tooExpensive = ceilingMismatch(job, message.body)
   if (tooExpensive !== undefined) transition.send(message.from, refusal('bid', message.body, tooExpensive))
-  const nodes = job.spec.needs.nodes
+  const nodes = nodesToSeek(job.spec.needs)
   // A later bidder may hold the run's storage after a loss, or have the image or environment. A dry run lists them all.
   const isUnprepared = (message.body.imageBytes ?? 0) > 0 || message.body.startWaitMs > GOSSIP_GRACE_MS
   // A later bidder may also have the highest price, which sets the job's price ceiling.
@@ -106,8 +109,9 @@ export function onTurnedAway(transition: Transition, job: Job, { from, body }: S
 export function onPoolStatus(transition: Transition, { from, body }: Signed<PoolStatus>): void {
   const job = offeredJob(transition, body.job, body.attempt)
   if (job === undefined || !transition.allows(job, from)) return
-  // Pools start no providers for a split, so a split job does not wait for them.
-  const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final: isSplit(job) }
+  // Pools start no providers for a split or a total of GPUs, so such a job does not wait for them.
+  const final = isSplit(job) || job.spec.needs.totalGpus !== undefined
+  const busy = { code: RefusalCode.busy, retryAfterMs: DEMAND_EVERY_MS, final }
   transition.note(
     job.job,
     'refused',
@@ -128,7 +132,7 @@ export function onOfferUnreachable(transition: Transition, job: Job, peer: PeerI
 
 /** The grace period for further bids, or for answers to gossip, has ended. */
 export function onWindow(transition: Transition, job: Job): void {
-  const enough = feasibleBids(transition, job).length >= job.spec.needs.nodes
+  const enough = supplyOf(job, feasibleBids(transition, job)) >= nodesToSeek(job.spec.needs)
   if (enough || transition.live(job.job).oneIn > 1 || allAnswered(transition, job)) closeBids(transition, job.job, true)
 }
 
@@ -155,6 +159,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
     isEarly &&
     (awaitsConnectableBid(transition, job, choice) ||
       awaitsCheaperBid(transition, job, choice) ||
+      awaitsLargerBid(transition, job, choice.ranked) ||
       awaitsWantedBids(transition, job, bids) ||
       awaitsLessLoadedBid(transition, job, choice) ||
       awaitsFullerBid(transition, job, choice.ranked?.slice(0, choice.nodes) ?? []) ||
@@ -162,6 +167,7 @@ export function closeBids(transition: Transition, id: JobId, isEarly = false): v
   )
     return transition.timer(BID_GRACE_MS, id, 'window')
   if (awaitsBenchmark(transition, job, choice.ranked !== undefined && choice.nodes >= job.spec.needs.nodes)) return
+  if (choice.ranked === undefined) noteBusyBidders(transition, job, bids)
   if (choice.ranked === undefined && lookUpOthers(transition, job)) return
   const funnel: Funnel = {
     ...funnelOf(transition.live(id), bids.length, job.spec.needs, ({ peer, bid }) =>
@@ -224,7 +230,7 @@ export function refusalFields(message: Signed<Refusal>): Record<string, unknown>
 
 function closeWhenDone(transition: Transition, job: Job): void {
   const live = transition.live(job.job)
-  const nodes = job.spec.needs.nodes
+  const nodes = nodesToSeek(job.spec.needs)
   // Bids from before the offer was sent to all providers do not count, because they did not suffice for a gang.
   const feasible = feasibleBids(transition, job).length - live.bidsBefore
   const awaitsGossip = feasible < nodes && transition.at.monoMs - live.publishedMonoMs < GOSSIP_GRACE_MS

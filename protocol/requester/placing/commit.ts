@@ -36,11 +36,13 @@ import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
 import { Feature } from '../../fit/features.ts'
+import { gpusByRank, maySpanNodes, memberNeeds, totalField } from '../../fit/total.ts'
 
 /**
  * Commits to these grants, which are ordered best first. The best provider becomes the Ray head. The second one becomes
  * the lead (`driver` in messages), so that the loss of the head need not end the job. With `minNodes` the best one is
- * both: an attempt cannot continue without head or lead, and one member fails less often than two.
+ * both: an attempt cannot continue without head or lead, and one member fails less often than two. For a
+ * total of GPUs, the largest member comes first and is both.
  */
 export function commitGang(transition: Transition, id: JobId, grants: Array<Signed<LeaseGrant>>): void {
   const uncommittedJob = transition.job(id)
@@ -77,7 +79,8 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
     members,
     head: commit.head,
     driver: commit.driver,
-    ...splitFields(job, commit)
+    ...splitFields(job, commit),
+    ...(commit.totalGpus !== undefined && { totalGpus: commit.totalGpus, gpus: gpusByRank(commit) })
   })
   for (const member of commit.members) transition.send(member.peer, commit)
   release(
@@ -180,10 +183,10 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   const peers = members.map((member) => member.peer)
   const head = peers[0] ?? ''
   const bodies = grants.map(({ body }) => body)
-  const { minNodes, nodes, maxNodes = nodes } = job.spec.needs
+  const { minNodes, nodes, maxNodes = nodes, totalGpus } = memberNeeds(job.spec.needs, 1, members.length)
   const isElastic =
     addsWorkers(job.spec.needs) && bodies.every(({ versions }) => versions.features?.includes(Feature.elasticRay))
-  const driver = minNodes > 0 || isElastic ? head : (peers[1] ?? head)
+  const driver = minNodes > 0 || isElastic || totalGpus !== undefined ? head : (peers[1] ?? head)
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
   const preparationMs = Math.max(...peers.map((peer) => preparationMsOf(rows.get(peer))))
@@ -217,6 +220,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
     egress: job.spec.needs.egress,
     minNodes,
     ...(isElastic && { maxNodes }),
+    ...totalField(job.spec.needs),
     data: job.spec.data ?? [],
     storage: storageOf(job, transition.context.self),
     ...(split && isSplit(job) && { split: { layers, data: split.data, firstHasData: split.firstHasData } }),
@@ -258,8 +262,9 @@ export function redactForRelays(
  */
 function storageOf(job: Job, self: PeerId): PeerId[] {
   const holders = storageHolders(job)
-  const wasAlone = isSplit(job) && Object.values(job.gangs).some(({ members }) => members.length === 1)
-  return (job.spec.needs.nodes === 1 || wasAlone) && holders.length > 0 ? [...holders, self] : holders
+  const hasVaryingSize = isSplit(job) || job.spec.needs.totalGpus !== undefined
+  const wasAlone = hasVaryingSize && Object.values(job.gangs).some(({ members }) => members.length === 1)
+  return (!maySpanNodes(job.spec.needs) || wasAlone) && holders.length > 0 ? [...holders, self] : holders
 }
 
 /** The time for a deposit to be included in a block. */

@@ -11,6 +11,7 @@ import { JobState } from '../job-states.ts'
 import { priceFields } from '../payment/prices.ts'
 import { openOffer } from './offer.ts'
 import type { Transition } from '../transition.ts'
+import { totalField } from '../../fit/total.ts'
 
 type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>
 
@@ -24,7 +25,14 @@ export function deferJob(transition: Transition, { job: id, trace, spec, waitsFo
   transition.record({ type: 'requester/deferred', job: id, spec, trace, at: transition.at.wallMs, waitsFor })
   const job = transition.job(id)
   const { name, needs, dryRun } = spec
-  transition.emit(job, 'job:submitted', { name, nodes: needs.nodes, dryRun, waitsFor, ...priceFields(job) })
+  transition.emit(job, 'job:submitted', {
+    name,
+    nodes: needs.nodes,
+    dryRun,
+    waitsFor,
+    ...priceFields(job),
+    ...totalField(needs)
+  })
 }
 
 /** Offers the job with its final spec, which has the results of the other jobs. */

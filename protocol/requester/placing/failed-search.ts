@@ -21,7 +21,7 @@ import { relax, takeAlternative } from '../relax.ts'
 import { rulesOf } from '../state.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../payment/policy.ts'
 import type { Transition } from '../transition.ts'
-import { awaitedProviders, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
+import { awaitedProviders, busyRefusals, isCleaningUp, mayWait, waitForBusy, waitLeftMs } from '../waiting.ts'
 import { asUnsplit, earlierStages, isSplit } from '../split.ts'
 import { awaitsSurvivor, fitsAlone, maySplit, withShortfall } from './split.ts'
 import { ceilingMismatch, paymentMismatch } from '../payment/allowance.ts'
@@ -31,6 +31,7 @@ import { claimUnits } from './claims.ts'
 import { openOffer } from './offer.ts'
 import { feasibleBids, allAnswered, silentPeers } from './answers.ts'
 import { hasEnoughQueues, noteQueued } from './parking.ts'
+import { answersOf, describeShortage, exceedsNetwork } from './total.ts'
 
 /** The delay before retrying unreachable providers. One behind NAT needs time after startup to find a relay. */
 const SILENT_RETRY_MS = 2_000
@@ -43,12 +44,13 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
   const { job: id } = job
   const live = transition.live(id)
   // A provider that has just failed this job is busy while it cleans up, and is not worth waiting for.
-  const { busy, hasTime } = awaitedProviders(
+  const { busy: fitting, hasTime } = awaitedProviders(
     transition,
     job,
     funnel,
     (peer) => !isRuledOut(job, peer) && transition.allows(job, peer) && !isUnfitPool(transition, job, peer)
   )
+  const busy = exceedsNetwork(transition, job, answersOf(bids, fitting)) ? [] : fitting
   const steps = noGangSteps({
     bids: bids.length,
     busy: busy.length,
@@ -122,7 +124,9 @@ export function onNoGang(transition: Transition, job: Job, bids: ReceivedBid[], 
 function expectsProvider(transition: Transition, job: Job, bids: ReceivedBid[]): boolean {
   if (waitLeftMs(transition, job) <= 0) return false
   const fitting = new Set([...(job.fitting ?? []), ...bids.map(({ peer }) => peer)])
-  if ([...fitting].filter((peer) => !isRuledOut(job, peer)).length >= fewestNodes(job)) return true
+  // A job gets `fitting` only once the providers have had enough GPUs for its total.
+  const maySuffice = job.spec.needs.totalGpus === undefined || job.fitting !== undefined
+  if (maySuffice && [...fitting].filter((peer) => !isRuledOut(job, peer)).length >= fewestNodes(job)) return true
   if (hasBidAboveCeiling(transition, job) || hasChainOutage(transition, job)) return true
   if (silentPeers(transition, job).length === 0) return false
   // With the user's own minimum, a refused GPU is no evidence against the packages.
@@ -192,7 +196,7 @@ export function defersSplit(transition: Transition, job: Job, bids: ReceivedBid[
 
 function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   const unsplit = asUnsplit(job)
-  const reason = funnel.shortfall?.why ?? `${fewestNodes(unsplit)} needed: ${describeFunnel(funnel)}`
+  const reason = funnel.shortfall?.why ?? `${describeNeed(transition, unsplit)}: ${describeFunnel(funnel)}`
   const untrusted = Object.values(transition.live(job.job).bids).find(
     ({ peer, bid }) => paymentMismatch(transition, job, peer, bid)?.field === 'trust'
   )
@@ -206,6 +210,12 @@ function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   const detail = [reason, obstacle, outage, restriction].filter(Boolean).join('; ')
   const reasonCode = funnel.shortfall === undefined ? ReasonCode.tooFewBids : undefined
   return { ...outcomeOf(EndCause.noProvider, { detail, reasonCode }), ...(restriction !== '' && { restriction }) }
+}
+
+function describeNeed(transition: Transition, job: Job): string {
+  const { totalGpus } = job.spec.needs
+  if (totalGpus === undefined) return `${fewestNodes(job)} needed`
+  return describeShortage(totalGpus, answersOf(feasibleBids(transition, job), busyRefusals(transition, job.job)))
 }
 
 /** Whether a matching provider refused only because it cannot read its payment chain. It bids again once it can. */

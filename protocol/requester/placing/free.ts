@@ -13,6 +13,7 @@ import { isRuledOut } from './plan.ts'
 import type { Transition } from '../transition.ts'
 import { isSplit } from '../split.ts'
 import { unparkCalledGang, takeCallOfSearch } from './parking.ts'
+import { maySpanNodes } from '../../fit/total.ts'
 
 /** Offers the job to the sender again, or declines so that it can notify the next requester. */
 export function onFree(transition: Transition, { from, body }: MessageOf<'free'>): void {
@@ -50,7 +51,7 @@ function askAgain(transition: Transition, job: Job, from: PeerId): void {
  * network. A multi-node job needs several providers at once, so it also asks the others.
  */
 function offerAgain(transition: Transition, job: Job, from: PeerId): void {
-  const asksOnlySender = job.spec.needs.nodes === 1 && restartsOf(job) === 0
+  const asksOnlySender = !maySpanNodes(job.spec.needs) && restartsOf(job) === 0
   if (!asksOnlySender) {
     unparkCalledGang(transition, job)
     openOffer(transition, job.job, isSplit(job))

@@ -19,6 +19,8 @@ export function nextAttempt(transition: Transition, id: JobId): void {
   if (restartsOf(job) > 0 || job.relaxed === job.attempt) return openOffer(transition, id)
   // The model was split across providers, but one that fits the whole model may have appeared.
   if (isSplit(job)) return openOffer(transition, id)
+  // The bids that are left may need more members for a total of GPUs than new ones would.
+  if (job.spec.needs.totalGpus !== undefined) return openOffer(transition, id)
   const bids = remainingBids(transition, job)
   const choice = bids.length >= job.spec.needs.nodes ? chooseGang(transition, job, bids) : undefined
   const isSmaller = choice !== undefined && choice.nodes < job.spec.needs.nodes

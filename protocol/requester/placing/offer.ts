@@ -17,6 +17,7 @@ import { payingNeeds } from '../payment/allowance.ts'
 import { feasibleBids, isAwaited } from './answers.ts'
 import { isKnownBusy, peersToRefresh } from './parking.ts'
 import { asksNeighbors, beginsWithSample, hasLongQueues, nextSamplingStep, sampleSize } from '../sampling/sampling.ts'
+import { nodesToSeek, totalField } from '../../fit/total.ts'
 
 /** Submits a job. A job that exists already is not changed, so the command may be repeated. */
 export function submitJob(transition: Transition, command: Extract<Command, { type: 'submitJob' }>): void {
@@ -24,7 +25,12 @@ export function submitJob(transition: Transition, command: Extract<Command, { ty
   const { job: id, trace, spec } = command
   transition.record({ type: 'requester/submitted', job: id, spec, trace, at: transition.at.wallMs })
   const job = transition.job(id)
-  transition.emit(job, 'job:submitted', { name: job.spec.name, nodes: job.spec.needs.nodes, dryRun: job.spec.dryRun })
+  transition.emit(job, 'job:submitted', {
+    name: job.spec.name,
+    nodes: job.spec.needs.nodes,
+    dryRun: job.spec.dryRun,
+    ...totalField(spec.needs)
+  })
   openOffer(transition, id)
 }
 
@@ -111,7 +117,7 @@ function lookupOf(transition: Transition, job: Job): Extract<Effect, { type: 'lo
 }
 
 function respondersOneIn({ state }: Transition, { spec }: Job): number {
-  return oneInFor(Math.max(spec.needs.nodes, spec.bidsWanted ?? 0), state.networkNodes)
+  return oneInFor(Math.max(nodesToSeek(spec.needs), spec.bidsWanted ?? 0), state.networkNodes)
 }
 
 function volumeHolders({ state, context }: Transition, { spec }: Job): PeerId[] {

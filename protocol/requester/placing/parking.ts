@@ -12,6 +12,7 @@ import type { JobLive, Parking } from '../state.ts'
 import type { Transition } from '../transition.ts'
 import { fewestNodes } from '../losses.ts'
 import { silentPeers } from './answers.ts'
+import { maySpanNodes, nodesToSeek } from '../../fit/total.ts'
 
 /** In a smaller network, a search costs little, and finds a new provider sooner. */
 const MIN_NETWORK_NODES = 64
@@ -68,21 +69,21 @@ export function takeCallOfSearch(transition: Transition, job: Job, from: PeerId,
  */
 export function unparkCalledGang(transition: Transition, job: Job): void {
   const { parked } = transition.live(job.job)
-  if (parked !== undefined && job.spec.needs.nodes > 1 && transition.at.monoMs - parked.sinceMonoMs >= WAITING_MS)
+  if (parked !== undefined && maySpanNodes(job.spec.needs) && transition.at.monoMs - parked.sinceMonoMs >= WAITING_MS)
     transition.updateLive(job.job, { parked: undefined })
 }
 
 /** Whether the job can start on the open providers that have answered, and has not lost half of its queues. */
 export function hasEnoughQueues(transition: Transition, job: Job, queues: number, bids: number): boolean {
   const { parked } = transition.live(job.job)
-  return queues > 0 && queues + bids >= job.spec.needs.nodes && queues + bids > (parked?.queues ?? 0) / 2
+  return queues > 0 && queues + bids >= nodesToSeek(job.spec.needs) && queues + bids > (parked?.queues ?? 0) / 2
 }
 
 /** Notes that the job has to queue, and parks it at `busy` if a search each minute would be too costly. */
 export function noteQueued(transition: Transition, job: Job, busy: BusyProviders): void {
   if (!hasRevision(transition.context, Revision.current) || transition.audience(job) !== undefined) return
   const { bids, parked } = transition.live(job.job)
-  const { nodes } = job.spec.needs
+  const nodes = nodesToSeek(job.spec.needs)
   const bidders = Object.keys(bids)
   const peers = [
     // A gang collects its bidders, and a price can become acceptable.

@@ -44,6 +44,8 @@ import { limitMismatch } from '../payment/allowance.ts'
 import { plannedPayment } from '../payment/deposits.ts'
 import { priceFields, rangeField } from '../payment/prices.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
+import { nodesToSeek, totalField } from '../../fit/total.ts'
+import { chooseMembers, supplyOf } from './total.ts'
 
 /** The providers that could form the gang, best first, and how many matching bids were excluded, by reason. */
 export interface PlanChoice {
@@ -84,6 +86,7 @@ export function chooseGang(transition: Transition, job: Job, bids: ReceivedBid[]
       (row) => failedAgoMs(pastFailures, row.peer, wallMs) === undefined && !isUnproven(row, proven)
     ) ?? []
   if (isSplit(job)) return splitChoice(transition, job, rankings, bids.length - usable.length)
+  if (needs.totalGpus !== undefined) return totalChoice(transition, job, [reliableBids, ...rankings], bids.length)
   const fewest = fewestNodes(job)
   const failedToConnect = failedToConnectIn(job)
   // A range prefers providers that another bidder could join later.
@@ -139,6 +142,20 @@ function splitChoice(
     splitOf(transition, job, usable) ??
     {}
   return { ranked: members, nodes: layers.length, layers, excludedByVersions: 0, excludedByUdp: 0, excludedByFailure }
+}
+
+/** Chooses the members for a total of GPUs from the first ranking that suffices. Their counts differ, so it has no spares. */
+function totalChoice(transition: Transition, job: Job, rankings: RankedBid[][], bids: number): PlanChoice {
+  const usable = rankings.at(-1) ?? []
+  const excluded = { excludedByVersions: 0, excludedByUdp: 0, excludedByFailure: bids - usable.length }
+  for (const ranking of rankings) {
+    const ranked = chooseMembers(transition, job, ranking)
+    if (ranked !== undefined) return { ranked, nodes: ranked.length, ...excluded }
+  }
+  const { needs } = job.spec
+  const hasEnough = supplyOf(job, usable) >= nodesToSeek(needs)
+  const incompatible = hasEnough && countExcluded(usable, Math.min(2, usable.length), needs, failedToConnectIn(job))
+  return { ranked: undefined, nodes: needs.nodes, ...excluded, ...incompatible }
 }
 
 /** The ranker's inputs: what this peer knows of the providers' speeds, and the user's preferences. */
@@ -237,6 +254,7 @@ export function choosePlan(
     ...systemOf(job.spec),
     ...priceFields(job),
     ...rangeField(job),
+    ...totalField(spec.needs),
     ...(rate && { tokenRate: rate }),
     ...(spec.trustsMembers === true && { trustsMembers: true }),
     ...(job.spec.needs.sync && { sync: job.spec.needs.sync }),

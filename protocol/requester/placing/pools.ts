@@ -73,7 +73,7 @@ export function waitForPools(
 ): boolean {
   const { nodes } = job.spec.needs
   const live = transition.live(job.job)
-  if (funnel.pools === undefined || job.spec.dryRun) return false
+  if (funnel.pools === undefined || job.spec.dryRun || job.spec.needs.totalGpus !== undefined) return false
   // Only one provider was asked, after it announced free units (`calledBy`). Others may be free too.
   if (live.calledBy !== undefined) return false
   const pools = poolsOf(transition, job).filter((pool) => isPatient || !isOverdue(transition, job, pool))

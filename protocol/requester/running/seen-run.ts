@@ -1,6 +1,5 @@
 /** Derives a measurement of a provider's speed from a job that ran there. */
 import { MESSAGE_TTL_MS } from '../../limits.ts'
-import { unitsPerNode } from '../../market/bid.ts'
 import { ln } from '../../math.ts'
 import type { RunTime } from '../../market/run-time.ts'
 import type { SeenRun } from '../../market/speeds.ts'
@@ -30,7 +29,7 @@ export function seenRun(job: Job, progress: JobProgress | undefined): SeenRun | 
   return {
     family: needs.family,
     gpu: row?.model ?? '',
-    gpus: unitsPerNode(needs),
+    gpus: member.units.length,
     provider: member.peer,
     ...(stepsPerSecond === undefined ? {} : { stepsPerSecond }),
     ...(runMs === undefined ? {} : { runMs }),

@@ -159,7 +159,7 @@ function slowMemberOf(transition: Transition, job: Job, gang: Gang, newcomerMs?:
 /** A provider is replaced at most once. If it was chosen again, there was no alternative. */
 function mayReplace(transition: Transition, job: Job, peer: PeerId): boolean {
   const { spec, gangs } = job
-  if (spec.replaceSlow !== true) return false
+  if (spec.replaceSlow !== true || spec.needs.totalGpus !== undefined) return false
   if (!canReplaceInPlace(job, peer) && !judgeLoss(transition, job, outcomeOf(EndCause.providerLost, '')).again)
     return false
   const replaced = Object.values(gangs).flatMap((gang) =>
