@@ -2163,6 +2163,83 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a Queued.
+     * @deprecated Use swarm.Queued.$Properties instead.
+     */
+    interface IQueued extends swarm.Queued.$Properties {
+    }
+
+    /** Represents a Queued. */
+    class Queued {
+
+        /**
+         * Constructs a new Queued.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Queued.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Queued line. */
+        line?: (number|null);
+
+        /** Queued queue. */
+        queue?: (swarm.QueuePlace.$Properties|null);
+
+        /**
+         * Encodes the specified Queued message. Does not implicitly {@link swarm.Queued.verify|verify} messages.
+         * @param message Queued message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Queued.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Queued message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Queued & swarm.Queued.$Shape} Queued
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Queued & swarm.Queued.$Shape;
+
+        /**
+         * Creates a plain object from a Queued message. Also converts values to other types if specified.
+         * @param message Queued
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Queued, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Queued to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Queued {
+
+        /** Properties of a Queued. */
+        interface $Properties {
+
+            /** Queued line */
+            line?: (number|null);
+
+            /** Queued queue */
+            queue?: (swarm.QueuePlace.$Properties|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Queued. */
+        type $Shape = swarm.Queued.$Properties;
+    }
+
+    /**
      * Properties of a Bid.
      * @deprecated Use swarm.Bid.$Properties instead.
      */
@@ -2244,11 +2321,8 @@ export namespace swarm {
         /** Bid gpuCounts. */
         gpuCounts: swarm.GpuCount.$Properties[];
 
-        /** Bid line. */
-        line?: (number|null);
-
-        /** Bid queue. */
-        queue?: (swarm.QueuePlace.$Properties|null);
+        /** Bid queued. */
+        queued?: (swarm.Queued.$Properties|null);
 
         /** Bid absence. */
         absence?: (swarm.AbsencePolicy.$Properties|null);
@@ -2357,11 +2431,8 @@ export namespace swarm {
             /** Bid gpuCounts */
             gpuCounts?: (swarm.GpuCount.$Properties[]|null);
 
-            /** Bid line */
-            line?: (number|null);
-
-            /** Bid queue */
-            queue?: (swarm.QueuePlace.$Properties|null);
+            /** Bid queued */
+            queued?: (swarm.Queued.$Properties|null);
 
             /** Bid absence */
             absence?: (swarm.AbsencePolicy.$Properties|null);

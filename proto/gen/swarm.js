@@ -4305,6 +4305,129 @@ return GpuCount.toObject(this, $protobuf.util.toJSONOptions);
 return GpuCount;
 })();
 
+swarm.Queued = (function() {
+
+const Queued = function (properties) {
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Queued.prototype.line = null;
+Queued.prototype.queue = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Queued.prototype, "_line", {
+get: $util.oneOfGetter($oneOfFields = ["line"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Queued.prototype, "_queue", {
+get: $util.oneOfGetter($oneOfFields = ["queue"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Queued.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
+writer.uint32(8).uint32(message.line);
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+$root.swarm.QueuePlace.encode(message.queue, writer.uint32(18).fork(), _depth + 1).ldelim();
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Queued.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Queued();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 0)
+break;
+message.line = reader.uint32();
+message._line = "line";
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+message.queue = $root.swarm.QueuePlace.decode(reader, reader.size(), $undefined, _depth + 1, message.queue);
+message._queue = "queue";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Queued.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
+object.line = message.line;
+if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
+object.queue = $root.swarm.QueuePlace.toObject(message.queue, options, _depth + 1);
+return object;
+};
+
+Queued.prototype.toJSON = function() {
+return Queued.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Queued;
+})();
+
 swarm.Bid = (function() {
 
 const Bid = function (properties) {
@@ -4340,8 +4463,7 @@ Bid.prototype.dataRoomMib = null;
 Bid.prototype.largerGpuBusy = null;
 Bid.prototype.gpusLeft = null;
 Bid.prototype.gpuCounts = $util.emptyArray;
-Bid.prototype.line = null;
-Bid.prototype.queue = null;
+Bid.prototype.queued = null;
 Bid.prototype.absence = null;
 Bid.prototype.payment = null;
 
@@ -4372,14 +4494,8 @@ set: $util.oneOfSetter($oneOfFields)
 });
 
 // Virtual OneOf for proto3 optional field
-$Object.defineProperty(Bid.prototype, "_line", {
-get: $util.oneOfGetter($oneOfFields = ["line"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-
-// Virtual OneOf for proto3 optional field
-$Object.defineProperty(Bid.prototype, "_queue", {
-get: $util.oneOfGetter($oneOfFields = ["queue"]),
+$Object.defineProperty(Bid.prototype, "_queued", {
+get: $util.oneOfGetter($oneOfFields = ["queued"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -4440,10 +4556,8 @@ writer.uint32(128).uint32(message.gpusLeft);
 if (message.gpuCounts != null && message.gpuCounts.length)
 for (let i = 0; i < message.gpuCounts.length; ++i)
 $root.swarm.GpuCount.encode(message.gpuCounts[i], writer.uint32(138).fork(), _depth + 1).ldelim();
-if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
-writer.uint32(144).uint32(message.line);
-if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
-$root.swarm.QueuePlace.encode(message.queue, writer.uint32(154).fork(), _depth + 1).ldelim();
+if (message.queued != null && $Object.hasOwnProperty.call(message, "queued"))
+$root.swarm.Queued.encode(message.queued, writer.uint32(146).fork(), _depth + 1).ldelim();
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 writer.uint32(560).uint64(message.heldArchiveBytes);
 if (message.volumes != null && message.volumes.length)
@@ -4664,17 +4778,10 @@ message.gpuCounts.push($root.swarm.GpuCount.decode(reader, reader.size(), $undef
 continue;
 }
 case 18: {
-if (wireType !== 0)
-break;
-message.line = reader.uint32();
-message._line = "line";
-continue;
-}
-case 19: {
 if (wireType !== 2)
 break;
-message.queue = $root.swarm.QueuePlace.decode(reader, reader.size(), $undefined, _depth + 1, message.queue);
-message._queue = "queue";
+message.queued = $root.swarm.Queued.decode(reader, reader.size(), $undefined, _depth + 1, message.queued);
+message._queued = "queued";
 continue;
 }
 case 135: {
@@ -4828,10 +4935,8 @@ object.gpuCounts = $Array(message.gpuCounts.length);
 for (let j = 0; j < message.gpuCounts.length; ++j)
 object.gpuCounts[j] = $root.swarm.GpuCount.toObject(message.gpuCounts[j], options, _depth + 1);
 }
-if (message.line != null && $Object.hasOwnProperty.call(message, "line"))
-object.line = message.line;
-if (message.queue != null && $Object.hasOwnProperty.call(message, "queue"))
-object.queue = $root.swarm.QueuePlace.toObject(message.queue, options, _depth + 1);
+if (message.queued != null && $Object.hasOwnProperty.call(message, "queued"))
+object.queued = $root.swarm.Queued.toObject(message.queued, options, _depth + 1);
 if (message.heldArchiveBytes != null && $Object.hasOwnProperty.call(message, "heldArchiveBytes"))
 if (typeof $BigInt !== "undefined" && options.longs === $BigInt)
 object.heldArchiveBytes = typeof message.heldArchiveBytes === "number" ? $BigInt(message.heldArchiveBytes) : $util.Long.fromBits(message.heldArchiveBytes.low >>> 0, message.heldArchiveBytes.high >>> 0, true).toBigInt();

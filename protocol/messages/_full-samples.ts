@@ -97,8 +97,7 @@ function full(body: Message): Message {
         largerGpuBusy: true,
         gpusLeft: 3,
         gpuCounts: [{ count: 1, isFree: true, startsInMs: 1 }],
-        line: 2,
-        queue: { jobs: 2, place: 1 },
+        queued: { line: 2, queue: { jobs: 2, place: 1 } },
         absence,
         payment
       }

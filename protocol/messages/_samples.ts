@@ -196,6 +196,7 @@ export const samples: Readonly<Record<MessageType, Message>> = {
   },
   bid: {
     type: 'bid',
+    gpuCounts: [],
     ...at,
     units: [unit],
     priceMicroPerGpuHour: 1_200_000,
@@ -214,6 +215,7 @@ export const samples: Readonly<Record<MessageType, Message>> = {
   },
   refusal: {
     type: 'refusal',
+    gpuCounts: [],
     ...at,
     of: 'jobOffer',
     code: 'gpu-memory',

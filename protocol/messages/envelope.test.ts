@@ -60,7 +60,16 @@ const LAST_RELEASE = '0.7.0'
 /** `WRITE_MESSAGES=1` writes today's messages to its file. */
 const NEXT_RELEASE = '0.8.0'
 /** The fields and types that came after the last release. */
-const LATER_FIELDS = ['ptxFromLock', 'observed', 'packsBackups', 'gpusLeft', 'withdrawsClaim']
+const LATER_FIELDS = [
+  'ptxFromLock',
+  'observed',
+  'packsBackups',
+  'gpusLeft',
+  'withdrawsClaim',
+  'totalGpus',
+  'gpuCounts',
+  'queued'
+]
 const LATER_TYPES: MessageType[] = []
 /** The fields that 0.7.0 has and 0.6.0 has not. */
 const FIELDS_OF_070 = [

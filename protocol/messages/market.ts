@@ -131,9 +131,8 @@ export interface Bid extends AttemptRef {
   gpusLeft?: number
   /** For a total of GPUs: each count that fits. `units` are those of the largest free one. */
   gpuCounts?: GpuCount[]
-  /** As in a Refusal, if the job is queued here for a larger count. */
-  line?: number
-  queue?: QueuePlace
+  /** Set if the job is queued here for a larger count. */
+  queued?: Pick<Refusal, 'line' | 'queue'>
   absence?: AbsencePolicy
   /** Absent: the price is in credits. */
   payment?: Payment

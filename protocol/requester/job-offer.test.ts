@@ -53,15 +53,28 @@ test('an offer loses only sketches and addresses, and only if it exceeds 1 KiB',
     { ...largest(...without), requirements: '' }
   ]
   // A range has no ranks, and is no dev session or Slurm script.
-  const ranges = either(Feature.split, Feature.sync, Feature.mpi, Feature.dev, Feature.slurm, Feature.slurmSignal)
+  const ranges = either(
+    Feature.totalGpus,
+    Feature.split,
+    Feature.sync,
+    Feature.mpi,
+    Feature.dev,
+    Feature.slurm,
+    Feature.slurmSignal
+  )
   const cases = [
     {},
     // Only jobs for one provider are split, and those need no sync, MPI or mount.
-    ...either(...range, Feature.sync, Feature.mpi, Feature.shared),
+    ...either(...range, Feature.totalGpus, Feature.sync, Feature.mpi, Feature.shared),
     ...ranges.map((needs) => ({ ...needs, maxNodes: 256 })),
     // A dev session is no Slurm script.
-    ...either(...range, Feature.split, Feature.dev),
-    ...either(...range, Feature.split, Feature.slurm, Feature.slurmSignal)
+    ...either(...range, Feature.totalGpus, Feature.split, Feature.dev),
+    ...either(...range, Feature.totalGpus, Feature.split, Feature.slurm, Feature.slurmSignal),
+    // A total of GPUs excludes all that assumes equal counts.
+    ...either(...range, Feature.split, Feature.sync, Feature.mpi, Feature.slurm, Feature.slurmSignal).map((needs) => ({
+      ...needs,
+      totalGpus: 256
+    }))
   ]
   for (const more of cases)
     for (let chars = 0; chars <= MAX_INDEX_CHARS; chars++) {

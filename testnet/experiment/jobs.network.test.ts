@@ -220,3 +220,18 @@ workload: {lookups: {every: 2h}}`
     { a: sum(crashes) / 8, difference: 0, n: 8 }
   )
 })
+
+test('jobs with totalGpus fill unequal providers, and count with all of their GPUs', async (t) => {
+  const yaml = `phases: {transition: 2m, measure: 10m}
+population:
+  - {class: tower, count: 1, gpu: "A100:80GB:4"}
+  - {class: desk, count: 2, gpu: "A100:80GB:1"}
+  - {class: user, count: 2}
+network: {private: true}
+workload: {jobs: {every: 20s, totalGpus: 6, duration: 1m}}`
+  const { events, ratios } = await run(t, yaml)
+  t.deepEqual([...new Set(events('job:committed').map((line) => String(line['gpus'])))], ['4,1,1'])
+  t.true(Number(ratios['utilization']) > 0.85 && Number(ratios['utilization']) <= 1, String(ratios['utilization']))
+  t.throws(() => currentScenario(t, yaml.replace('totalGpus: 6', 'totalGpus: 7')), { message: /offer 6 GPUs/ })
+  t.throws(() => currentScenario(t, yaml.replace('totalGpus', 'nodes: 2, totalGpus')), { message: /with nodes/ })
+})

@@ -39,6 +39,28 @@ export function unusedChurn({ population }: ScenarioFile): string | undefined {
   return `every class defines its own churn; use population.${population[0]?.class}.churn`
 }
 
+function checkTotal(
+  { workload: { jobs }, modules }: ScenarioFile,
+  population: Scenario['population'],
+  locate: LocateField
+): void {
+  if (jobs?.totalGpus === undefined) return
+  const where = locate(['workload', 'jobs', 'totalGpus'])
+  const conflicts = {
+    nodes: jobs.nodes !== undefined,
+    gpus: jobs.gpus !== undefined,
+    trace: jobs.trace !== undefined,
+    exchange: jobs.exchange !== undefined,
+    'a central scheduler': (jobs.scheduler ?? 'swarm') !== 'swarm',
+    'a workload module': modules?.workload !== undefined
+  }
+  const conflict = Object.entries(conflicts).find(([, isSet]) => isSet)
+  if (conflict !== undefined) throw new UsageError(`${where}: it cannot be combined with ${conflict[0]}; remove one`)
+  const offered = population.reduce((sum, { gpu, count }) => sum + (gpu?.units ?? 0) * count, 0)
+  if (jobs.totalGpus > offered)
+    throw new UsageError(`${where}: ${jobs.totalGpus} is not accepted; the nodes offer ${offered} GPUs`)
+}
+
 function checkJobs(file: ScenarioFile, { population, workload: { jobs } }: Scenario, locate: LocateField): void {
   if (jobs === undefined) {
     const ineffectiveIndex = (file.adversary ?? []).findIndex(({ kind }) => JOB_ADVERSARIES.has(kind))
@@ -57,6 +79,7 @@ function checkJobs(file: ScenarioFile, { population, workload: { jobs } }: Scena
     throw new UsageError(
       `${locate(['workload', 'jobs'])}: no node offers GPUs; add them to a population class, like gpu: A100:80GB:1`
     )
+  checkTotal(file, population, locate)
   if (jobs.gpus !== undefined && providersWith(jobs.gpus, population) < jobs.nodes.least)
     throw new UsageError(
       `${locate(['workload', 'jobs', 'gpus'])}: too few nodes offer ${jobs.gpus} GPUs; use fewer, or larger providers`

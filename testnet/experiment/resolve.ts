@@ -91,7 +91,7 @@ function checkRevision({ revision, network, workload: { jobs } }: ScenarioFile, 
   const hasWholeTrace = typeof jobs?.trace === 'object' || (jobs?.trace !== undefined && jobs.duration === undefined)
   const key = hasWholeTrace
     ? 'trace'
-    : (['gpus', 'wait', 'ray', 'discovery', 'scheduler', 'prefer', 'bids'] as const).find(
+    : (['gpus', 'totalGpus', 'wait', 'ray', 'discovery', 'scheduler', 'prefer', 'bids'] as const).find(
         (each) => jobs?.[each] !== undefined
       )
   if (key === undefined && network?.private === undefined) return

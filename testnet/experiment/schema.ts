@@ -246,6 +246,7 @@ const workload = map({
       .describe('File with jobs: CSV, the Standard Workload Format, or one arrival time per line.'),
     nodes: jobNodeCount.optional().describe('Providers that a job needs. Default: 1.'),
     gpus: integer(1, 64).optional().describe('GPUs that a job needs on each provider. Default: 1.'),
+    totalGpus: integer(1, 1_024).optional().describe('As `swarm run --total-gpus`, instead of nodes and gpus.'),
     wait: time('0ms').optional().describe('How long a job waits for busy providers. Default: the whole run.'),
     ray: z
       .boolean({ error: 'true or false' })

@@ -98,7 +98,7 @@ function jobsSpec(config: JobsFile, locate: (path: FieldPath) => string): NonNul
 
 /** The settings that only the current revision has. */
 function currentSpec(
-  { gpus, wait, prefer, bids, ray = true, discovery = 'kademlia', scheduler = 'swarm' }: JobsFile,
+  { gpus, totalGpus, wait, prefer, bids, ray = true, discovery = 'kademlia', scheduler = 'swarm' }: JobsFile,
   scenario: Scenario
 ): Partial<JobsSpec> {
   return {
@@ -107,6 +107,7 @@ function currentSpec(
     usesRay: ray,
     discovery,
     ...(gpus !== undefined && { gpus }),
+    ...(totalGpus !== undefined && { totalGpus }),
     ...(prefer !== undefined && { prefer }),
     ...(bids !== undefined && { bids }),
     ...(scheduler !== 'swarm' && { central: scheduler })

@@ -74,7 +74,7 @@ function providerSettings(gpu: NodeClass['gpu']): Record<string, string> {
 
 /** Submits a program that sleeps for the job's duration. */
 async function submit(testnet: Testnet, node: NodePlan, plan: JobPlan, ray: string): Promise<string> {
-  const { nodes, minNodes, gpus, memoryMib, durationMs, termMs } = currentSpecOf(plan).needs
+  const { nodes, minNodes, totalGpus, gpus, memoryMib, durationMs, termMs } = currentSpecOf(plan).needs
   const anyProvider = { cpus: 0, region: '', maxPriceMicroPerGpuHour: 0, acceptClaimed: true, python: '' }
   const dir = join(testnet.dir, '..', 'program')
   mkdirSync(dir, { recursive: true })
@@ -82,7 +82,7 @@ async function submit(testnet: Testnet, node: NodePlan, plan: JobPlan, ray: stri
   const program = `import ${ray === NO_RAY ? '' : 'ray, '}time; time.sleep(${plan.durationMs / 1000})`
   const json = {
     name: `job-${plan.number}`,
-    needs: { ...anyProvider, nodes, minNodes, gpus, memoryMib, durationMs, termMs, ray },
+    needs: { ...anyProvider, nodes, minNodes, totalGpus, gpus, memoryMib, durationMs, termMs, ray },
     command: ['python', '-c', program],
     source: { dir },
     env: {},

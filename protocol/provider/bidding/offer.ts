@@ -210,8 +210,7 @@ function makeBid(transition: Transition, request: Attempt, body: JobOffer, via: 
     ...absenceFor(transition, from),
     ...gpusLeftField(transition, settings, request, units),
     ...countsField(transition, entries, freeUnits),
-    ...(line !== undefined && { line }),
-    ...(queue && { queue }),
+    ...(line !== undefined && { queued: { line, ...(queue && { queue }) } }),
     ...(volumes && { volumes }),
     ...(needsSplit(body.needs) && {
       dataRoomMib: Math.max(0, Math.floor(settings.dataMib ?? settings.diskMib)),

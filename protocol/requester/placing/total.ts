@@ -50,15 +50,10 @@ export function awaitsLargerBid(transition: Transition, job: Job, members: reado
 
 /** A bidder that has further GPUs in use is also a busy provider, which has queued the job for those. */
 function busyPartOf(bid: Bid): Refusal | undefined {
-  const { gpuCounts = [], line, queue } = bid
+  const { gpuCounts = [], queued } = bid
   if (gpuCounts.every(({ count }) => count <= bid.units.length)) return undefined
   const reason = { code: RefusalCode.busy, field: 'units', have: `${bid.units.length} free`, final: false }
-  return {
-    ...refusal('jobOffer', bid, { ...reason, retryAfterMs: MAX_BUSY_MS }),
-    gpuCounts,
-    ...(line && { line }),
-    ...(queue && { queue })
-  }
+  return { ...refusal('jobOffer', bid, { ...reason, ...queued, retryAfterMs: MAX_BUSY_MS }), gpuCounts }
 }
 
 /** Notes the queue of a partly busy bidder, so that the job leaves it later. */

@@ -33,6 +33,7 @@ interface Lease {
   since: number
   /** Since when its provider has not hung. Infinity while it hangs. */
   usableSince: number
+  gpus: number
 }
 
 /** Leased time, and how much of it was useful or wasted work. All values are summed over members. */
@@ -247,8 +248,9 @@ export class JobMetrics {
     if (this.#leases.has(key)) return
     const { metrics, kernel, trace } = this.#world
     metrics.count('assignments')
-    this.#leases.set(key, { job: line.job as JobId, node, since: kernel.now, usableSince: kernel.now })
     const units = (Array.isArray(line['units']) ? (line['units'] as string[]) : []).map((unit) => `${node}/${unit}`)
+    const gpus = units.length
+    this.#leases.set(key, { job: line.job as JobId, node, gpus, since: kernel.now, usableSince: kernel.now })
     this.#unitsByLease.set(key, units)
     let isDoubleLeased = false
     for (const unit of units) {

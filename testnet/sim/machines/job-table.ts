@@ -55,10 +55,10 @@ export class JobTable {
   }
 
   /** Counts one member's lease, from `usableSince` until now. */
-  addLease({ job, usableSince }: { job: JobId; usableSince: number }): void {
+  addLease({ job, gpus, usableSince }: { job: JobId; gpus: number; usableSince: number }): void {
     const row = this.#rowsByJob.get(job)
     const measuredMs = this.#world.kernel.now - Math.max(usableSince, measuredFromMs(this.#world.scenario))
-    if (row !== undefined && measuredMs > 0) row.leasedGpuMs += row.plan.gpus * measuredMs
+    if (row !== undefined && measuredMs > 0) row.leasedGpuMs += (row.plan.isTotal ? gpus : row.plan.gpus) * measuredMs
   }
 
   /** Records the table's metrics, at the end of the run. */

@@ -15,6 +15,8 @@ import { isCurrent } from '../scenario/revision.ts'
 
 /** The work of one job. Progress is measured in ms of running time with all planned nodes. */
 interface JobWork {
+  /** For a total of GPUs: the size of the latest gang. */
+  members?: number
   plan: JobPlan
   /** The progress saved in the last checkpoint. */
   savedMs: number
@@ -204,7 +206,7 @@ export class Programs {
   workOf(job: JobId): WorkTotals {
     const work = this.#workByJob.get(job)
     if (work === undefined) return { usefulMs: 0, wastedMs: 0 }
-    const nodes = work.plan.nodes / work.pace
+    const nodes = (work.members ?? work.plan.nodes) / work.pace
     const doneMs = work.current === undefined ? work.savedMs : this.#progress(work.current).baseMs
     return { usefulMs: doneMs * nodes, wastedMs: work.lostMs * nodes }
   }
@@ -216,7 +218,7 @@ export class Programs {
     if (work.current !== undefined) this.#end(work.current)
     this.#workByJob.delete(job)
     const { durationMs } = work.plan
-    const nodes = work.plan.nodes / work.pace
+    const nodes = (work.members ?? work.plan.nodes) / work.pace
     const usefulMs = completed ? durationMs * nodes : 0
     return { usefulMs, wastedMs: (work.lostMs + (completed ? 0 : work.savedMs)) * nodes }
   }
@@ -302,7 +304,9 @@ export class Programs {
     const version = ++program.version
     program.work.pace = this.#pace(program)
     program.sharing = this.#sharingFactor(program)
-    program.speed = (program.members.length / plan.nodes / program.sharing) * program.work.pace
+    if (plan.isTotal) program.work.members = program.members.length
+    program.speed =
+      (program.members.length / (program.work.members ?? plan.nodes) / program.sharing) * program.work.pace
     if (program.waitsFor.size > 0) return
     const workMs = (plan.durationMs - program.baseMs) / program.speed
     const { checkpointEveryMs: every, checkpointMs } = plan

@@ -170,6 +170,8 @@ export interface WorkloadSpec {
     trace?: JobTrace
     /** The GPUs that a job needs on each node. Default: 1. */
     gpus?: number
+    /** The GPUs that a job needs on all of its nodes together, in any counts. */
+    totalGpus?: number
     /** How long a job waits for busy providers. Default: 30 min. */
     waitMs?: number
     /** Whether jobs start Ray. Default: true. */

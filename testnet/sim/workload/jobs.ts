@@ -9,6 +9,7 @@ import type { Stream } from '../math/random.ts'
 import type { ExchangeSpec, WorkloadSpec, TracedJob } from '../scenario/scenario.ts'
 import { withExchange } from './exchange.ts'
 import { DEFAULT_TERM_MS } from '../../../protocol/limits.ts'
+import { withTotalGpus } from '../../../protocol/fit/total.ts'
 
 /** The type of `Scenario.workload.jobs`. */
 export type JobsSpec = NonNullable<WorkloadSpec['jobs']>
@@ -35,6 +36,8 @@ export interface JobPlan extends Partial<Pick<TracedJob, 'id' | 'user' | 'limitM
   nodes: number
   /** The GPUs of each member. */
   gpus: number
+  /** Set if `gpus` is a total, which any number of members may provide. `nodes` is then 1. */
+  isTotal?: true
   /** The accepted GPU models. Absent: any. */
   models?: string[]
   /** How long the job waits for busy providers. */
@@ -99,6 +102,7 @@ export function drawPlan(spec: JobsSpec, number: number, stream: Stream, overrid
   const { id, user, limitMs, gpus = spec.gpus ?? 1 } = overrides
   const minNodes = Math.min(nodes, Math.ceil(spec.minNodesPart * nodes))
   const plan = { number, nodes, gpus, waitMs, minNodes, durationMs, checkpointEveryMs, checkpointMs, restoreMs }
+  if (spec.totalGpus !== undefined) return { ...plan, gpus: spec.totalGpus, isTotal: true }
   return id === undefined ? plan : { ...plan, id, user, limitMs }
 }
 
@@ -149,7 +153,13 @@ export function currentSpecOf(plan: JobPlan, family = '', usesRay = true): JobSp
       ? { termMs: Math.max(DEFAULT_TERM_MS, needs.termMs) }
       : { termMs: Math.min(MAX_TERM_MS, plan.limitMs), durationMs: 0 }
   const ray = usesRay ? '' : NO_RAY
-  return { ...spec, needs: { ...needs, ...times, ray }, outlastsSilence: true, prices: [] }
+  const current = { ...needs, ...times, ray }
+  return {
+    ...spec,
+    needs: plan.isTotal ? withTotalGpus(current, plan.gpus) : current,
+    outlastsSilence: true,
+    prices: []
+  }
 }
 
 /** Derives the job id and trace id from the requester and the job's number. */
