@@ -2,8 +2,8 @@
  * In a large open network, a search asks samples of providers directly, and only some searches gossip. Gossip costs
  * every node bandwidth, and a sample only the nodes in it (README, section 5).
  */
+import { nodesToSeek } from '../../fit/total.ts'
 import { MAX_DIRECT_OFFERS } from '../../limits.ts'
-import type { Requirements } from '../../messages/messages.ts'
 import { hasRevision, Revision } from '../../revision.ts'
 import type { Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
@@ -42,7 +42,7 @@ export function asksNeighbors({ state }: Transition): boolean {
 
 /** How many providers a lookup returns. */
 export function sampleSize({ spec }: Job): number {
-  return Math.max(MAX_DIRECT_OFFERS, 4 * mostMembers(spec.needs))
+  return Math.max(MAX_DIRECT_OFFERS, 4 * nodesToSeek(spec.needs))
 }
 
 /** @param hasGang whether the `bids` so far can start the job */
@@ -53,7 +53,7 @@ export function nextSamplingStep(transition: Transition, job: Job, bids: number,
   if (lookups < MAX_LOOKUPS && !hasLongQueues(transition, job)) return 'lookUp'
   if (!hasGang && !canQueue(transition, job, bids)) return 'gossip'
   // A larger gang is less likely to form in a sample, and fewer such jobs fill a network.
-  const isDrawn = transition.at.rng.below(transition.state.networkNodes) < GOSSIP_NODES * mostMembers(job.spec.needs)
+  const isDrawn = transition.at.rng.below(transition.state.networkNodes) < GOSSIP_NODES * nodesToSeek(job.spec.needs)
   return isDrawn ? 'gossip' : 'settle'
 }
 
@@ -66,11 +66,6 @@ export function hasLongQueues(transition: Transition, { job }: Job): boolean {
 function canQueue(transition: Transition, job: Job, bids: number): boolean {
   const providers = busyRefusals(transition, job.job).length + bids
   return (
-    providers >= Math.max(MAX_DIRECT_OFFERS / 2, mostMembers(job.spec.needs)) && waitLeftMs(transition, job, true) > 0
+    providers >= Math.max(MAX_DIRECT_OFFERS / 2, nodesToSeek(job.spec.needs)) && waitLeftMs(transition, job, true) > 0
   )
-}
-
-/** A job with a total of GPUs may get only one from each provider. */
-function mostMembers({ nodes, totalGpus = nodes }: Requirements): number {
-  return totalGpus
 }
