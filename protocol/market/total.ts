@@ -10,7 +10,7 @@ export interface Portion {
 
 /** The counts in an answer. An older provider states none, and counts as one GPU. */
 export function countsOf(answer: Bid | Refusal): GpuCount[] {
-  const { gpuCounts = [] } = answer
+  const gpuCounts = [...new Map(answer.gpuCounts?.map((each) => [each.count, each])).values()]
   if (answer.type === 'refusal') {
     const stated = gpuCounts.length > 0 ? gpuCounts : [{ count: 1, startsInMs: answer.startsInMs }]
     return stated.filter(({ count }) => count > 0).map((each) => ({ ...each, isFree: false }))

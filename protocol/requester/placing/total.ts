@@ -99,7 +99,9 @@ export function earliestDivision(
   const providers = answers.map(([peer, answer]) =>
     countsOf(answer).flatMap(({ count, isFree, startsInMs: laterMs }) => {
       const startsInMs = isFree ? 0 : laterMs
-      return startsInMs === undefined ? [] : { peer, count, isFree, startsInMs, rank: 0, price: isFree ? 0 : count }
+      return startsInMs === undefined || count > totalGpus
+        ? []
+        : { peer, count, isFree, startsInMs, rank: 0, price: isFree ? 0 : count }
     })
   )
   const times = new Set(providers.flat().map(({ startsInMs }) => startsInMs))
