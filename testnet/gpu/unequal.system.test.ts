@@ -45,6 +45,7 @@ async function train(program: string, launcher: string) {
 const RAY = `
 import ray
 ray.init()
+assert ray.cluster_resources()["GPU"] == 6, ray.cluster_resources()
 @ray.remote(num_gpus=1, num_cpus=0)
 class Worker:
     def place(self): return ray.get_runtime_context().get_node_id(), str(ray.get_gpu_ids())
