@@ -1,7 +1,8 @@
 import test from 'ava'
-import { RefusalCode } from '../../messages/messages.ts'
+import { withTotalGpus } from '../../fit/total.ts'
+import { RefusalCode, type UnitOffer } from '../../messages/messages.ts'
 import { refusal } from '../_messages.ts'
-import { bidOf, Script, specOf, submitOf } from '../_script.ts'
+import { bidOf, needsOf, Script, specOf, submitOf, unit } from '../_script.ts'
 
 test('an Award is repeated until it is answered', (t) => {
   const script = new Script().offered(['p1'])
@@ -164,4 +165,44 @@ test('a rule that is added to a submitted job keeps excluded providers out of it
   script.receive('cheap', bidOf({ priceMicroPerGpuHour: 1 })).receive('dear', bidOf({ priceMicroPerGpuHour: 2 }))
   script.pass(1000)
   t.deepEqual(script.job().awards, ['dear'])
+})
+
+function unitsOf(length: number): UnitOffer[] {
+  return Array.from({ length }, (_, index) => ({ ...unit, unit: `GPU-${index}`, model: 'a100' }))
+}
+
+/** A job for `totalGpus`, after these providers have bid with `[GPUs, price]`. */
+function awardedTotal(totalGpus: number, providers: Record<string, [number, number]>): Script {
+  const script = new Script().input(submitOf(specOf({ needs: withTotalGpus(needsOf(), totalGpus) })))
+  script.candidates(Object.keys(providers))
+  for (const [peer, [count, priceMicroPerGpuHour]] of Object.entries(providers)) {
+    const units = unitsOf(count)
+    const gpuCounts = units.map((_, index) => ({ count: index + 1, isFree: true }))
+    script.receive(peer, bidOf({ units, gpuCounts, priceMicroPerGpuHour }))
+  }
+  return script.pass(1_000)
+}
+
+function planOf(script: Script): Array<[string, number]> {
+  return script.job().plan.map(({ peer, units }) => [peer, units.length])
+}
+
+test('for a total, of equally many providers, the cheaper one gets more GPUs and leads', (t) => {
+  t.deepEqual(planOf(awardedTotal(6, { dear: [4, 2], cheap: [4, 1], small: [1, 0] })), [
+    ['cheap', 4],
+    ['dear', 2]
+  ])
+})
+
+test('a grant of another count than planned is released, and never committed', (t) => {
+  for (const count of [1, 3]) {
+    const script = awardedTotal(6, { large: [4, 0], small: [2, 0] }).grant('large', 7, {
+      units: unitsOf(4),
+      priceMicroPerGpuHour: 0
+    })
+    script.grant('small', 7, { units: unitsOf(count), priceMicroPerGpuHour: 0 })
+    t.deepEqual(script.sent('commit'), [])
+    t.true(script.sent('release').some(({ to }) => to === 'small'))
+    t.is(script.job().state, 'waiting')
+  }
 })

@@ -10,7 +10,7 @@ import { jobOf as paidJobOf, runPaid } from '../payment/_runs.ts'
 import { simulatePaid } from '../payment/run.ts'
 import { drawPaidScenario } from '../payment/scenario.ts'
 import { drawScenario, type FaultPlan, gangSpec, type JobPlan, type NodePlan, settingsOf } from '../scenario.ts'
-import { drawLab, runLab, SLEEPER, WAKES_AT_MS } from './_lab.ts'
+import { drawLab, runLab, SLEEPER, type Trust, WAKES_AT_MS } from './_lab.ts'
 import { withGpus, withTotal, withTotals } from './_total.ts'
 
 /** A provider's GPUs. It leases `together` only as a whole, and `old` is a provider that knows no totals. */
@@ -35,11 +35,17 @@ function jobOf(requester: string, atMs: number, runMs: number, needs: Partial<Re
   return { atMs, requester, job: jobIdOf(hash, requester, trace), trace, spec, stopAtMs: undefined, mayEndEarly: true }
 }
 
-/** Runs the jobs of `r0` to `r2` in a private network with providers `p0`, `p1`, … */
-function run(t: ExecutionContext, machines: Machine[], jobs: JobPlan[], faults: FaultPlan[] = []) {
+/** Runs the jobs of `r0` to `r2` at providers `p0`, `p1`, … They have no friends, so only `members` are trusted. */
+function run(
+  t: ExecutionContext,
+  machines: Machine[],
+  jobs: JobPlan[],
+  faults: FaultPlan[] = [],
+  trust: Trust = 'members'
+) {
   const nodes = [...machines.map((each, at) => nodeOf(`p${at}`, each)), ...['r0', 'r1', 'r2'].map((r) => nodeOf(r, 0))]
   const healAtMs = Math.max(...jobs.map(({ atMs }) => atMs)) + 600_000
-  const { problems, log } = runLab({ seed: 1, nodes, jobs, network: NO_FAULTS, faults, healAtMs }, 'members')
+  const { problems, log } = runLab({ seed: 1, nodes, jobs, network: NO_FAULTS, faults, healAtMs }, trust)
   t.deepEqual(problems, [])
   return (event: string, { job }: JobPlan): LogLine[] => log.filter((line) => line.event === event && line.job === job)
 }
@@ -96,6 +102,12 @@ test('a stream of small jobs does not starve a job that needs the whole lab', (t
   const events = run(t, [4, 1, 1], [...small, job])
   t.true(Number(events('job:started', job)[0]?.['at']) < 100_000)
   t.true(small.every((each) => events('job:started', each).length === 1))
+})
+
+test('among strangers, a job starts once the GPUs that it lacks are free', (t) => {
+  const job = withTotal(jobOf('r0', 5_000, 5_000), 6)
+  const jobs = [jobOf('r1', 100, 15_000), jobOf('r1', 200, 22_000), jobOf('r1', 300, 30_000), job]
+  t.true(Number(run(t, [4, 2], jobs, [], 'friends')('job:started', job)[0]?.['at']) < 36_000)
 })
 
 test('fair share counts all GPUs of a running job', (t) => {
