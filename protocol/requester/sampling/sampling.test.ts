@@ -1,10 +1,11 @@
 import test from 'ava'
 import type { Effect } from '../../effects.ts'
+import { withTotalGpus } from '../../fit/total.ts'
 import type { JobSpec } from '../../job-spec.ts'
 import { refusal } from '../../messages/make.ts'
 import type { Requirements } from '../../messages/messages.ts'
 import { NO_CONTACTS } from '../audience.ts'
-import { bidOf, JOB, Script, specOf, submitOf } from '../_script.ts'
+import { bidOf, JOB, needsOf, Script, specOf, submitOf, unit } from '../_script.ts'
 
 const HOUR_MS = 3_600_000
 const NEIGHBORS = ['n0', 'n1', 'n2']
@@ -51,7 +52,8 @@ class Market extends Script {
   }
 
   #bid(peer: string): void {
-    const bid = bidOf({ attempt: this.job().attempt, priceMicroPerGpuHour: this.prices[peer] ?? 0 })
+    const units = [{ ...unit, unit: 'GPU-0', model: 'a100' }]
+    const bid = bidOf({ attempt: this.job().attempt, units, priceMicroPerGpuHour: this.prices[peer] ?? 0 })
     this.#answer(this.receive(peer, bid).effects)
   }
 
@@ -113,6 +115,13 @@ test('only the first jobs of a sweep ask the neighbors', (t) => {
 test('while queues are short, a gang collects its members from several samples', (t) => {
   const idle = ['n1', 's1-3', 's3-7']
   const market = marketWith({ idle }).submit({}, { nodes: 3 }).run()
+  t.deepEqual(market.job().awards.toSorted(), idle)
+  t.like(market, { lookups: 3, gossips: 0 })
+})
+
+test('a total of GPUs is collected from several samples too', (t) => {
+  const idle = ['n1', 's1-3', 's3-7']
+  const market = marketWith({ idle }).submit({}, withTotalGpus(needsOf(), 3)).run()
   t.deepEqual(market.job().awards.toSorted(), idle)
   t.like(market, { lookups: 3, gossips: 0 })
 })
