@@ -47,6 +47,7 @@ test('a provider gives logs, locks and results only to those whose role needs th
     ['log', true, 'requester lead'],
     ['lock', false, 'lead member'],
     ['usage', true, 'requester'],
+    ['change', true, 'requester'],
     ['volumes', false, PEERS.join(' ')]
   ] as const) {
     const row = { requester: 'requester', commit: { members, perNode, driver: 'lead', delegates: ['delegate'] } }
