@@ -39,6 +39,11 @@ const MAX_CACHED = 512
  * needed for a while then.
  */
 const SMALL_NETWORK = 32
+/**
+ * How long a DHT server trusts that result. A node that joins connects to it, which ends the trust at once. A DHT
+ * client hears of nobody, and walks again after `CACHE_TTL_MS`.
+ */
+const SERVER_TABLE_TTL_MS = 600_000
 
 /** A peer's Kademlia ID: the SHA-256 of its multihash, as in kad-dht. */
 function kadIdOf(peer: PeerId): Buffer {
@@ -96,7 +101,7 @@ export function createClosestFinder(self: PeerId, dht: RoutedDht) {
       found.length > 0 &&
       found.every((peer) => tablePeers.has(peer))
     ) {
-      tableCompleteUntil = performance.now() + CACHE_TTL_MS
+      tableCompleteUntil = performance.now() + (dht.getMode() === 'server' ? SERVER_TABLE_TTL_MS : CACHE_TTL_MS)
     }
     const peers = sortByDistance(key, [self, ...found, ...(complete ? [] : local(key))]).slice(0, MAX_CLOSEST)
     progress.delete(own)
