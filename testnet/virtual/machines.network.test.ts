@@ -24,7 +24,7 @@ test('on real libp2p, a gang forms among the neighbors of a large network, witho
   const offers = new Offers({
     scenario: { ...calibrationScenario(NODES, { initMs: 0, transitionMs: 0, measureMs: 1 }), population },
     classOf: Uint16Array.of(0, 1, 1, 1),
-    region: new Uint8Array(NODES),
+    region: new Uint16Array(NODES),
     udp: new Uint8Array(NODES),
     hasRouters: false
   })
