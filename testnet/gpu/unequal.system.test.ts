@@ -12,7 +12,9 @@ const test = missing ? ava.serial.skip : onStage
 const needs = missing ? `[${missing}]` : NEEDS
 
 const GPUS = [1, 4, 1]
-const TOTAL = ['--total-gpus', '6', '--accept-claimed', '--min-driver', '0', '--min-compute', '0']
+/** Each GPU of the largest provider comes with a quarter of its core and memory. */
+const SHARE = ['--cpus', '0.2', '--memory', '900MB']
+const TOTAL = ['--total-gpus', '6', ...SHARE, '--accept-claimed', '--min-driver', '0', '--min-compute', '0']
 const BUILD_MS = 900_000
 
 let stage: Stage
@@ -36,7 +38,7 @@ ava.after.always(async () => {
 /** Runs a launcher on every member, with as many mock GPUs as the member has leased. */
 async function train(program: string, launcher: string) {
   const folder = stage.folder(program)
-  const flags = [...TOTAL, '--per-node', '--memory', '3500MB', ...addMockToJob(mock, folder)]
+  const flags = [...TOTAL, '--per-node', ...addMockToJob(mock, folder)]
   const script = `MOCK_CUDA_DEVICES=$SWARM_GPUS_PER_NODE exec ${launcher} main.py`
   const places = ['--working-dir', folder, '--output', stage.output()]
   return await stage.swarm(stage.requester, 'run', ...flags, ...places, '--', 'sh', '-c', script)
@@ -55,7 +57,7 @@ print("GPUs", ray.cluster_resources()["GPU"], len(set(ray.get([worker.place.remo
 
 test(`${needs} Ray sees six GPUs, and the plan and the job show each provider's count`, async (t) => {
   const { requester } = stage
-  const flags = [...TOTAL, '--memory', '3GB', '--output', stage.output()]
+  const flags = [...TOTAL, '--output', stage.output()]
   const run = stage.start(requester, ['run', ...flags, '--', 'python', 'main.py'], stage.folder(RAY))
   const job = await run.job()
   const { code, stdout, stderr } = await run.ended
@@ -68,9 +70,10 @@ test(`${needs} Ray sees six GPUs, and the plan and the job show each provider's 
     view?.members.map(({ units }) => units.length),
     [4, 1, 1]
   )
-  const tooMany = await stage.swarm(requester, ...stage.program('', [...TOTAL, '--total-gpus', '7'], { ray: true }))
+  const seven = ['run', ...TOTAL, '--total-gpus', '7', '--working-dir', 'none', '--', 'true']
+  const tooMany = await stage.swarm(requester, ...seven)
   t.not(tooMany.code, 0)
-  t.regex(tooMany.stderr, /7 GPUs needed.*lower --total-gpus/s)
+  t.regex(tooMany.stderr, /asked the network for 7 GPUs.*lower --total-gpus/s)
 })
 
 /** Each rank has its own rows, so a wrong rank or world size changes the weights. */
