@@ -11,7 +11,10 @@ function sentBy(act: (wire: WireBytes, clock: { now: number }, online: Uint8Arra
   wire.measure()
   act(wire, clock, online)
   const samples: number[] = []
-  wire.record({ sample: (_: string, bytes: number) => void samples.push(bytes) } as Recorder)
+  const sample = (name: string, bytes: number): void => {
+    if (name === 'wire_bytes_sent') samples.push(bytes)
+  }
+  wire.record({ sample } as Recorder)
   return samples
 }
 
