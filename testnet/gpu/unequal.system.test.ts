@@ -64,7 +64,8 @@ test(`${needs} Ray sees six GPUs, and the plan and the job show each provider's 
   t.is(code, 0, stderr)
   t.regex(stdout, /GPUs 6\.0 6/)
   t.regex(stderr, /6 GPUs: 4 on \S+, 1 on \S+, 1 on \S+/)
-  const [view] = JSON.parse((await stage.swarm(requester, 'ps', '--all', '--json')).stdout) as JobView[]
+  const listed = await stage.swarm(requester, 'ps', '--all', '--json')
+  const view = (JSON.parse(listed.stdout) as { jobs: JobView[] }).jobs[0]
   t.like(view, { job, nodes: 3, totalGpus: 6, unitsPerJob: 6 })
   t.deepEqual(
     view?.members.map(({ units }) => units.length),

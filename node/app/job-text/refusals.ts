@@ -197,5 +197,7 @@ export function totalAdvice({
   if (totalGpus === undefined) return undefined
   if (poolCapacity(funnel) > 0) return 'pools start no providers for --total-gpus; use --nodes and --gpus'
   const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
-  return funnel.bids > 0 && !isBusy ? 'lower --total-gpus; `swarm providers` lists what is available' : undefined
+  return funnel.bids > 0 && !isBusy
+    ? "lower --total-gpus, or --cpus and --memory, which must fit one GPU's share; `swarm providers` lists what is available"
+    : undefined
 }
