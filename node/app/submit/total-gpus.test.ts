@@ -15,8 +15,9 @@ test('a total asks for any GPUs or those of --gpus, and only ranks need newer pr
   t.like(SubmitSchema.parse(read({})).needs, { totalGpus: 6, nodes: 1, gpus: { count: 1, models: [] } })
   t.like(read({ gpus: '24GB..' }).needs, { gpus: { count: 1, minMemoryGb: 24 } })
   t.is(paidUnits(read({}).needs), 6)
-  t.like(featureMismatch(withTotal(read({}).needs), {}), { asked: 'total' })
-  t.is(featureMismatch(withTotal(read({ perNode: false }, 'python -m train').needs), {}), undefined)
+  t.like(featureMismatch(withTotal(SubmitSchema.parse(read({})).needs), {}), { asked: 'total' })
+  const ray = SubmitSchema.parse(read({ perNode: false }, 'python -m train'))
+  t.is(featureMismatch(withTotal(ray.needs), {}), undefined)
 })
 
 const REFUSED: Array<[flags: RunFlags, command: string, problem: RegExp, fix?: RegExp]> = [
@@ -59,7 +60,7 @@ for (const [flags, command] of ACCEPTED)
   })
 
 test('Slurm scripts, split models and workloads refuse a total', (t) => {
-  const job = read({})
+  const job = SubmitSchema.parse(read({}))
   t.regex(totalProblem({ ...job, command: ['sh', '-c', 'python3 -m _swarm_slurm sbatch a'] })?.[0] ?? '', /Slurm/)
   t.regex(totalProblem({ ...job, split: {} })?.[0] ?? '', /split model/)
   t.regex(ProgramJobSchema.safeParse(job).error?.message ?? '', /not to maps/)
