@@ -15,9 +15,9 @@ test('a total asks for any GPUs or those of --gpus, and only ranks need newer pr
   t.like(SubmitSchema.parse(read({})).needs, { totalGpus: 6, nodes: 1, gpus: { count: 1, models: [] } })
   t.like(read({ gpus: '24GB..' }).needs, { gpus: { count: 1, minMemoryGb: 24 } })
   t.is(paidUnits(read({}).needs), 6)
-  t.like(featureMismatch(withTotal(SubmitSchema.parse(read({})).needs), {}), { asked: 'total' })
+  t.like(featureMismatch(withTotal({ ...SubmitSchema.parse(read({})).needs, features: [] }), {}), { asked: 'total' })
   const ray = SubmitSchema.parse(read({ perNode: false }, 'python -m train'))
-  t.is(featureMismatch(withTotal(ray.needs), {}), undefined)
+  t.is(featureMismatch(withTotal({ ...ray.needs, features: [] }), {}), undefined)
 })
 
 const REFUSED: Array<[flags: RunFlags, command: string, problem: RegExp, fix?: RegExp]> = [
