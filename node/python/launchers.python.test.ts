@@ -268,3 +268,21 @@ for (const command of [
     const files = { 'c.yaml': 'num_processes: 8\n' }
     await t.throwsAsync(launch(command, { ...UNEQUAL, files }), { message: /have 4, 1 GPUs, but .* --nodes/ })
   })
+
+/** A process on the second of two members with two GPUs each, which takes its first step in a process group. */
+function stepOf(rank: number, size: number): Member {
+  const files = {
+    'torch/__init__.py': '',
+    'torch/distributed.py': `is_available = is_initialized = lambda: True\nget_rank = lambda: ${rank}\nget_world_size = lambda: ${size}`,
+    'torch/optim/__init__.py': '',
+    'torch/optim/optimizer.py': 'class Optimizer: pass\nhooks = []\nregister_optimizer_step_pre_hook = hooks.append',
+    'train.py': `import torch.distributed, torch.optim.optimizer as o\nfor hook in o.hooks: hook()\n${SHOW}`
+  }
+  return { env: { SWARM_NODE_GPUS: '2,2' }, files }
+}
+
+test('a total trains with a rank for each GPU or member, but not with as many ranks on one member', async (t) => {
+  await t.notThrowsAsync(launch('train.py', stepOf(3, 4)))
+  await t.notThrowsAsync(launch('train.py', stepOf(1, 2)))
+  await t.throwsAsync(launch('train.py', stepOf(0, 2)), { message: /trains with 2 of 4 ranks/ })
+})

@@ -60,8 +60,9 @@ def check_steps(module: Any) -> None:
         is_checked = True
         distributed = sys.modules["torch.distributed"]
         size = distributed.get_world_size() if distributed.is_available() and distributed.is_initialized() else 1
-        # One process for each member may use all of that member's GPUs.
-        if size not in (sum(gpus), len(gpus)):
+        # One process for each member may use all of that member's GPUs. Only its rank tells that from a local group.
+        is_one_per_member = size == len(gpus) and str(distributed.get_rank()) == os.environ.get("SWARM_NODE_RANK")
+        if size != sum(gpus) and not is_one_per_member:
             fix = "Start it with torchrun, pass --env WORLD_SIZE=1 for separate models"
             refuse(f"this process trains with {size} of {sum(gpus)} ranks", fix)
 
