@@ -30,17 +30,23 @@ export function bidsByCount({ totalGpus }: Pick<Requirements, 'totalGpus'>, bid:
 /**
  * Takes at most one portion from each provider, so that they add up to exactly `total`. Prefers the fewest providers,
  * then the best worst rank, then the lowest price, then earlier providers. The largest portion comes first.
+ * @param isCheap whether the lowest price counts before all else
  */
-export function divideTotal<P extends Portion>(total: number, providers: ReadonlyArray<readonly P[]>): P[] | undefined {
+export function divideTotal<P extends Portion>(
+  total: number,
+  providers: ReadonlyArray<readonly P[]>,
+  isCheap = false
+): P[] | undefined {
   // This is a subset sum rather than a greedy choice, because some providers lease all of their GPUs or none.
   const bestBySum = new Map<number, P[]>([[0, []]])
   for (const portions of providers) {
     for (const [sum, chosen] of [...bestBySum]) {
       for (const portion of portions.filter(({ count }) => sum + count <= total)) {
         const best = bestBySum.get(sum + portion.count)
-        if (best !== undefined && best.length <= chosen.length) continue
+        if (!isCheap && best !== undefined && best.length <= chosen.length) continue
         const extended = [...chosen, portion]
-        if (best === undefined || compareDivisions(extended, best) < 0) bestBySum.set(sum + portion.count, extended)
+        if (best === undefined || compareDivisions(extended, best, isCheap) < 0)
+          bestBySum.set(sum + portion.count, extended)
       }
     }
   }
@@ -48,10 +54,11 @@ export function divideTotal<P extends Portion>(total: number, providers: Readonl
 }
 
 /** Between equally good divisions, the more uneven one wins: it fills machines, and keeps more traffic inside one. */
-export function compareDivisions(a: readonly Portion[], b: readonly Portion[]): number {
+export function compareDivisions(a: readonly Portion[], b: readonly Portion[], isCheap: boolean): number {
   const worstRank = (portions: readonly Portion[]): number => Math.max(...portions.map(({ rank }) => rank))
   const price = (portions: readonly Portion[]): number => portions.reduce((sum, each) => sum + each.price, 0)
   const unevenness = (portions: readonly Portion[]): number =>
     portions.reduce((sum, { count }) => sum + count * count, 0)
+  if (isCheap && price(a) !== price(b)) return price(a) - price(b)
   return a.length - b.length || worstRank(a) - worstRank(b) || price(a) - price(b) || unevenness(b) - unevenness(a)
 }

@@ -2,7 +2,7 @@
 import { GOSSIP_GRACE_MS, MAX_BUSY_MS } from '../../limits.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
 import { compatibleGroups } from '../../market/gang.ts'
-import type { RankedBid } from '../../market/ranker.ts'
+import { Preference, type RankedBid } from '../../market/ranker.ts'
 import { bidsByCount, compareDivisions, countsOf, divideTotal, type Portion } from '../../market/total.ts'
 import { refusal } from '../../messages/make.ts'
 import { type Bid, type PeerId, type Refusal, RefusalCode, type Signed } from '../../messages/messages.ts'
@@ -27,11 +27,15 @@ export function chooseMembers(transition: Transition, job: Job, ranked: RankedBi
         return { row: { ...row, bid }, count, rank: row.order.first, price: row.priceMicroPerHour * count }
       })
   const alone = ranked.map((row) => [row])
-  for (const groups of [alone, ...compatibleGroups(ranked, needs, failedToConnectIn(job))]) {
+  const isCheap = job.spec.prefer === Preference.cheap
+  const [preferred = [], ...others] = compatibleGroups(ranked, needs, failedToConnectIn(job))
+  // Several providers may cost less than one that has the whole total.
+  const firstTiers = isCheap ? [[...alone, ...preferred]] : [alone, preferred]
+  for (const groups of [...firstTiers, ...others]) {
     const [best] = groups
-      .map((group) => divideTotal(needs.totalGpus ?? 0, holdersFirst(job, group).map(portionsOf)))
+      .map((group) => divideTotal(needs.totalGpus ?? 0, holdersFirst(job, group).map(portionsOf), isCheap))
       .filter((division) => division !== undefined)
-      .sort(compareDivisions)
+      .sort((a, b) => compareDivisions(a, b, isCheap))
     if (best !== undefined) return best.map(({ row }) => row)
   }
   return undefined

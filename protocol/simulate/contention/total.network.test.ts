@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import type { LogLine } from '../../checker/checker.ts'
 import { jobIdOf } from '../../job-id.ts'
+import { Preference } from '../../market/ranker.ts'
 import type { Requirements } from '../../messages/messages.ts'
 import { Revision } from '../../revision.ts'
 import { createRng } from '../../rng.ts'
@@ -142,6 +143,21 @@ test('each provider is paid for its own count', (t) => {
     Math.round(amountMicro / 6_000)
   ])
   t.deepEqual(Object.fromEntries(paid.map(([provider, ...rest]) => [provider, rest])), { p0: [4, 4], p1: [1, 1] })
+})
+
+test('a job that prefers cheap takes more providers if they cost less', (t) => {
+  const adapt = (node: NodePlan): NodePlan =>
+    node.self === 'p0'
+      ? withGpus(node, 4)
+      : withGpus({ ...node, settings: { ...node.settings, priceMicroPerGpuHour: 36_000 } }, 2)
+  const job = withTotal(paidJobOf(100, 60_000), 4)
+  for (const [prefer, expected] of [
+    [Preference.fast, ['p0']],
+    [Preference.cheap, ['p1', 'p2']]
+  ] as const) {
+    const { receipts } = runPaid(t, [{ ...job, spec: { ...job.spec, prefer } }], { providers: 3, adapt })
+    t.deepEqual(receipts.map(({ provider }) => provider).sort(), [...expected])
+  }
 })
 
 test('a cost limit counts all GPUs', (t) => {
