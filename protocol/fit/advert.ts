@@ -1,10 +1,10 @@
 /** Whether a provider's advert (the description of its resources that it publishes in the DHT) fits a job. */
-import { featureMismatch } from './features.ts'
+import { Feature, featureMismatch } from './features.ts'
 import { forgetMismatch } from './forget.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
 import { indexSupportMismatch } from './indexes.ts'
 import { driverMismatch, mismatchText, needsAtPool } from './nvidia.ts'
-import { unitMismatch } from './units.ts'
+import { fitsGpu, unitMismatch } from './units.ts'
 import { type Mismatch, mismatch, type RefusalExample } from './mismatch.ts'
 import { Egress, RefusalCode, type Requirements, type ResourceAdvert } from '../messages/messages.ts'
 import { pythonMismatch, satisfiesMinor } from './versions.ts'
@@ -16,6 +16,8 @@ import { priceMismatch } from './price.ts'
 export const ANY_REGION = 'any'
 /** The advert note that states whether jobs may reach the internet. */
 export const EGRESS_NOTE = 'egress'
+
+type SizeNeeds = Parameters<typeof fitsGpu>[0] & Pick<Requirements, 'nodes' | 'totalGpus'>
 
 /** How many providers mismatch for one reason, with an example such as `gpus: asked 40GB, have 24GB`. */
 export interface MismatchCount extends RefusalExample {
@@ -63,6 +65,20 @@ export function advertMismatch(requested: Requirements, advert: ResourceAdvert):
     imageMismatch(needs, advert.versions) ??
     noteMismatch(needs, advert.notes)
   )
+}
+
+/** Whether the providers of these matching adverts could run the whole job if they were idle. */
+export function areEnough(needs: SizeNeeds, adverts: readonly ResourceAdvert[]): boolean {
+  if (needs.totalGpus === undefined) return adverts.length >= needs.nodes
+  return adverts.reduce((sum, advert) => sum + gpusForTotal(needs, advert), 0) >= needs.totalGpus
+}
+
+/** A pool starts no providers for a total. An older provider, or one with only MIG slices, leases one GPU. */
+function gpusForTotal(needs: SizeNeeds, { notes, versions, units }: ResourceAdvert): number {
+  const { gpus } = needs
+  if (gpus === undefined || notes[POOL_NOTE] !== undefined) return 0
+  if (versions.features?.includes(Feature.totalGpus) !== true) return 1
+  return Math.max(1, units.filter((unit) => fitsGpu(needs, { ...gpus, count: 2 }, unit)).length)
 }
 
 /** Counts the reasons why adverts do not fit, the most frequent first. */

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { needsOf } from '../../../protocol/requester/_script.ts'
+import { unitOf } from '../../../protocol/simulate/scenario.ts'
 import { type CheckedJob, findDrawback, findRefusal } from './obstacles.ts'
 
 const DEPUTY = {
@@ -11,6 +12,12 @@ const GPU = { gpus: { ...needsOf().gpus, count: 1 }, nodes: 1 }
 const USD = { currency: 'USD', lowestMicro: 5, highestMicro: 5 }
 const FREE = { lowestMicro: 0, highestMicro: 0 }
 const SELLER = { peer: 'shop', advert: { payment: { currency: 'USD' } } }
+const TOTAL = { needs: { totalGpus: 3, gpus: { models: [], minMemoryGb: 0, maxMemoryGb: 0, count: 1 } } }
+
+function withGpus(peer: string, count: number, advert = {}) {
+  const units = Array.from({ length: count }, (_, at) => unitOf(`${peer}:${at}`))
+  return { peer, advert: { units, notes: {}, versions: { features: ['total'] }, ...advert } }
+}
 
 type Node = Parameters<typeof findDrawback>[0]
 type Lists = Record<'banned' | 'providers' | 'leases' | 'queue' | 'prices', readonly unknown[]>
@@ -77,6 +84,24 @@ for (const [name, job, node, expected] of [
   ['only a seller', {}, { providers: [SELLER], prices: [USD] }, /money/],
   ['a seller who does not charge this user', {}, { providers: [SELLER], prices: [FREE] }, undefined],
   ['a seller beside a friend', {}, { providers: [SELLER, 'desk'], prices: [USD] }, undefined],
+  [
+    'a total that a friend has',
+    TOTAL,
+    { providers: [withGpus('shop', 4, SELLER.advert), withGpus('desk', 3)], prices: [USD] },
+    undefined
+  ],
+  [
+    'a total that needs a seller',
+    TOTAL,
+    { providers: [withGpus('shop', 4, SELLER.advert), withGpus('desk', 2)], prices: [USD] },
+    /money/
+  ],
+  [
+    'a total that needs this machine, since an older provider leases one GPU',
+    TOTAL,
+    { providers: [{ ...withGpus('self', 2), self: true }, withGpus('desk', 4, { versions: {} })] },
+    /this machine as/
+  ],
   ['a job that offers money', { needs: { limitUnit: 'USD' } }, { providers: [SELLER, 'desk'], prices: [USD] }, /money/]
 ] as const)
   test(`whether a job is better off here: ${name}`, async (t) => {

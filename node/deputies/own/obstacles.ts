@@ -8,7 +8,7 @@ import type { ProviderListing, SwarmNode } from '../../jobs/node.ts'
 import { parseRule } from '../../jobs/people/audience-rules.ts'
 import type { DeputyView } from './schema.ts'
 import { findBlockedWebhook, needsThisMachine } from './webhooks.ts'
-import { fitsGpu } from '../../../protocol/fit/units.ts'
+import { areEnough } from '../../../protocol/fit/advert.ts'
 
 export interface CheckedJob {
   needs: Omit<Requirements, 'archiveBytes' | 'requirements' | 'dataBytes'>
@@ -60,7 +60,7 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
   const joined = new Set(node.tokens.view.flatMap(({ machines }) => machines.map(({ peer }) => peer)))
   const isPooled = ({ pool, poolOf }: ProviderListing): boolean => pool !== undefined || poolOf !== undefined
   const usable = allowed.filter((provider) => !provider.self && !isPooled(provider) && !joined.has(provider.peer))
-  if (!areEnough(usable, needs)) {
+  if (!areEnough(needs, advertsOf(usable))) {
     if (allowed.some(isPooled)) return 'it needs a pool'
     if (allowed.some(({ peer }) => joined.has(peer))) return 'it needs a machine of your join tokens'
     if (self !== undefined) return 'it needs this machine as a provider'
@@ -68,12 +68,8 @@ export async function findDrawback(node: Node, job: CheckedJob): Promise<string 
   return (await needsMoney(node, job, usable)) ? 'a deputy cannot spend money' : undefined
 }
 
-function areEnough(providers: readonly ProviderListing[], needs: CheckedJob['needs']): boolean {
-  const { gpus, nodes, totalGpus } = needs
-  if (totalGpus === undefined || gpus === undefined) return providers.length >= nodes
-  return (
-    providers.flatMap(({ advert }) => advert.units).filter((unit) => fitsGpu(needs, gpus, unit)).length >= totalGpus
-  )
+function advertsOf(providers: readonly ProviderListing[]): Array<ProviderListing['advert']> {
+  return providers.map(({ advert }) => advert)
 }
 
 function hasFreeGpus({ provider }: Node, count: number): boolean {
@@ -88,7 +84,13 @@ async function needsMoney(node: Node, job: CheckedJob, providers: readonly Provi
   if (sellers.length === 0 || node.limit.view().limit === undefined) return false
   const prices = await node.quote(job, sellers)
   if (!prices.some(({ currency, highestMicro }) => currency !== undefined && highestMicro > 0)) return false
-  const freeCount = providers.length - sellers.length + Number(prices.some(({ currency }) => currency === undefined))
+  const free = providers.filter(({ peer }) => !sellers.includes(peer))
+  const smallestSeller = providers
+    .filter(({ peer }) => sellers.includes(peer))
+    .sort((a, b) => a.advert.units.length - b.advert.units.length)
+    .slice(0, 1)
+  // The prices do not say which seller is free for this user, so the smallest one stands for it.
+  if (prices.some(({ currency }) => currency === undefined)) free.push(...smallestSeller)
   const offersMoney = (job.needs.limitUnit ?? CREDITS) !== CREDITS
-  return offersMoney || freeCount < job.needs.nodes
+  return offersMoney || !areEnough(job.needs, advertsOf(free))
 }

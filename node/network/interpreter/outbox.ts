@@ -4,6 +4,7 @@
  */
 import { offerTopics } from '../../../protocol/advert/keys.ts'
 import { pick } from '../../../protocol/advert/sample.ts'
+import { areEnough } from '../../../protocol/fit/advert.ts'
 import type { Sign } from '../../../protocol/messages/envelope.ts'
 import { openEnvelope, sealEnvelope } from '../../../protocol/messages/envelope.ts'
 import type { Effect } from '../../../protocol/effects.ts'
@@ -109,7 +110,8 @@ export class Outbox {
           return { peer, name, ...(byPrice && { price: { priceMicroPerGpuHour, ...(payment && { payment }) } }) }
         })
         const coveredPeers = [...directPeers, ...misfits, ...found.map(({ peer }) => peer)]
-        const fallbackPeers = found.length < needs.nodes ? [...friends, ...this.#peersWithoutAdvert(coveredPeers)] : []
+        const adverts = candidates.map(({ advert }) => advert.body)
+        const fallbackPeers = areEnough(needs, adverts) ? [] : [...friends, ...this.#peersWithoutAdvert(coveredPeers)]
         const peers = [...found, ...fallbackPeers.filter(({ peer }) => !found.some((each) => each.peer === peer))]
         report({ type: 'candidates', job, attempt, seen, matched, unfit, failed, peers })
       },

@@ -3,7 +3,7 @@
  * node can use there with priority over strangers, `known` has statistics from past jobs, `broken` is a proof that it
  * leased a unit twice at once, and `measured` is its benchmark result.
  */
-import { advertMismatch } from '../../../../protocol/fit/advert.ts'
+import { advertMismatch, areEnough } from '../../../../protocol/fit/advert.ts'
 import {
   NO_REQUIREMENTS,
   type PeerId,
@@ -84,6 +84,7 @@ export function fitsOnlyArm(
     const image = { list: '', sizeBytes: 0, diskBytes: 0, host, arch }
     const needs = { ...NO_REQUIREMENTS, ...requested, ray: '', python: '', image }
     const fitting = adverts.filter((advert) => advertMismatch(needs, advert) === undefined)
+    if (needs.totalGpus !== undefined) return areEnough(needs, fitting)
     return fitting.reduce((sum, advert) => sum + (poolMaxOf(advert) ?? 1), 0) >= needs.nodes
   }
   return !hasEnough('x64') && hasEnough('arm64')

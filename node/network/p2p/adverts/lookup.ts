@@ -6,7 +6,8 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import { peerIdFromPublicKey } from '@libp2p/peer-id'
-import { advertMismatch, countMismatches } from '../../../../protocol/fit/advert.ts'
+import { advertMismatch, areEnough, countMismatches } from '../../../../protocol/fit/advert.ts'
+import { nodesToSeek } from '../../../../protocol/fit/total.ts'
 import { lookupKeys } from '../../../../protocol/advert/keys.ts'
 import { compareForJob, pick } from '../../../../protocol/advert/sample.ts'
 import {
@@ -81,7 +82,8 @@ export async function lookupWithReasons(
 ): Promise<LookupResult> {
   const { keys, needs } = query
   const found = await lookup(options, query, signal)
-  if (found.matched >= needs.nodes || signal.aborted) return found
+  const matching = found.candidates.map(({ advert }) => advert.body)
+  if (found.matched >= nodesToSeek(needs) || areEnough(needs, matching) || signal.aborted) return found
   const broaderKeys = [...new Set([...lookupKeys(NO_REQUIREMENTS), ...keys])].slice(0, MAX_KEYS)
   if (broaderKeys.every((key) => keys.includes(key)) && found.seen <= found.matched) return found
   const limit = found.seen > MAX_EXPLAINED ? MAX_PAGE_SIZE : MAX_EXPLAINED
