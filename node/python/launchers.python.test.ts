@@ -269,20 +269,44 @@ for (const command of [
     await t.throwsAsync(launch(command, { ...UNEQUAL, files }), { message: /have 4, 1 GPUs, but .* --nodes/ })
   })
 
-/** A process on the second of two members with two GPUs each, which takes its first step in a process group. */
-function stepOf(rank: number, size: number): Member {
+/** A program on the second of two members with 4 and 2 GPUs, with a stand-in for torch. */
+function totalProgram(program: string, env: Record<string, string> = {}): Member {
   const files = {
     'torch/__init__.py': '',
-    'torch/distributed.py': `is_available = is_initialized = lambda: True\nget_rank = lambda: ${rank}\nget_world_size = lambda: ${size}`,
-    'torch/optim/__init__.py': '',
+    'torch/distributed/__init__.py': 'from .distributed_c10d import *',
+    'torch/distributed/distributed_c10d.py': `group = {}
+def init_process_group(backend=None, world_size=-1, rank=-1): group.update(size=world_size, rank=rank)
+is_available = lambda: True
+is_initialized = lambda: bool(group)
+get_rank = lambda: group["rank"]
+get_world_size = lambda: group["size"]`,
     'torch/optim/optimizer.py': 'class Optimizer: pass\nhooks = []\nregister_optimizer_step_pre_hook = hooks.append',
-    'train.py': `import torch.distributed, torch.optim.optimizer as o\nfor hook in o.hooks: hook()\n${SHOW}`
+    'torch/utils/data/distributed.py': `class DistributedSampler:
+    def __init__(self, num_replicas, rank): self.num_replicas, self.rank = num_replicas, rank`,
+    'train.py': `import torch.distributed, torch.optim.optimizer
+from torch.utils.data.distributed import DistributedSampler
+def join(rank, size): torch.distributed.init_process_group(world_size=size, rank=rank)
+${program}
+for hook in torch.optim.optimizer.hooks: hook()
+${SHOW}`
   }
-  return { env: { SWARM_NODE_GPUS: '2,2' }, files }
+  return { env: { SWARM_NODE_GPUS: '4,2', ...env }, files }
 }
 
-test('a total trains with a rank for each GPU or member, but not with as many ranks on one member', async (t) => {
-  await t.notThrowsAsync(launch('train.py', stepOf(3, 4)))
-  await t.notThrowsAsync(launch('train.py', stepOf(1, 2)))
-  await t.throwsAsync(launch('train.py', stepOf(0, 2)), { message: /trains with 2 of 4 ranks/ })
+test("a total trains with a rank for each GPU, in Swarm's or torchrun's order", async (t) => {
+  for (const program of ['join(4, 6)', 'join(5, 6); DistributedSampler(6, 5)', 'join(5, 6); DistributedSampler(3, 2)'])
+    await t.notThrowsAsync(launch('train.py', totalProgram(program)), program)
+  await t.notThrowsAsync(launch('train.py', totalProgram('join(0, 6)', { RANK: '0', TORCHELASTIC_RUN_ID: 'a' })))
 })
+
+for (const [what, program, message] of [
+  ['a group of its own on each member', 'join(0, 2)', /trains with 2 of 6 ranks/],
+  ['one rank for each member', 'join(1, 2)', /trains with 2 of 6 ranks/],
+  ['more ranks than GPUs', 'join(4, 8)', /expects 8 ranks/],
+  ['a rank from its own count', 'join(2, 6)', /computed rank 2, which is on another provider/],
+  ['a sampler with such a rank', 'join(4, 6); DistributedSampler(6, 2)', /rank 4 of 6 reads the data as rank 2 of 6/],
+  ['a sampler with too many shares', 'join(4, 6); DistributedSampler(8, 4)', /as rank 4 of 8/]
+] as const)
+  test(`a total stops a training with ${what}`, async (t) => {
+    await t.throwsAsync(launch('train.py', totalProgram(program)), { message })
+  })

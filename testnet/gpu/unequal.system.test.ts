@@ -74,7 +74,7 @@ test(`${needs} Ray sees six GPUs, and the plan and the job show each provider's 
   const seven = ['run', ...TOTAL, '--total-gpus', '7', '--working-dir', 'none', '--', 'true']
   const tooMany = await stage.swarm(requester, ...seven)
   t.not(tooMany.code, 0)
-  t.regex(tooMany.stderr, /asked the network for 7 GPUs.*lower --total-gpus/s)
+  t.regex(tooMany.stderr, /7 GPUs needed, and the providers that fit have 6.*lower --total-gpus/s)
 })
 
 /** Each rank has its own rows, so a wrong rank or world size changes the weights. */
@@ -133,17 +133,26 @@ import torch
 torch.optim.SGD(torch.nn.Linear(4, 1).parameters(), 0.1).step()
 `
 
+const SAMPLER = `
+import os, torch
+torch.distributed.init_process_group("gloo")
+node, size, local = (int(os.environ[name]) for name in ("GROUP_RANK", "LOCAL_WORLD_SIZE", "LOCAL_RANK"))
+torch.utils.data.DistributedSampler(range(12), rank=node * size + local)
+torch.distributed.barrier()
+`
+
 const LIGHTNING = `
 import lightning
 lightning.Fabric(accelerator="cuda", strategy="ddp").launch()
 `
 
 test(`${needs} a training whose ranks cannot be right fails, and names --nodes`, async (t) => {
-  for (const [program, problem] of [
-    [LIGHTNING, /expects 12 ranks.*--nodes/],
-    [SEPARATE, /trains with 1 of 6 ranks.*--nodes/]
+  for (const [program, launcher, problem] of [
+    [LIGHTNING, 'python', /expects 12 ranks.*--nodes/],
+    [SEPARATE, 'python', /trains with 1 of 6 ranks.*--nodes/],
+    [SAMPLER, 'torchrun', /reads the data as rank [12] of 6.*--nodes/]
   ] as const) {
-    const { code, stdout, stderr } = await train(program, 'python')
+    const { code, stdout, stderr } = await train(program, launcher)
     t.not(code, 0)
     t.regex(stdout + stderr, problem)
   }

@@ -112,6 +112,8 @@ def _prepare(argv, name):
     argv[first:first] = flags
     if flags and launcher is not _torchrun:
         _say(f"{' '.join([name, *argv[1:first]])} also gets {' '.join(flags)}")
+    if launcher is _accelerate and len(set(total.counts())) > 1:
+        _say(f"accelerate divides --num_processes by the machines, and the job has {sum(total.counts())} ranks")
 
 
 def _remove_process_count(argv):

@@ -12,6 +12,8 @@ from typing import Any, NoReturn
 
 from _swarm_hooks.finder import stop
 
+_USE_RANK = "Start it with torchrun, and use its RANK and WORLD_SIZE"
+
 
 def counts() -> list[int]:
     """The members' numbers of GPUs by rank. Empty without `--total-gpus`."""
@@ -32,20 +34,49 @@ def require_value(given: dict[str, str], flag: str, expected: int) -> None:
         refuse(f"the launcher has {flag} {value} instead of {expected}", "Remove that setting")
 
 
-def check_world_size(module: Any) -> None:
-    """Lightning and many scripts multiply the nodes by their own GPUs, and would wait for ranks that never come."""
+def check_process_group(module: Any) -> None:
+    """Lightning and many scripts compute a size or rank from their own GPUs, and would wait for missing ranks."""
     original = module.init_process_group
 
     @functools.wraps(original)
     def init_process_group(*args: Any, **settings: Any) -> Any:
-        size = args[3] if len(args) > 3 else settings.get("world_size", -1)
-        if size is None or size == -1:
-            size = os.environ.get("WORLD_SIZE") or 0
-        if int(size) > sum(counts()):
+        size = _number(args[3] if len(args) > 3 else settings.get("world_size"), "WORLD_SIZE")
+        rank = _number(args[4] if len(args) > 4 else settings.get("rank"), "RANK")
+        gpus = counts()
+        if size > sum(gpus):
             refuse(f"the program expects {size} ranks: like Lightning, it assumes the same number on each")
+        member = int(os.environ["SWARM_NODE_RANK"])
+        first = sum(gpus[:member])
+        # torchrun's dynamic rendezvous numbers the members in its own order.
+        is_from_torchrun = "TORCHELASTIC_RUN_ID" in os.environ and str(rank) == os.environ.get("RANK")
+        if size == sum(gpus) and rank >= 0 and not is_from_torchrun and not first <= rank < first + gpus[member]:
+            refuse(f"the program has computed rank {rank}, which is on another provider", _USE_RANK)
         return original(*args, **settings)
 
     module.init_process_group = init_process_group
+
+
+def _number(given: Any, variable: str) -> int:
+    """An argument of `init_process_group`, or the variable that stands in for it. -1 if neither is set."""
+    return int(os.environ.get(variable) or -1) if given is None or given == -1 else int(given)
+
+
+def check_sampler(module: Any) -> None:
+    """With a wrong rank, some rows would be read twice and others never. `module` is `torch.utils.data.distributed`."""
+    original = module.DistributedSampler.__init__
+
+    @functools.wraps(original)
+    def __init__(self: Any, *args: Any, **settings: Any) -> None:
+        original(self, *args, **settings)
+        distributed = sys.modules["torch.distributed"]
+        if not distributed.is_initialized():
+            return
+        size, rank = distributed.get_world_size(), distributed.get_rank()
+        # Fewer shares are right where several ranks hold one copy of the model.
+        if self.num_replicas > size or (self.num_replicas == size and self.rank != rank):
+            refuse(f"rank {rank} of {size} reads the data as rank {self.rank} of {self.num_replicas}", _USE_RANK)
+
+    module.DistributedSampler.__init__ = __init__
 
 
 def check_steps(module: Any) -> None:
@@ -60,9 +91,7 @@ def check_steps(module: Any) -> None:
         is_checked = True
         distributed = sys.modules["torch.distributed"]
         size = distributed.get_world_size() if distributed.is_available() and distributed.is_initialized() else 1
-        # One process for each member may use all of that member's GPUs. Only its rank tells that from a local group.
-        is_one_per_member = size == len(gpus) and str(distributed.get_rank()) == os.environ.get("SWARM_NODE_RANK")
-        if size != sum(gpus) and not is_one_per_member:
+        if size != sum(gpus):
             fix = "Start it with torchrun, pass --env WORLD_SIZE=1 for separate models"
             refuse(f"this process trains with {size} of {sum(gpus)} ranks", fix)
 
