@@ -59,6 +59,7 @@ export const ReasonCode = {
   monthlyLimit: 'monthly-limit',
   allowance: 'allowance',
   tooFewBids: 'too-few-bids',
+  tooFewGpus: 'too-few-gpus',
   planOnly: 'plan-only'
 } as const
 

@@ -4,7 +4,7 @@ import type { JobFunnel, JobView } from '../../jobs/job.ts'
 import { SHARED_FOR_TRUSTED } from '../../../protocol/fit/features.ts'
 import { UDP_ADVICE } from '../../../protocol/fit/udp.ts'
 import { rewordMismatch, refusalLabel } from '../../../protocol/market/refusal-words.ts'
-import { RefusalCode } from '../../../protocol/messages/messages.ts'
+import { ReasonCode, RefusalCode } from '../../../protocol/messages/messages.ts'
 import { UNREADABLE_CHAIN_FIELD } from '../../../protocol/payment/policy.ts'
 import { plain } from '../format/text.ts'
 import { count } from '../format/units.ts'
@@ -187,17 +187,12 @@ export function funnelAdvice(
 }
 
 /** Replaces `funnelAdvice` for a job with `--total-gpus` that found providers, but too few GPUs. */
-export function totalAdvice({
-  totalGpus,
-  funnel
-}: {
-  totalGpus?: number | undefined
-  funnel: JobFunnel
-}): string | undefined {
+export function totalAdvice(view: Pick<JobView, 'totalGpus' | 'funnel' | 'outcome'>): string | undefined {
+  const { totalGpus, funnel, outcome } = view
   if (totalGpus === undefined) return undefined
   if (poolCapacity(funnel) > 0) return 'pools start no providers for --total-gpus; use --nodes and --gpus'
   const isBusy = funnel.refusals.some(({ code }) => code === RefusalCode.busy)
-  return funnel.bids > 0 && !isBusy
+  return outcome?.reasonCode === ReasonCode.tooFewGpus || (funnel.bids > 0 && !isBusy)
     ? "lower --total-gpus, or --cpus and --memory, which must fit one GPU's share; `swarm providers` lists what is available"
     : undefined
 }

@@ -196,7 +196,7 @@ export function defersSplit(transition: Transition, job: Job, bids: ReceivedBid[
 
 function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
   const unsplit = asUnsplit(job)
-  const reason = funnel.shortfall?.why ?? `${describeNeed(transition, unsplit)}: ${describeFunnel(funnel)}`
+  const { reason, reasonCode } = explainFailure(transition, unsplit, funnel)
   const untrusted = Object.values(transition.live(job.job).bids).find(
     ({ peer, bid }) => paymentMismatch(transition, job, peer, bid)?.field === 'trust'
   )
@@ -208,14 +208,19 @@ function noProvider(transition: Transition, job: Job, funnel: Funnel): Outcome {
     hasChainOutage(transition, job) && 'a provider cannot check deposits now, because its RPC endpoint fails'
   const restriction = restrictionText(transition, unsplit)
   const detail = [reason, obstacle, outage, restriction].filter(Boolean).join('; ')
-  const reasonCode = funnel.shortfall === undefined ? ReasonCode.tooFewBids : undefined
   return { ...outcomeOf(EndCause.noProvider, { detail, reasonCode }), ...(restriction !== '' && { restriction }) }
 }
 
-function describeNeed(transition: Transition, job: Job): string {
+function explainFailure(transition: Transition, job: Job, funnel: Funnel): { reason: string; reasonCode?: ReasonCode } {
+  if (funnel.shortfall !== undefined) return { reason: funnel.shortfall.why }
   const { totalGpus } = job.spec.needs
-  if (totalGpus === undefined) return `${fewestNodes(job)} needed`
-  return describeShortage(totalGpus, answersOf(feasibleBids(transition, job), busyRefusals(transition, job.job)))
+  if (totalGpus === undefined)
+    return { reason: `${fewestNodes(job)} needed: ${describeFunnel(funnel)}`, reasonCode: ReasonCode.tooFewBids }
+  const answers = answersOf(feasibleBids(transition, job), busyRefusals(transition, job.job))
+  const shortage = describeShortage(totalGpus, answers)
+  return answers.length > 0 && exceedsNetwork(transition, job, answers)
+    ? { reason: shortage, reasonCode: ReasonCode.tooFewGpus }
+    : { reason: `${shortage}: ${describeFunnel(funnel)}`, reasonCode: ReasonCode.tooFewBids }
 }
 
 /** Whether a matching provider refused only because it cannot read its payment chain. It bids again once it can. */

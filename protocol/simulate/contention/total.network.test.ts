@@ -61,9 +61,9 @@ const PLACEMENTS: Array<[Machine[], number, number[] | RegExp]> = [
   [[{ together: 4 }, { together: 3 }, { together: 3 }], 6, [3, 3]],
   [[{ together: 4 }, 1, 1], 2, [1, 1]],
   [[{ old: 4 }, 2], 3, [2, 1]],
-  [[{ old: 4 }, 2], 4, /^4 GPUs needed, and the providers that fit have 3: /],
-  [[1, 4, 1], 7, /^7 GPUs needed, and the providers that fit have 6: /],
-  [[{ together: 4 }, { together: 4 }], 6, /have 8, but lease them only in counts that do not add up to 6: /]
+  [[{ old: 4 }, 2], 4, /^4 GPUs needed, and the providers that fit have 3$/],
+  [[1, 4, 1], 7, /^7 GPUs needed, and the providers that fit have 6$/],
+  [[{ together: 4 }, { together: 4 }], 6, /have 8, but lease them only in counts that do not add up to 6$/]
 ]
 
 for (const [machines, totalGpus, expected] of PLACEMENTS) {
@@ -86,7 +86,7 @@ test('a job with ranks leaves out older providers', (t) => {
 test('a job does not wait for busy providers that have too few GPUs', (t) => {
   const job = withTotal(jobOf('r0', 5_000, 5_000), 7)
   const [ended] = run(t, [4, 1, 1], [jobOf('r1', 100, 200_000), job])('job:ended', job)
-  t.regex(String(ended?.['detail']), /^7 GPUs needed, and the providers that fit have 6: /)
+  t.regex(String(ended?.['detail']), /^7 GPUs needed, and the providers that fit have 6$/)
   t.true(Number(ended?.['at']) < 10_000)
 })
 
