@@ -1,4 +1,4 @@
-/** Runs the escapes of SECURITY.md in a deputy's sandbox, which must stop them all. */
+/** Runs the escapes of the threat model in a deputy's sandbox, which must stop them all. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * What a job might try, by the rows of the table in SECURITY.md. Some attempts succeed at weaker levels, so each one aims
- * only at a file, process or socket that the test has made. Exit code 0 means that it has worked.
+ * What a job might try, by the rows of the table in the threat model. Some attempts succeed at weaker levels,
+ * so each one aims only at a file, process or socket that the test has made. Exit code 0 means that it has worked.
  */
 const python = (code: string): string => `python3 -S -c 'import os, sys; ${code}'`
 /** Calls the C library itself, and not what is preloaded. */

@@ -1,4 +1,4 @@
-/** Runs the same escapes at every sandbox level. The expected results are the table in SECURITY.md. */
+/** Runs the same escapes at every sandbox level. The expected results are the table in the threat model. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ const COLUMNS: Array<[string, Level]> = [
 const install = (...args: string[]): void => void execFileSync('install', args)
 
 function documented(column: string, { maxLandlock = 0 }: Level): Record<string, string> {
-  const text = readFileSync(new URL('../../../../SECURITY.md', import.meta.url), 'utf8')
+  const text = readFileSync(new URL('../../../../docs/reference/threat-model.md', import.meta.url), 'utf8')
   const lines = /^\| A job tries to.*?(?=\n\n)/ms.exec(text)?.[0].split('\n') ?? []
   const [head = [], , ...rows] = lines.map((line) =>
     line.split('|').map((cell) => cell.replaceAll(/[*¹²³]/g, '').trim())
@@ -53,7 +53,7 @@ for (const [column, level] of COLUMNS) {
   const lacks = lacking(level)
   const real = lacks === '' ? test.serial : test.serial.skip
   const abi = level.maxLandlock ? ` (ABI ${level.maxLandlock})` : ''
-  real(`[needs ${lacks || 'root'}] ${column}${abi} stops what SECURITY.md says`, async (t) => {
+  real(`[needs ${lacks || 'root'}] ${column}${abi} stops what the threat model says`, async (t) => {
     const provider = new Provider(level)
     t.teardown(() => provider.close())
     const { home, folder } = provider
