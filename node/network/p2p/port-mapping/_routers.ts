@@ -18,8 +18,15 @@ async function socketOn(t: ExecutionContext): Promise<{ socket: Socket; port: nu
   return { socket, port: socket.address().port }
 }
 
-/** @param loses how many requests it does not answer */
-export async function natPmpRouter(t: ExecutionContext, loses = 0): Promise<{ port: number; table: Table }> {
+/**
+ * @param loses how many requests it does not answer
+ * @param maxSeconds the longest lifetime that it grants
+ */
+export async function natPmpRouter(
+  t: ExecutionContext,
+  loses = 0,
+  maxSeconds = Infinity
+): Promise<{ port: number; table: Table }> {
   const { socket, port } = await socketOn(t)
   const table: Table = new Map()
   let left = loses
@@ -31,8 +38,9 @@ export async function natPmpRouter(t: ExecutionContext, loses = 0): Promise<{ po
     else {
       const protocol = request[1] === 1 ? 'udp' : 'tcp'
       const internal = request.readUInt16BE(4)
-      const lifetime = request.readUInt32BE(8)
-      request.copy(answer, 8, 4, 12)
+      const lifetime = Math.min(request.readUInt32BE(8), maxSeconds)
+      request.copy(answer, 8, 4, 8)
+      answer.writeUInt32BE(lifetime, 12)
       if (lifetime === 0) table.delete(`${protocol} ${internal}`)
       else table.set(`${protocol} ${internal}`, `${from.address}:${internal}`)
     }
@@ -45,12 +53,14 @@ export async function natPmpRouter(t: ExecutionContext, loses = 0): Promise<{ po
  * Its lines are up, but for those whose path begins with `/unused`.
  * @param host how its description is named in answers to a search
  * @param describe the descriptions of its devices, which another port has than the services. `base`: the URL of these
+ * @param leaseError its error code for a mapping that is not permanent
  * `asked` counts requests over HTTP.
  */
 export async function upnpRouter(
   t: ExecutionContext,
   host = '127.0.0.1',
-  describe?: (base: string) => string[]
+  describe?: (base: string) => string[],
+  leaseError = 725
 ): Promise<{ port: number; table: Table; asked: () => number }> {
   const { socket, port } = await socketOn(t)
   const table: Table = new Map()
@@ -61,7 +71,9 @@ export async function upnpRouter(
       let body = ''
       request.on('data', (chunk) => (body += String(chunk)))
       request.on('end', () => {
-        const { status, text } = answer(request.url ?? '', body)
+        // Like some routers, it knows this header only with its capitals.
+        const isUnderstood = request.method === 'GET' || request.rawHeaders.includes('SOAPAction')
+        const { status, text } = isUnderstood ? answer(request.url ?? '', body) : { status: 501, text: '' }
         response.writeHead(status, { 'content-type': 'text/xml' }).end(text)
       })
     })
@@ -72,7 +84,7 @@ export async function upnpRouter(
   }
   const services = await serve((path, body) => {
     if (body === '') return { status: 200, text: DESCRIPTION }
-    return path.startsWith('/unused') ? unused(body) : act(table, body)
+    return path.startsWith('/unused') ? unused(body) : act(table, body, leaseError)
   })
   const texts = describe?.(services)
   const base = texts && (await serve((path) => ({ status: 200, text: texts[Number(path.slice(1))] ?? '' })))
@@ -104,7 +116,7 @@ const DESCRIPTION = `<?xml version="1.0"?><root><device><deviceList><device><ser
 </serviceList></device></deviceList></device></root>`
 
 /** Carries out an action as version 1 of the standard says, and like some routers only forwards for ever. */
-function act(table: Table, body: string): Answer {
+function act(table: Table, body: string, leaseError: number): Answer {
   const value = (name: string): string => new RegExp(`<${name}>(.*?)</${name}>`).exec(body)?.[1] ?? ''
   const refuse = (code: number): Answer => ({
     status: 500,
@@ -116,7 +128,7 @@ function act(table: Table, body: string): Answer {
   if (body.includes('GetExternalIPAddress'))
     return { status: 200, text: `<NewExternalIPAddress>${OUTSIDE}</NewExternalIPAddress>` }
   if (body.includes('AddPortMapping')) {
-    if (value('NewLeaseDuration') !== '0') return refuse(725)
+    if (value('NewLeaseDuration') !== '0') return refuse(leaseError)
     if (table.has(key) && table.get(key) !== target) return refuse(718)
     table.set(key, target)
     return { status: 200, text: '' }

@@ -1,7 +1,7 @@
 /** A NAT-PMP client (RFC 6886). Apple's routers support the protocol, as do most that run miniupnpd. */
 import { createSocket } from 'node:dgram'
 import { addAbortListener } from 'node:events'
-import type { Protocol, Router } from './router.ts'
+import type { Grant, Protocol, Router } from './router.ts'
 
 const SERVER_PORT = 5351
 /** The initial retransmission timeout. It doubles with each retry. */
@@ -26,14 +26,14 @@ export function natPmp(gateway: string, port = SERVER_PORT): Router {
     { protocol, port: internal, externalPort }: Parameters<Router['forward']>[0],
     lifetimeSeconds: number,
     signal: AbortSignal
-  ): Promise<number> => {
+  ): Promise<Grant> => {
     const request = Buffer.alloc(12)
     request.writeUInt8(MAPPING_OPCODES[protocol], 1)
     request.writeUInt16BE(internal, 4)
     request.writeUInt16BE(externalPort, 6)
     request.writeUInt32BE(lifetimeSeconds, 8)
     const response = await sendRequest(gateway, port, request, 16, signal)
-    return response.readUInt16BE(10)
+    return { externalPort: response.readUInt16BE(10), lifetimeSeconds: response.readUInt32BE(12) }
   }
   return {
     method: 'NAT-PMP',

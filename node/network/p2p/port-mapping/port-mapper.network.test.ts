@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import type { Endpoint } from '../../../../protocol/messages/messages.ts'
 import { natPmpRouter, OUTSIDE, type Table, upnpRouter } from './_routers.ts'
@@ -61,6 +61,41 @@ test('by UPnP, a port that another machine has is neither taken from it nor give
   const next = mapperOf(t, async (gateway, signal) => await findUpnp(gateway, signal, port), file)
   await opened(next.mapper, 'udp', 51_820)
   t.true(table.has('tcp 4101'), 'a file of old ports does not change that')
+})
+
+for (const code of [725, 402]) {
+  test(`a UPnP router that refuses a lease duration with error ${code} gets a permanent mapping`, async (t) => {
+    const { port, table } = await upnpRouter(t, GATEWAY, undefined, code)
+    const signal = AbortSignal.timeout(30_000)
+    const router = await findUpnp(GATEWAY, signal, port)
+    await router.forward({ protocol: 'tcp', port: 4101, externalPort: 4101 }, 1200, signal)
+    t.deepEqual([...table], [['tcp 4101', '127.0.0.1:4101']])
+  })
+}
+
+test('a mapping with a short lifetime is renewed in time, and is not announced once it has expired', async (t) => {
+  const { port } = await natPmpRouter(t, 0, 2)
+  const router = natPmp(GATEWAY, port)
+  let grantsLeft = 2
+  const forward: Router['forward'] = async (...request) => {
+    if (grantsLeft === 0) throw new Error('the router is off')
+    const grant = await router.forward(...request)
+    grantsLeft--
+    return grant
+  }
+  const { mapper } = mapperOf(t, async () => ({ ...router, forward }))
+  await opened(mapper, 'tcp', 4101)
+  while (mapper.endpoint('tcp', 4101) !== undefined || mapper.view.state !== 'none') await sleep(20)
+  t.is(grantsLeft, 0, 'it was renewed unasked')
+  t.like(mapper.view, { why: 'the router is off' })
+})
+
+test('a lifetime of 0 is a refusal', async (t) => {
+  const { port } = await natPmpRouter(t, 0, 0)
+  const { mapper } = mapperOf(t, async () => natPmp(GATEWAY, port))
+  t.is(await mapper.open('tcp', 4101), undefined)
+  await mapper.renew()
+  t.like(mapper.view, { state: 'none', why: 'the router refused: it granted a lifetime of 0 seconds' })
 })
 
 test('a port that the router has forgotten does not keep it from getting the others back', async (t) => {

@@ -1,8 +1,8 @@
 /**
  * Requests port mappings from the router, over NAT-PMP or UPnP.
  *
- * Mappings last 20 minutes and are renewed every 10, so those of a crashed node expire. Some routers support only
- * permanent mappings, so they are also recorded in a file, and the next start deletes any leftovers.
+ * Mappings last at most 20 minutes and are renewed after half of their lifetime, so those of a crashed node expire. Some
+ * routers support only permanent mappings, so they are also recorded in a file, and the next start deletes any leftovers.
  */
 import type * as z from 'zod'
 import { rm, writeFile } from 'node:fs/promises'
@@ -20,6 +20,7 @@ import { readState } from '../../../core/state/state-files.ts'
 const LIFETIME_SECONDS = 1200
 const RENEW_MS = 600_000
 const RETRY_MS = 60_000
+const MIN_RENEW_MS = 500
 /** Timeouts for router discovery, the NAT-PMP probe, and each later request. */
 const FIND_MS = 4000
 const NAT_PMP_MS = 1000
@@ -83,8 +84,10 @@ export class PortMapper {
     if (existing !== undefined || this.#stopping.signal.aborted) return existing
     const mapping = { protocol, port, externalPort: port, openUntilAt: 0 }
     this.#mappings.set(keyOf(mapping), mapping)
-    const opened = this.#enqueue(async () => void (await this.#forward(mapping)))
-    this.#renewIn(RENEW_MS)
+    const opened = this.#enqueue(async () => {
+      await this.#forward(mapping)
+      this.#renewWithin(RENEW_MS)
+    })
     await within(OPEN_MS, opened)
     return this.endpoint(protocol, port)
   }
@@ -112,8 +115,11 @@ export class PortMapper {
     await this.#requests.run(work).catch(() => {})
   }
 
-  #renewIn(ms: number): void {
+  /** Renews after `maxMs`, or earlier if a mapping is then more than halfway to its expiry (RFC 6886, 3.3). */
+  #renewWithin(maxMs: number): void {
     if (this.#stopping.signal.aborted) return
+    const halves = [...this.#mappings.values()].map(({ openUntilAt }) => (openUntilAt - Date.now()) / 2)
+    const ms = Math.max(MIN_RENEW_MS, Math.min(maxMs, ...halves.filter((half) => half > 0)))
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => void this.renew(), ms).unref()
   }
@@ -129,7 +135,7 @@ export class PortMapper {
     for (const mapping of this.#mappings.values()) allRenewed = (await this.#forward(mapping)) && allRenewed
     // After a failed renewal, retry sooner, while the mappings are still valid.
     const isAtRisk = !allRenewed && [...this.#mappings.values()].some(({ openUntilAt }) => openUntilAt > Date.now())
-    this.#renewIn(isAtRisk ? RETRY_MS : RENEW_MS)
+    this.#renewWithin(isAtRisk ? RETRY_MS : RENEW_MS)
   }
 
   /** Returns whether the router forwards the port now. */
@@ -139,8 +145,10 @@ export class PortMapper {
     try {
       // Record the port first: the router may create the mapping even if its reply is lost.
       await this.#record()
-      mapping.externalPort = await router.forward(mapping, LIFETIME_SECONDS, this.#timeoutSignal(REQUEST_MS))
-      mapping.openUntilAt = Date.now() + LIFETIME_SECONDS * 1000
+      const grant = await router.forward(mapping, LIFETIME_SECONDS, this.#timeoutSignal(REQUEST_MS))
+      mapping.openUntilAt = Date.now() + Math.min(grant.lifetimeSeconds, LIFETIME_SECONDS) * 1000
+      if (grant.lifetimeSeconds === 0) throw new Error('the router refused: it granted a lifetime of 0 seconds')
+      mapping.externalPort = grant.externalPort
       await this.#record()
       return true
     } catch (error) {

@@ -10,15 +10,18 @@ export interface PortMapping {
   externalPort: number
 }
 
+/** What a router has granted. It may choose another port and a shorter lifetime than were requested. */
+export interface Grant {
+  externalPort: number
+  lifetimeSeconds: number
+}
+
 export interface Router {
   method: 'NAT-PMP' | 'UPnP'
   /** The router's WAN address. It is not public under double NAT. */
   externalAddress: (signal: AbortSignal) => Promise<string>
-  /**
-   * Creates or renews a mapping. Resolves with the external port, which differs from the requested one if that is
-   * taken.
-   */
-  forward: (requested: PortMapping, lifetimeSeconds: number, signal: AbortSignal) => Promise<number>
+  /** Creates or renews a mapping. */
+  forward: (requested: PortMapping, lifetimeSeconds: number, signal: AbortSignal) => Promise<Grant>
   remove: (forwarding: PortMapping, signal: AbortSignal) => Promise<void>
 }
 

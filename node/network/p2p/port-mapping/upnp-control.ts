@@ -51,7 +51,8 @@ export async function httpRequest(
   signal: AbortSignal,
   post?: { body: string; action: string }
 ): Promise<{ status: number; text: string }> {
-  const headers = post === undefined ? {} : { 'content-type': 'text/xml; charset="utf-8"', soapaction: post.action }
+  // Some routers know these headers only with their capitals.
+  const headers = post === undefined ? {} : { 'Content-Type': 'text/xml; charset="utf-8"', SOAPAction: post.action }
   const options = {
     method: post === undefined ? 'GET' : 'POST',
     agent: false,

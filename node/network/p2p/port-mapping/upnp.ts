@@ -5,7 +5,7 @@
  * never requested.
  */
 import { sourceTowards } from '../../../machine/privileged/network/path.ts'
-import type { PortMapping, Router } from './router.ts'
+import type { Grant, PortMapping, Router } from './router.ts'
 import {
   callAction,
   type Control,
@@ -20,7 +20,8 @@ import { discoverDescriptions, SEARCH_PORT } from './upnp-search.ts'
 
 /** UPnP error codes. */
 const CONFLICT = 718
-const ONLY_PERMANENT = 725
+/** A router that has only permanent mappings should answer 725, but some answer 402, "invalid arguments". */
+const ONLY_PERMANENT = [725, 402]
 /** How many other ports are tried if another machine has the wanted one. */
 const MAX_PORT_RETRIES = 3
 
@@ -73,7 +74,7 @@ async function forward(
   wanted: PortMapping,
   lifetimeSeconds: number,
   signal: AbortSignal
-): Promise<number> {
+): Promise<Grant> {
   let externalPort = wanted.externalPort
   let leaseSeconds = lifetimeSeconds
   for (let attempt = 0; ; attempt++) {
@@ -89,10 +90,10 @@ async function forward(
         ['NewLeaseDuration', leaseSeconds]
       ] as const
       await callAction(control, 'AddPortMapping', fields, signal)
-      return externalPort
+      return { externalPort, lifetimeSeconds }
     } catch (error) {
       const code = error instanceof UpnpError ? error.code : 0
-      if (code === ONLY_PERMANENT && leaseSeconds !== 0) leaseSeconds = 0
+      if (ONLY_PERMANENT.includes(code) && leaseSeconds !== 0) leaseSeconds = 0
       else if (code === CONFLICT && attempt < MAX_PORT_RETRIES)
         externalPort = 49_152 + Math.floor(Math.random() * 16_384)
       else throw error
