@@ -8,6 +8,7 @@ import {
   TopicValidatorResult
 } from '@chainsafe/libp2p-gossipsub'
 import type { MetricsRegister } from '@chainsafe/libp2p-gossipsub/metrics'
+import type { PeerScore } from '@chainsafe/libp2p-gossipsub/score'
 import type { PeerId as Libp2pPeerId } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { peekEnvelope } from '../../../../protocol/messages/envelope.ts'
@@ -97,7 +98,7 @@ export function gossipService(
 interface Internals {
   addPeer: (peer: Libp2pPeerId, direction: string, address: Multiaddr) => void
   handleReceivedMessage: (from: Libp2pPeerId, message: { topic: string; data?: Uint8Array }) => Promise<void>
-  score: { params: { topics: Record<string, unknown> } }
+  score: Pick<PeerScore, 'peerStats' | 'removeIP' | 'removePeer'> & { params: { topics: Record<string, unknown> } }
   streamsInbound: Map<string, unknown>
   publish: (
     topic: string,
@@ -150,6 +151,15 @@ export function createGossip(pubsub: GossipSub, options: GossipOptions) {
 
   // Exempts peers behind one relay from the IP colocation penalty. `libp2p.ts` limits the connections per relay.
   internals.addPeer = (peer, direction, address) => addPeer(peer, direction, isRelayed(address) ? NO_ADDRESS : address)
+
+  // GossipSub would count a peer that has left against its address for another hour. Short-lived nodes behind one NAT,
+  // such as a pool's, would then get the remaining ones ignored.
+  const { score } = internals
+  const removeFromScore = score.removePeer.bind(score)
+  score.removePeer = (peer) => {
+    for (const ip of score.peerStats.get(peer)?.knownIPs ?? []) score.removeIP(peer, ip)
+    removeFromScore(peer)
+  }
 
   const check = (envelope: Uint8Array, from: PeerId): Verdict => {
     if (envelope.length > maxBytesOf('jobOffer') || peekEnvelope(envelope)?.type !== 'jobOffer') return 'reject'
