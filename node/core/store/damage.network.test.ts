@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { createRng } from '../../../protocol/rng.ts'
 import { confirmRecoveries, isOwnerOnly, recoveryWarnings } from '../state/recoveries.ts'
 import { openStore, type Store } from './store.ts'
 import { storedJson } from './database.ts'
+import { isDamagedTable } from './file-damage.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
@@ -121,4 +123,41 @@ test('a rule of an older release is no damage, and one that it changed is named 
   confirmRecoveries(dir)
   await withStore(dir, ({ data }) => data.del('name scans'))
   t.is(await warnings(), '')
+})
+
+/** The table that LevelDB writes for one value. It does not compress random bytes. */
+async function tableOf(t: ExecutionContext, value: Buffer): Promise<Buffer> {
+  const dir = scratch(t)
+  const db = new Level<string, Buffer>(dir, { valueEncoding: 'buffer' })
+  await db.put('key', value)
+  await db.close()
+  // Opening it again moves the log into a table.
+  await db.open()
+  await db.close()
+  return readFileSync(join(dir, readdirSync(dir).find((name) => name.endsWith('.ldb'))!))
+}
+
+/** The five bytes that end an uncompressed block with this content. */
+function trailerOf(block: Buffer): Buffer {
+  let crc = -1
+  for (const byte of [...block, 0]) {
+    crc ^= byte
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0)
+  }
+  const trailer = Buffer.alloc(5)
+  trailer.writeUInt32LE((((~crc >>> 15) | (~crc << 17)) + 0xa282ead8) >>> 0, 1)
+  return trailer
+}
+
+test('bytes of a value that look like the end of a block are no damage, and hide none', async (t) => {
+  const value = randomBytes(500)
+  const plain = await tableOf(t, value)
+  const head = plain.subarray(0, plain.indexOf(value))
+  for (const at of [100, 300]) trailerOf(Buffer.concat([head, value.subarray(0, at)])).copy(value, at)
+  const table = await tableOf(t, value)
+  t.is(table.indexOf(Buffer.concat([head, value])), 0)
+  t.false(isDamagedTable(table))
+  const footerAt = table.length - 48
+  const isNoticed = (at: number): boolean => isDamagedTable(Buffer.from(table.with(at, table[at]! ^ 1)))
+  t.true(Array.from({ length: footerAt }, (_, at) => at).every(isNoticed))
 })

@@ -42,21 +42,36 @@ export function isDamagedLog(log: Buffer): boolean {
 export function isDamagedTable(table: Buffer): boolean {
   if (table.subarray(-8).toString('hex') !== TABLE_MAGIC) return false
   const footerAt = table.length - FOOTER_BYTES
-  let verifiedUntil = 0
-  let crc = -1
-  for (let at = 0; at < footerAt; ) {
-    const byte = table[at++] as number
-    crc = withByte(crc, byte)
-    // A block ends with its kind of compression, 0 or 1.
-    if (byte > 1 || table.readUInt32LE(at) !== asStored(crc)) continue
-    verifiedUntil = at += 4
-    crc = -1
-  }
   // The footer has no checksum. It gives the offset and size of the last two blocks.
   const [metaAt = 0, metaBytes = 0, indexAt = 0, indexBytes = 0] = varints(table.subarray(footerAt))
   const isFooterRight =
     metaAt + metaBytes + TRAILER_BYTES === indexAt && indexAt + indexBytes + TRAILER_BYTES === footerAt
-  return verifiedUntil !== footerAt || !isFooterRight
+  return !isFooterRight || !hasValidBlocks(table, footerAt)
+}
+
+/**
+ * Only the index, which may be compressed, says where blocks end. So a block is taken to end where its checksum fits.
+ * Bytes of a value can fit by chance, and then nothing after them does: the scan returns there, and reads on.
+ */
+function hasValidBlocks(table: Buffer, footerAt: number): boolean {
+  let lastFit: { at: number; crc: number } | undefined
+  let crc = -1
+  for (let at = 0; ; ) {
+    if (at >= footerAt) {
+      if (lastFit === undefined) return false
+      at = lastFit.at
+      crc = lastFit.crc
+      lastFit = undefined
+    }
+    const byte = table[at++] as number
+    crc = withByte(crc, byte)
+    // A block ends with its kind of compression, 0 or 1.
+    if (byte > 1 || table.readUInt32LE(at) !== asStored(crc)) continue
+    lastFit = { at, crc }
+    at += 4
+    if (at === footerAt) return true
+    crc = -1
+  }
 }
 
 function* varints(bytes: Buffer): Generator<number> {
