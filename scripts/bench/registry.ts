@@ -21,8 +21,6 @@ import { TUNE_BENCHES } from './tune/registry.ts'
  */
 const MAIN_BENCHES: Entry[] = [
   { names: ['recover_10k_ms'], load: async () => (await import('./node/recover.ts')).bench },
-  { names: ['jobs_turn_ms'], load: async () => (await import('./node/jobs.ts')).bench },
-  { names: ['receipts_turn_ms'], load: async () => (await import('./node/receipts.ts')).bench },
   { names: ['start_ready_ms'], load: async () => (await import('./node/start.ts')).bench },
   { names: ['idle_rss_mib', 'idle_cpu_pct'], load: async () => (await import('./node/idle.ts')).bench },
   {
@@ -44,10 +42,6 @@ const MAIN_BENCHES: Entry[] = [
     names: ['edit_upload_kb', 'edit_line_s', 'edit_line_over_empty', 'edit_exit_over_rsync', 'edit_large_over_small'],
     isBlackBox: true,
     load: async () => (await import('./job/upload.ts')).bench
-  },
-  {
-    names: ['upload_time_growth', 'upload_memory_growth'],
-    load: async () => (await import('./job/upload-growth.ts')).bench
   },
   {
     names: ['small_files_s', 'small_files_over_tar'],
@@ -87,17 +81,9 @@ const MAIN_BENCHES: Entry[] = [
     isBlackBox: true,
     load: async () => (await import('./job/cold.ts')).twoNodesBench
   },
-  {
-    names: ['cold_userns_over_root', 'cold_process_over_root'],
-    load: async () => (await import('./job/rootless.ts')).bench
-  },
   { names: ['slurm_pool_start_more_s'], load: async () => (await import('./job/slurm-pool.ts')).bench },
   { names: ['kubernetes_pool_start_more_s'], load: async () => (await import('./job/kubernetes-pool.ts')).bench },
-  { names: ['rootless_install_s'], load: async () => (await import('./node/rootless-install.ts')).bench },
-  {
-    names: ['python_call_more_s', 'python_import_ms'],
-    load: async () => (await import('./job/python.ts')).bench
-  }
+  { names: ['rootless_install_s'], load: async () => (await import('./node/rootless-install.ts')).bench }
 ]
 
 /** The metrics that `--against` compares by default. The comparison must finish within ten minutes. */

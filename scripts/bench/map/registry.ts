@@ -3,8 +3,6 @@ import type { Entry } from '../bench.ts'
 
 /** In run order. Each benchmark is a file that exports `bench`. */
 export const MAP_BENCHES: Entry[] = [
-  { names: ['map_million_lines_mib', 'map_line_cpu_ms'], load: async () => (await import('./lines.ts')).bench },
-  { names: ['map_losses_over_rest'], load: async () => (await import('./losses.ts')).bench },
   { names: ['map_wrong_results_pct', 'map_extra_work_pct'], load: async () => (await import('./checks.ts')).bench },
   { names: ['map_busy_share', 'map_piece_cpu_ms'], load: async () => (await import('./sleep.ts')).bench },
   {

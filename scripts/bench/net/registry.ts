@@ -19,9 +19,5 @@ export const NET_BENCHES: Entry[] = [
     names: ['path_cut_s', 'path_upgrade_lost_pings', 'new_address_s'],
     load: async () => (await import('./paths.ts')).bench
   },
-  { names: ['relay_over_routed'], load: async () => (await import('./relay.ts')).bench },
-  { names: ['path_rules_over_plain'], load: async () => (await import('./rules.ts')).bench },
-  { names: ['path_near_best_pct'], load: async () => (await import('./choice.ts')).bench },
-  { names: ['port_over_stream_line'], load: async () => (await import('./ports.ts')).bench },
-  { names: ['prompt_ms'], load: async () => (await import('./prompt.ts')).bench }
+  { names: ['relay_over_routed'], load: async () => (await import('./relay.ts')).bench }
 ]

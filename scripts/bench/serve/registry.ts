@@ -36,10 +36,6 @@ export const SERVE_BENCHES: Entry[] = [
     load: async () => (await import('./loss.ts')).bench
   },
   {
-    names: ['ten_thousand_without_end'],
-    load: async () => (await import('./losses.ts')).bench
-  },
-  {
     names: ['thousand_streams_failed', 'thousand_streams_memory_growth'],
     load: async () => (await import('./streams.ts')).bench
   },

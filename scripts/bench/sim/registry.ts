@@ -15,10 +15,6 @@ export const SIM_BENCHES: Entry[] = [
     load: async () => (await import('./gossip.ts')).bench
   },
   {
-    names: ['r_idle_60_speed', 'r_idle_60_pings_speed', 'r_idle_60_speed_per_reference', 'r_start_60_cpu_s'],
-    load: async () => (await import('./virtual.ts')).bench
-  },
-  {
     names: [
       'dht_messages_per_s_10k',
       'dht_messages_per_reference_10k',

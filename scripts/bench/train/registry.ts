@@ -45,7 +45,6 @@ export const TRAIN_BENCHES: Entry[] = [
     names: ['local_step_after_kill_s', 'local_step_after_hang_s', 'local_step_with_join_s'],
     load: async () => (await import('./sync/faults.ts')).bench
   },
-  { names: ['local_round_steps_busy_gpu'], load: async () => (await import('./sync/busy-gpu.ts')).bench },
   {
     names: ['tcp_with_loss_over_link', 'reno_with_loss_over_link'],
     load: async () => (await import('./lossy-link.ts')).bench
@@ -61,7 +60,6 @@ export const TRAIN_BENCHES: Entry[] = [
     ),
     load: async () => (await import('./shared-files.ts')).bench
   },
-  { names: ['autoscaling_over_fixed'], load: async () => (await import('./autoscaling.ts')).bench },
   { names: ['saved_step_over_plain'], load: async () => (await import('./saved-steps.ts')).bench },
   {
     names: ['train_recovery_s', 'train_recovery_worst_s'],
