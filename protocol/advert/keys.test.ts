@@ -3,7 +3,6 @@ import { advertBody, cpuUnit, needs, unit } from './_adverts.ts'
 import {
   advertKeys,
   isCapabilityKey,
-  isOfferTopic,
   lookupKeys,
   MAX_KEYS_PER_ADVERT,
   offerTopics,
@@ -40,11 +39,10 @@ test('a fitting provider has a key that the request looks up, and listens to a t
     t.is(advertMismatch(asked, advert), undefined)
     t.true(lookupKeys(asked).some((key) => advertKeys(advert).includes(key)))
     t.true(offerTopics(asked).some((topic) => subscriptionTopics(advert).includes(topic)))
-    for (const topic of offerTopics(asked)) t.true(isOfferTopic(topic))
   }
 })
 
-test('regions become valid names, and malformed keys and topics are recognised', (t) => {
+test('regions become valid names, and malformed keys are recognised', (t) => {
   t.deepEqual(['', 'EU', 'us east/1', '..'].map(regionName), ['any', 'eu', 'us-east-1', '-'])
   for (const key of [
     '/swarm/cap/v1/a100',
@@ -54,7 +52,6 @@ test('regions become valid names, and malformed keys and topics are recognised',
     ''
   ])
     t.false(isCapabilityKey(key), key)
-  t.false(isOfferTopic('/swarm/1/offers/a100/'))
 })
 
 test('a mismatch has the code of the requirement that is not met', (t) => {

@@ -19,7 +19,6 @@ const KEY_PREFIX = '/swarm/cap/v1/'
 const TOPIC_PREFIX = '/swarm/1/offers/'
 const NAME_SHAPE = '[a-z0-9-]{1,32}'
 const KEY_PATTERN = new RegExp(`^${KEY_PREFIX}${NAME_SHAPE}/${NAME_SHAPE}$`)
-const TOPIC_PATTERN = new RegExp(`^${TOPIC_PREFIX}${NAME_SHAPE}/${NAME_SHAPE}$`)
 
 /** The key for a GPU class and a region, e.g. `/swarm/cap/v1/a100/eu`. */
 export function capabilityKey(gpu: string, region: string): string {
@@ -39,11 +38,6 @@ export function keyOfTopic(topic: string): string {
 /** Whether the string is a valid capability key. DHT nodes store nothing under other keys. */
 export function isCapabilityKey(key: string): boolean {
   return KEY_PATTERN.test(key)
-}
-
-/** Whether the string is a valid offer topic. */
-export function isOfferTopic(topic: string): boolean {
-  return TOPIC_PATTERN.test(topic)
 }
 
 /**

@@ -16,7 +16,6 @@ import {
 
 export type Earnings = z.infer<typeof EarningsSchema>
 export type EarningsMonth = Earnings['months'][number]
-export type MonthMoney = EarningsMonth['money'][number]
 
 export interface EarningsSources {
   self: PeerId

@@ -3,10 +3,22 @@ import { mean } from '../math/statistics.ts'
 import { Purpose, Stream } from '../math/random.ts'
 import { TestWorld } from '../_world.ts'
 import type { AdversarySpec } from '../scenario/scenario.ts'
-import { closestDistances, eclipseChance } from './adversary.ts'
+import { closestDistances } from './adversary.ts'
 import { KadPart } from './part.ts'
 
 const seed = Number(process.env['SWARM_SEED'] ?? 1)
+
+/**
+ * The probability that the k nodes closest to a target are all adversarial. There are `honest` honest nodes, and the
+ * adversary uses the closest `identities` of `tries` random IDs. All IDs are uniformly distributed, so the k closest
+ * are like the first k balls drawn from an urn.
+ */
+function eclipseChance(honest: number, k: number, tries: number, identities = tries): number {
+  if (identities < k) return 0
+  let chance = 1
+  for (let i = 0; i < k; i++) chance *= (tries - i) / (honest + tries - i)
+  return chance
+}
 
 /**
  * Share of trials in which the k closest ids are all adversarial. Distances to a target are uniformly distributed, like

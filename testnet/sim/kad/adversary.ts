@@ -17,18 +17,6 @@ export interface Attack {
   target: number
 }
 
-/**
- * The probability that the k nodes closest to a target are all adversarial. There are `honest` honest nodes, and the
- * adversary uses the closest `identities` of `tries` random IDs. All IDs are uniformly distributed, so the k closest
- * are like the first k balls drawn from an urn.
- */
-export function eclipseChance(honest: number, k: number, tries: number, identities = tries): number {
-  if (identities < k) return 0
-  let chance = 1
-  for (let i = 0; i < k; i++) chance *= (tries - i) / (honest + tries - i)
-  return chance
-}
-
 /** Draws the distances to a target of the `count` closest of `tries` random ids, in ascending order. */
 export function closestDistances(count: number, tries: number, stream: Stream): number[] {
   const distances: number[] = []

@@ -68,14 +68,6 @@ export class Stream extends Sfc32 {
   }
 }
 
-/**
- * The seed of one run of an experiment.
- * @param cell the index of the run's parameter combination
- */
-export function runSeed(base: number, cell: number, replication: number): number {
-  return mix(mix(base >>> 0, cell), replication) >>> 0
-}
-
 /** Mixes two words with the finaliser of murmur3. */
 function mix(a: number, b: number): number {
   let h = (a ^ Math.imul(b | 0, 0x9e3779b1)) | 0

@@ -1,17 +1,12 @@
 import test from 'ava'
 import { Purpose, Stream } from './random.ts'
 import {
-  batchMeans,
-  bootstrapQuantile,
-  fairness,
   ksDistance,
   leastSignificantDifference,
   mean,
   meanInterval,
-  pairedDifference,
   quantile,
   tQuantile95,
-  transitionLength,
   variance
 } from './statistics.ts'
 
@@ -38,17 +33,6 @@ test('a 95 % interval contains the true mean in about 95 of 100 samples', (t) =>
   t.true(held > 1860 && held < 1940, `${held} of 2000`)
 })
 
-test('paired differences show a small effect in spite of much noise', (t) => {
-  const stream = new Stream(3, Purpose.protocol)
-  const base = Array.from({ length: 20 }, () => 100 * stream.normal())
-  const { low, high } = pairedDifference(
-    base.map((value) => value + 1),
-    base
-  )
-  t.true(near(low, 1) && near(high, 1))
-  t.throws(() => pairedDifference([1], [1, 2]), { message: /no pairs/ })
-})
-
 test('two of many cells seldom differ by more than the least clear difference if nothing but chance separates them', (t) => {
   const stream = new Stream(11, Purpose.protocol)
   let clear = 0
@@ -71,27 +55,7 @@ test('two of many cells seldom differ by more than the least clear difference if
   )
 })
 
-test('a bootstrap interval of the median contains the true median', (t) => {
-  const stream = new Stream(5, Purpose.protocol)
-  const replications = Array.from({ length: 20 }, () => Array.from({ length: 50 }, () => stream.exponential()))
-  const { value, low, high } = bootstrapQuantile(replications, 0.5, stream, 300)
-  t.true(
-    low < Math.LN2 && Math.LN2 < high && low < value && value < high && high - low < 0.2,
-    `${low} ${value} ${high}`
-  )
-})
-
-test('the transition at the beginning of a series is found, and a steady series has none', (t) => {
-  const stream = new Stream(7, Purpose.protocol)
-  const settles = Array.from({ length: 500 }, (_, i) => (i < 100 ? 50 - i / 2 : 0) + stream.normal())
-  const cut = transitionLength(settles)
-  t.true(cut >= 80 && cut <= 130, String(cut))
-  t.true(transitionLength(Array.from({ length: 500 }, () => stream.normal())) <= 100)
-  t.deepEqual(batchMeans([1, 3, 5, 7, 9], 2), [2, 6])
-})
-
-test('fairness, t quantiles and KS distance agree with known values', (t) => {
-  t.deepEqual([fairness([1, 1, 1, 1]), fairness([1, 0, 0, 0]), fairness([])], [1, 0.25, 1])
+test('t quantiles and KS distance agree with known values', (t) => {
   t.true(tQuantile95(9) === 2.262 && near(tQuantile95(100), 1.984, 1e-3) && Number.isNaN(tQuantile95(0)))
   t.true(
     near(

@@ -1,6 +1,5 @@
 /** Statistics over replications (repeated runs of a scenario): confidence intervals, quantiles and distances. */
 import { pow } from '../../../protocol/math.ts'
-import type { Stream } from './random.ts'
 
 /** An estimate with its 95 % confidence interval. */
 export interface Estimate {
@@ -45,12 +44,6 @@ export function meanInterval(values: readonly number[]): Estimate {
   return { value, low: value - halfWidth, high: value + halfWidth, n }
 }
 
-/** The mean of the differences a - b, for pairs of runs with the same random streams. */
-export function pairedDifference(a: readonly number[], b: readonly number[]): Estimate {
-  if (a.length !== b.length) throw new RangeError(`${a.length} and ${b.length} values are no pairs`)
-  return meanInterval(a.map((value, i) => value - (b[i] as number)))
-}
-
 /**
  * Fisher's least significant difference (95 %): how far apart the means of two cells (parameter combinations) must be
  * to differ by more than chance. Cells in one replication share random streams, so their common variation is not
@@ -77,47 +70,6 @@ export function leastSignificantDifference(cells: ReadonlyArray<readonly number[
   return tQuantile95(degrees) * Math.sqrt((2 * squares) / degrees / runs)
 }
 
-/** A quantile of all values with its 95 % interval, by bootstrap over replications. */
-export function bootstrapQuantile(
-  replications: ReadonlyArray<readonly number[]>,
-  q: number,
-  stream: Stream,
-  rounds = 1000
-): Estimate {
-  const pooledQuantile = (lists: ReadonlyArray<readonly number[]>): number => quantile(lists.flat().sort(ascending), q)
-  const estimates = Array.from({ length: rounds }, () =>
-    pooledQuantile(replications.map(() => replications[stream.below(replications.length)] ?? []))
-  ).sort(ascending)
-  return {
-    value: pooledQuantile(replications),
-    low: quantile(estimates, 0.025),
-    high: quantile(estimates, 0.975),
-    n: replications.length
-  }
-}
-
-/** The means of `batches` equal parts of a series. Values that are left over at the end are not used. */
-export function batchMeans(values: readonly number[], batches: number): number[] {
-  const size = Math.floor(values.length / batches)
-  return Array.from({ length: batches }, (_, i) => mean(values.slice(i * size, (i + 1) * size)))
-}
-
-/**
- * The length of the initial transient (warm-up) of a series, by MSER-5 (White 1997). It is at most half of the series.
- */
-export function transitionLength(values: readonly number[]): number {
-  const batches = batchMeans(values, Math.floor(values.length / 5))
-  let bestCut = 0
-  let bestScore = Infinity
-  for (let cut = 0; cut <= batches.length / 2; cut++) {
-    const rest = batches.slice(cut)
-    const average = mean(rest)
-    const score = rest.reduce((sum, value) => sum + (value - average) ** 2, 0) / rest.length ** 2
-    if (score < bestScore) [bestScore, bestCut] = [score, cut]
-  }
-  return bestCut * 5
-}
-
 /**
  * The Kolmogorov-Smirnov distance between the empirical distribution of `values` and `cdf`.
  * @param points for speed, check only this many values
@@ -131,13 +83,6 @@ export function ksDistance(values: readonly number[], cdf: (x: number) => number
     worst = Math.max(worst, Math.abs(expected - i / sorted.length), Math.abs(expected - (i + 1) / sorted.length))
   }
   return worst
-}
-
-/** Jain's fairness index. It is 1 if all values are equal, and 1 / n if only one is nonzero. */
-export function fairness(values: readonly number[]): number {
-  const sum = values.reduce((total, value) => total + value, 0)
-  const squares = values.reduce((total, value) => total + value * value, 0)
-  return squares === 0 ? 1 : (sum * sum) / (values.length * squares)
 }
 
 /**

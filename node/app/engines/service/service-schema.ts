@@ -25,8 +25,6 @@ export const ServiceFileSchema = z.strictObject(
   { error: 'a map of fields' }
 )
 
-export type ServiceFileContent = z.infer<typeof ServiceFileSchema>
-
 /** The JSON Schema for editors. */
 export function serviceJsonSchema(): unknown {
   return editorSchema(ServiceFileSchema, 'Service file of swarm serve')

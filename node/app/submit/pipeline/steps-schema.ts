@@ -33,8 +33,6 @@ export const StepsFileSchema = job.omit({ after: true }).extend({
     )
 })
 
-export type StepsFileContent = z.output<typeof StepsFileSchema>
-
 export function stepsJsonSchema(): unknown {
   return editorSchema(StepsFileSchema, 'Steps of swarm run')
 }

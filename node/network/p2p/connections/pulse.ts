@@ -46,8 +46,6 @@ const WATCH_MS = 10_000
  */
 const LATE_MS = 2000
 
-export type Pulse = ReturnType<typeof createPulse>
-
 /** The recent activity of one connection. Times are monotonic, in ms. */
 interface Activity {
   /** When the last byte was received. */

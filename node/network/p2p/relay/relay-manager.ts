@@ -31,8 +31,6 @@ export interface RelayManagerOptions {
   search: (signal: AbortSignal) => Promise<void>
 }
 
-export type RelayManager = ReturnType<typeof createRelayManager>
-
 export function createRelayManager(options: RelayManagerOptions) {
   const { reservations } = options
   const stopped = new AbortController()

@@ -41,8 +41,6 @@ export interface RelayServerOptions {
   newPace: () => RateLimiter
 }
 
-export type RelayServer = ReturnType<typeof createRelayServer>
-
 interface Reservation {
   host: string
   endsAt: number
