@@ -16,6 +16,7 @@ import { isLocalDataPath } from '../../files/data/address.ts'
 import { isUrl } from '../../files/buckets/address.ts'
 import { GUARANTEES } from '../../../protocol/fit/isolation.ts'
 import { parseAmount } from '../../core/text/money.ts'
+import { singleQuoted } from '../../machine/privileged/host/shell-quote.ts'
 
 /**
  * The shape of a value. `least` and `most` bound a number, or the length of a string or list. `words` is an enum,
@@ -388,7 +389,7 @@ export const script: OneOrSeveral<string> = {
  * its last line is a failure.
  */
 function inSubshell(script: string): string {
-  return `(eval '${script.replaceAll("'", `'\\''`)}')`
+  return `(eval ${singleQuoted(script)})`
 }
 
 const INNER_PATH = /^(?!\/|(.*\/)?\.\.(\/|$))[^\0\n]{1,1024}$/

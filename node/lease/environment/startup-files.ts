@@ -2,6 +2,7 @@
 import { chmod, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../core/disk/replace-file.ts'
+import { singleQuoted } from '../../machine/privileged/host/shell-quote.ts'
 import type { PythonEnvironment } from './python.ts'
 
 /** Python flags for Swarm's own scripts in a sandbox, which must not import a job's files or packages. */
@@ -26,9 +27,9 @@ export async function addStartupFiles(
   )
   // A venv has no `python-config`, so a job would find the host's. Use a wrapper script: through a symlink it would
   // report the venv's directories.
-  const config = join(basePrefix, 'bin', `python${pythonMinor}-config`).replaceAll("'", "'\\''")
+  const config = singleQuoted(join(basePrefix, 'bin', `python${pythonMinor}-config`))
   for (const version of ['', '3', pythonMinor])
-    await ensureFile(join(path, 'bin', `python${version}-config`), `#!/bin/sh\nexec '${config}' "$@"\n`, 0o755)
+    await ensureFile(join(path, 'bin', `python${version}-config`), `#!/bin/sh\nexec ${config} "$@"\n`, 0o755)
 }
 
 /**

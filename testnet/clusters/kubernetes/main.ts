@@ -1,6 +1,7 @@
 /** Runs a test cluster and a requester node until this process exits. */
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { singleQuoted } from '../../../node/machine/privileged/host/shell-quote.ts'
 import { Kubernetes, kubernetesMissing } from './cluster.ts'
 import { IMAGE } from './images.ts'
 
@@ -19,7 +20,7 @@ const commands = {
 }
 await mkdir(bin)
 for (const [name, argv] of Object.entries(commands)) {
-  const quotedArgs = argv.map((word) => (word === PWD ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  const quotedArgs = argv.map((word) => (word === PWD ? word : singleQuoted(word)))
   await writeFile(join(bin, name), `#!/bin/sh\nexec ${quotedArgs.join(' ')} "$@"\n`, { mode: 0o755 })
 }
 console.log(`export PATH=${bin}:$PATH`)

@@ -5,6 +5,7 @@
 import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { singleQuoted } from '../../../node/machine/privileged/host/shell-quote.ts'
 import { SlurmCluster, slurmMissing } from './cluster.ts'
 
 const [directory] = process.argv.slice(2)
@@ -22,7 +23,7 @@ try {
   }
   await mkdir(directory, { recursive: true })
   for (const [name, argv] of Object.entries(commands)) {
-    const quotedArgs = argv.map((word) => `'${word.replaceAll("'", `'\\''`)}'`)
+    const quotedArgs = argv.map(singleQuoted)
     await writeFile(join(directory, name), `#!/bin/sh\nexec ${quotedArgs.join(' ')} "$@"\n`, { mode: 0o700 })
   }
   process.stdout.write(`ready: try \`${directory}/student sinfo\`. End it with Ctrl-C or \`kill ${process.pid}\`.\n`)

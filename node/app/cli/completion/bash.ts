@@ -1,5 +1,6 @@
 /** Completion for bash 3.2 (the version that macOS ships) and newer. */
-import { type CompletionSpec, singleQuoted, sharedFunctions } from './places.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
+import { type CompletionSpec, sharedFunctions } from './places.ts'
 
 /**
  * Returns the script that defines `_swarm`. If nothing matches, bash falls back to file names. In the script, `place`

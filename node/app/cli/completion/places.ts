@@ -1,6 +1,7 @@
 /** Derives the shell completions for each subcommand from the command definitions. */
 import type { Command, Option } from 'commander'
 import { ALL_FIELDS } from '../../../jobs/fields/parts.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
 import { flagLabel } from '../../submit/job/needs.ts'
 
 /** A completion candidate and its description. */
@@ -70,11 +71,6 @@ function flagOf({ flags, description, short, long, required, optional }: Option)
   const names = [long, short].filter((name) => name !== undefined)
   const value = !required && !optional ? '' : flags.includes('<JOB>') ? 'job' : 'any'
   return { names, summary: description, value }
-}
-
-/** Single-quotes text for bash and zsh. */
-export function singleQuoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Completion for zsh, with a description for each suggestion. */
-import { type CompletionSpec, singleQuoted, sharedFunctions } from './places.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
+import { type CompletionSpec, sharedFunctions } from './places.ts'
 
 /**
  * Returns the script, which works both from a directory in `$fpath` and with `source`. In the script, `place` is the

@@ -11,7 +11,8 @@ import { join } from 'node:path'
 import type { Digest } from '../../../../protocol/messages/messages.ts'
 import { syncTree } from '../../../core/disk/sync.ts'
 import { readAllocation } from '../../../machine/gpu/allocation.ts'
-import { type PipHost, quoted, runPip, withFolder } from '../packages/pip.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
+import { type PipHost, runPip, withFolder } from '../packages/pip.ts'
 import type { EmitStep } from '../step-timer.ts'
 import { BuildQueue } from './build-queue.ts'
 import type { LayerIndex, LayerStamp } from './layer-index.ts'
@@ -187,7 +188,7 @@ export class Bytecode {
     await store.exposeIn(packages, sources)
     const cpus = Math.ceil(readAllocation().cores * CORE_SHARE)
     const script = `mkdir $BUILD/bytecode && cd $BUILD/bytecode && xargs -r mkdir < $BUILD/keys &&
-exec nice -n 19 ${compileCommand(quoted(sources), '$BUILD/bytecode', cpus)}`
+exec nice -n 19 ${compileCommand(singleQuoted(sources), '$BUILD/bytecode', cpus)}`
     const readOnly = [...this.#options.readOnly, sources]
     const host = { ...this.#options, readOnly, settings: async () => ({ env: {}, readOnly: [] }) }
     const files = { keys: packages.map(({ key }) => `${key}\n`).join('') }

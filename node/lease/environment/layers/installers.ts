@@ -1,7 +1,8 @@
 /** Runs uv or pip to install hash-pinned wheels, without running any package code. */
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { buildPhase, PIP, type PipResult, type PipHost, quoted, runPip } from '../packages/pip.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
+import { buildPhase, PIP, type PipResult, type PipHost, runPip } from '../packages/pip.ts'
 import { formatLock } from '../packages/requirements.ts'
 import { UV, type UvOutcome } from '../packages/uv.ts'
 import { readAllocation } from '../../../machine/gpu/allocation.ts'
@@ -71,8 +72,8 @@ export async function installEach(
     missing: missing.map(({ name }) => `${name}${flags}\n`).join('')
   }
   // A sandbox may mount host folders at other paths, and rewrites those paths only in the script.
-  const linkWheels = wheels.map(({ folder, sha256 }) => `ln -sfn ${quoted(folder)} ${sha256}\n`).join('')
-  const script = `${linkWheels}each() { xargs -r -L 1 -P ${MAX_PARALLEL_INSTALLS} sh -c ${quoted(INSTALL_ONE_SCRIPT)} "$0" < $BUILD/$1; }
+  const linkWheels = wheels.map(({ folder, sha256 }) => `ln -sfn ${singleQuoted(folder)} ${sha256}\n`).join('')
+  const script = `${linkWheels}each() { xargs -r -L 1 -P ${MAX_PARALLEL_INSTALLS} sh -c ${singleQuoted(INSTALL_ONE_SCRIPT)} "$0" < $BUILD/$1; }
 each stored &
 ${missing.length === 0 ? 'true' : `${downloadScript(flags)} && each missing`}
 code=$?

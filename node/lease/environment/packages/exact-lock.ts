@@ -1,9 +1,10 @@
 /** An exact lock lists every package of a job, so that nothing is left to resolve. */
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
 import type { ClusterRay } from '../layer-names.ts'
 import { listLocalWheels } from './local-wheels.ts'
-import { type PipHost, type PipRun, quoted, runPip } from './pip.ts'
+import { type PipHost, type PipRun, runPip } from './pip.ts'
 import { declaredRay } from './ray/declared-ray.ts'
 import { raylessImports } from './ray/ray-use.ts'
 import { type LockEntry, parseRequirements, type Requirement } from './requirements.ts'
@@ -42,7 +43,7 @@ export async function packagesWithoutWheels(
   const folder = await mkdtemp(join(parent, 'sources-'))
   const files = { ...pages, 'pins.txt': lines.map((line) => `${line.text}\n`).join('') }
   // A version that the owner's constraints exclude is not listed for building, so it is rejected like any other.
-  const constraintFlags = (settings.constraints ?? []).map((file) => ` -c ${quoted(file)}`).join('')
+  const constraintFlags = (settings.constraints ?? []).map((file) => ` -c ${singleQuoted(file)}`).join('')
   const script = listWithoutWheels(`${uvFlags(env)}${constraintFlags}`)
   await runPip({ ...host, settings: async () => ({ ...settings, env }) }, { folder, signal, files, script })
   const linesWithoutWheel = (await readFile(join(folder, NO_WHEEL_LIST_FILE), 'utf8').catch(() => '')).split('\n')

@@ -55,11 +55,6 @@ export interface PipResult {
 /** The shell command that runs pip non-interactively in a script. */
 export const PIP = '"$0" -I -m pip --no-input --disable-pip-version-check --no-cache-dir'
 
-/** Quotes a string for the shell. */
-export function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`
-}
-
 /**
  * Runs uv or pip to completion.
  * @throws LayerError failed if it ran out of memory, or the signal's reason

@@ -4,6 +4,7 @@
  */
 import { mkdtemp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
 import { type Base, constraintsOf, isInBase } from './base.ts'
 import { LayerError, LayerErrorCode, PACKAGE_PROBLEMS } from '../errors.ts'
 import { type DeclaredRay, isSupportedRay } from './ray/declared-ray.ts'
@@ -11,7 +12,7 @@ import { explainPip } from './explain.ts'
 import { listLocalWheels } from './local-wheels.ts'
 import { type Architecture, architectureOf, mergeLocks } from './merged-lock.ts'
 import { type PinnedRequirement, pinningProject, sourceFinder, withoutExplicit } from './own-source.ts'
-import { PIP, type PipHost, type PipRun, quoted, runPip } from './pip.ts'
+import { PIP, type PipHost, type PipRun, runPip } from './pip.ts'
 import { indexVersions, nameIn, parseCause, type PipProblem, pipProblem } from './pip-problem.ts'
 import { parseReport } from './pip-report.ts'
 import { parsePylock } from './pylock.ts'
@@ -332,7 +333,7 @@ class Resolver {
       files['overrides.txt'] === '' ? '' : ' --overrides $BUILD/overrides.txt'
     ]
     const script = resolveWheels(
-      [...inputs, flags, ...constraints.map((file) => ` -c ${quoted(file)}`)].join(''),
+      [...inputs, flags, ...constraints.map((file) => ` -c ${singleQuoted(file)}`)].join(''),
       uvFlags(env),
       withoutRay
     )
@@ -386,7 +387,7 @@ class Resolver {
   async #resolveWithPip(requirements: readonly Requirement[]): Promise<LockEntry[]> {
     const { folder, signal, withoutRay = false, raylessImports } = this.#options
     const { constraints = [] } = await this.#host.settings()
-    const script = [PIP_RESOLVE, ...constraints.map((file) => `-c ${quoted(file)}`)].join(' ')
+    const script = [PIP_RESOLVE, ...constraints.map((file) => `-c ${singleQuoted(file)}`)].join(' ')
     const basePins = raylessImports === undefined ? constraintsOf(this.#base) : `ray==${this.#base.get('ray')}\n`
     const files = filesFor(requirements, withoutRay ? '' : basePins)
     const { code, output } = await runPip(this.#host, { folder, signal, files, script })

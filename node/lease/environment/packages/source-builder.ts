@@ -5,8 +5,8 @@
 import { posix } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as z from 'zod'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
 import { LayerError, LayerErrorCode } from '../errors.ts'
-import { quoted } from './pip.ts'
 import { DUMMY_VERSION_ENV, type Dependency, metadataIn, metadataScript } from './optional/project-metadata.ts'
 import { PYLOCK_TO_JSON, readFormat } from './pylock.ts'
 import { formatLock, type LockEntry, normalName } from './requirements.ts'
@@ -143,7 +143,7 @@ export class SourceBuilder {
    */
   async compile(files: Files, withoutRay: boolean, flags = ''): Promise<UvOutcome<LockEntry[]>> {
     for (let round = 0; ; round++) {
-      const wheelOnlyFlags = [...this.#wheelsOnly].map((name) => ` --only-binary=${quoted(name)}`).join('')
+      const wheelOnlyFlags = [...this.#wheelsOnly].map((name) => ` --only-binary=${singleQuoted(name)}`).join('')
       const script = resolveSources(`${flags} --overrides overrides.txt${wheelOnlyFlags}`, withoutRay)
       let outcome = await this.#run(
         'resolving the source packages',
@@ -241,7 +241,11 @@ export class SourceBuilder {
    */
   async install(lines: readonly string[], python: string): Promise<void> {
     const localLines = lines.map((line) => withRootReplaced(line, '', this.#sandbox.root))
-    const { code, output } = await this.#install(localLines, `--python ${quoted(python)}`, 'built built.tar cache tmp')
+    const { code, output } = await this.#install(
+      localLines,
+      `--python ${singleQuoted(python)}`,
+      'built built.tar cache tmp'
+    )
     if (code !== 0) throw failure('a source package cannot be built', output, false)
   }
 
@@ -343,7 +347,7 @@ export class SourceBuilder {
    */
   async #choosePlatformFile(choice: Supplied): Promise<void> {
     const script = `rm -f pylock.toml
-${UV} pip compile --quiet --python "$0" --no-deps --no-index --find-links ${quoted(this.#urlOf(choice))} -o pylock.toml choice.txt &&
+${UV} pip compile --quiet --python "$0" --no-deps --no-index --find-links ${singleQuoted(this.#urlOf(choice))} -o pylock.toml choice.txt &&
 exec "$0" -I -c '${PYLOCK_TO_JSON}'`
     const files = { 'choice.txt': `${choice.name}${choice.range ?? ''}${choice.marker ? ` ; ${choice.marker}` : ''}` }
     const { code, output } = await this.#run('resolving the source packages', script, files)
@@ -426,8 +430,8 @@ exec "$0" -I -c '${PYLOCK_TO_JSON}'`
    */
   async #run(progress: string, script: string, files: Files): ReturnType<BuildSandbox['run']> {
     const { workDir, scratchDir, run } = this.#sandbox
-    const sent = quoted(`${workDir}/${SENT_FOLDER}`)
-    const start = `BUILD=${quoted(scratchDir)}; mkdir -p "$BUILD/tmp" && cd "$BUILD" || exit 1
+    const sent = singleQuoted(`${workDir}/${SENT_FOLDER}`)
+    const start = `BUILD=${singleQuoted(scratchDir)}; mkdir -p "$BUILD/tmp" && cd "$BUILD" || exit 1
 export UV_NO_CONFIG=1 UV_PYTHON_DOWNLOADS=never UV_CACHE_DIR="$BUILD/cache" UV_LINK_MODE=copy UV_NO_WRAP=1 NO_COLOR=1
 export TMPDIR="$BUILD/tmp"
 unset PYTHONPATH FORCE_COLOR

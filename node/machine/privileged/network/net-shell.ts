@@ -5,6 +5,7 @@
 import { tool } from '../host/command.ts'
 import { PrivilegedError } from '../error.ts'
 import { Helper } from '../host/helper.ts'
+import { singleQuoted } from '../host/shell-quote.ts'
 import { nsenterNetworkArgs, type UserNamespaces } from '../names.ts'
 
 /** A tool with its arguments and its input. */
@@ -43,7 +44,7 @@ const PRINT_RESULT = `code=$?
 /** The shell script for one `run`: a subshell that stops at the first failure, followed by `PRINT_RESULT`. */
 export function scriptText(commands: ShellCommand[]): string {
   const lines = commands.flatMap(({ argv: [file, ...args], input }, index) => {
-    const command = [tool(file), ...args].map(quote).join(' ')
+    const command = [tool(file), ...args].map(singleQuoted).join(' ')
     if (input === undefined) return [`${command} </dev/null`]
     const delimiter = `swarm-input-${index}`
     if (input.split('\n').includes(delimiter))
@@ -51,8 +52,4 @@ export function scriptText(commands: ShellCommand[]): string {
     return [`${command} <<'${delimiter}'`, input.replace(/\n$/, ''), delimiter]
   })
   return ['output=$(', 'exec 2>&1', 'set -e', ...lines, ')', PRINT_RESULT].join('\n')
-}
-
-function quote(word: string): string {
-  return `'${word.replaceAll("'", `'\\''`)}'`
 }

@@ -1,6 +1,7 @@
 /** Substitutes a piece into a map's command, at `{}` or another of GNU parallel's placeholders. */
 import { posix } from 'node:path'
-import { quoteForShell, type Quoting, quotingOf, shellLineAt } from './shell-line.ts'
+import { singleQuoted } from '../../../machine/privileged/host/shell-quote.ts'
+import { type Quoting, quotingOf, shellLineAt } from './shell-line.ts'
 
 const withoutExtension = (name: string): string => name.slice(0, name.length - posix.extname(name).length)
 
@@ -66,7 +67,7 @@ function fillShellLine(line: string, name: string): string {
     if (!values.includes(value)) values.push(value)
     return EXPANSION[quotingHere](`swarm_piece_${values.indexOf(value)}`)
   })
-  return values.map((value, at) => `swarm_piece_${at}=${quoteForShell(value)}; `).join('') + filled
+  return values.map((value, at) => `swarm_piece_${at}=${singleQuoted(value)}; `).join('') + filled
 }
 
 function valueOf(placeholder: string, name: string): string {

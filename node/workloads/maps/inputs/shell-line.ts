@@ -44,10 +44,6 @@ export function shellLineAt(command: readonly string[]): number {
   return -1
 }
 
-export function quoteForShell(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`
-}
-
 /** Returns the quoting context of each UTF-16 code unit of the script. */
 export function quotingOf(line: string): Quoting[] {
   const quotings: Quoting[] = []

@@ -3,8 +3,9 @@
  * not list them.
  */
 import * as z from 'zod'
+import { singleQuoted } from '../../../../machine/privileged/host/shell-quote.ts'
 import { LOCKED_PYTHONS } from '../../python-lock.ts'
-import { PIP, quoted } from '../pip.ts'
+import { PIP } from '../pip.ts'
 import { readFormat } from '../pylock.ts'
 import { normalName } from '../requirements.ts'
 
@@ -51,8 +52,8 @@ export type ProjectMetadata = z.infer<typeof ProjectMetadata>
 /** The script runs the project's code, so it must run in the job's own sandbox. */
 export function metadataScript(dir: string, extras: readonly string[]): string {
   const flags = '--quiet --dry-run --no-deps --use-pep517 --ignore-installed --ignore-requires-python'
-  const args = [LOCKED_PYTHONS.join(' '), ...extras].map(quoted).join(' ')
-  return `${DUMMY_VERSION_ENV} ${PIP} install ${flags} --report project.json ${quoted(dir)} &&
+  const args = [LOCKED_PYTHONS.join(' '), ...extras].map(singleQuoted).join(' ')
+  return `${DUMMY_VERSION_ENV} ${PIP} install ${flags} --report project.json ${singleQuoted(dir)} &&
 exec "$0" -I -c '${READ_REPORT_SCRIPT}' ${args}`
 }
 

@@ -1,5 +1,6 @@
 /** A grant exposes a host file or directory to a confined node, at the same path. */
 import type { ProcessId } from '../../host/process-table.ts'
+import { singleQuoted } from '../../host/shell-quote.ts'
 import { isWithin } from '../../host/within.ts'
 
 export type Access = 'read' | 'write'
@@ -57,6 +58,6 @@ export function covers(outer: RequestedGrant, inner: RequestedGrant): boolean {
 
 /** The command that grants a path. */
 export function grantCommand(path: string, access: Access): string {
-  const quotedPath = /^[\w/.+=@-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
+  const quotedPath = /^[\w/.+=@-]+$/.test(path) ? path : singleQuoted(path)
   return `sudo swarm grant add ${access === 'write' ? '--write ' : ''}${quotedPath}`
 }
