@@ -1,9 +1,10 @@
 /** Keeps result directories out of Git and out of the uploads of later jobs. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { makeFolder, missingFolders, removeEmptyFolders } from '../core/disk/folder.ts'
 import { peekText } from '../core/disk/text-file.ts'
+import { isWithin } from '../machine/privileged/host/within.ts'
 import { RESULT_MARK } from './archive/git-ignored.ts'
 import { realPathOf } from './data/disk-files.ts'
 
@@ -64,10 +65,6 @@ export const rethrow: OnRefused = async (error) => {
 
 /** Also compares real paths, because a confined node could have planted a symlink that points outside. */
 async function isInside(folder: string, root: string): Promise<boolean> {
-  return isBelow(folder, root) && isBelow(await realPathOf(folder), await realPathOf(root))
-}
-
-function isBelow(folder: string, root: string): boolean {
-  const path = relative(root, folder)
-  return path !== '' && !path.startsWith('..') && !isAbsolute(path)
+  const isBelow = (inner: string, outer: string): boolean => inner !== outer && isWithin(inner, outer)
+  return isBelow(resolve(folder), resolve(root)) && isBelow(await realPathOf(folder), await realPathOf(root))
 }

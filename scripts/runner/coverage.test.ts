@@ -1,8 +1,9 @@
 import { existsSync, globSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
-import { findTests, isIn, suiteOf } from './suite.ts'
+import { findTests, suiteOf } from './suite.ts'
 import { COVERAGE, coveringTests } from './coverage.ts'
 
 const files = findTests()
@@ -16,7 +17,7 @@ test('the table names only code and tests that exist', (t) => {
   t.deepEqual(
     Object.values(COVERAGE)
       .flat()
-      .filter((path) => !system.some((file) => isIn(file, path))),
+      .filter((path) => !system.some((file) => isWithin(file, path))),
     []
   )
 })
@@ -25,7 +26,7 @@ test('every directory of the product has a row in the table, or lies in one that
   const directories = globSync('{node/*,protocol}/*/', { cwd: ROOT }).filter((path) => !path.endsWith('__pycache__'))
   t.true(directories.includes('node/files/blob'))
   t.deepEqual(
-    directories.filter((path) => !Object.keys(COVERAGE).some((covered) => isIn(path, covered))),
+    directories.filter((path) => !Object.keys(COVERAGE).some((covered) => isWithin(path, covered))),
     []
   )
 })

@@ -3,8 +3,9 @@
  * only a part of what they cover, and a table has the rest.
  */
 import { dirname } from 'node:path'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { importsOf, isTestFile, readSources, resolveImport, type Sources } from '../imports.ts'
-import { isIn, suiteOf, systemFiles } from './suite.ts'
+import { suiteOf, systemFiles } from './suite.ts'
 
 const local = (...names: string[]): string[] => systemFiles('testnet/local', ...names)
 const rootless = (...names: string[]): string[] => systemFiles('testnet/rootless', ...names)
@@ -255,12 +256,12 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
 export function coveringTests(changed: string[], files: string[], sources: Sources = readSources()): string[] {
   const code = changed.filter((path) => !path.endsWith('.test.ts') && !path.endsWith('.md'))
   const testPaths = Object.entries(COVERAGE)
-    .filter(([covered]) => code.some((path) => isIn(path, covered)))
+    .filter(([covered]) => code.some((path) => isWithin(path, covered)))
     .flatMap(([covered, tests]) => [covered, ...tests])
   const directories = new Set(code.map((path) => dirname(path)))
   const importers = withImporters(changed, sources)
   const covers = (file: string): boolean =>
-    testPaths.some((path) => isIn(file, path)) ||
+    testPaths.some((path) => isWithin(file, path)) ||
     directories.has(dirname(file)) ||
     importers.has(file) ||
     changed.some((path) => path.endsWith('.md') && sources.get(file)?.includes(`'${path}'`))

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
 import { isQuick, partOf, PARTS } from './parts.ts'
-import { findTests, isIn } from './suite.ts'
+import { findTests } from './suite.ts'
 
 const files = findTests()
 
@@ -19,7 +20,7 @@ test('every test file is in the gate or in a part', (t) => {
 test('every listed path has tests, and is listed once', (t) => {
   const paths = Object.values(PARTS).flat()
   t.deepEqual(
-    paths.filter((path, at) => paths.indexOf(path) !== at || !files.some((file) => isIn(file, path))),
+    paths.filter((path, at) => paths.indexOf(path) !== at || !files.some((file) => isWithin(file, path))),
     []
   )
 })

@@ -1,7 +1,8 @@
 /**
  * Divides the tests into the gate, which CI runs for every change, and named parts. CONTRIBUTING.md has their times.
  */
-import { isIn, suiteOf, systemFiles } from './suite.ts'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
+import { suiteOf, systemFiles } from './suite.ts'
 
 /** What `npm test` runs besides the unit tests: each capability end to end once. */
 const QUICK: readonly string[] = [
@@ -143,7 +144,7 @@ export const PART_NAMES = Object.keys(PARTS) as PartName[]
 export function partOf(file: string): PartName | undefined {
   if (suiteOf(file) !== 'system') return 'gate'
   const matches = PART_NAMES.flatMap((part) =>
-    PARTS[part].filter((path) => isIn(file, path)).map(({ length }) => ({ part, length }))
+    PARTS[part].filter((path) => isWithin(file, path)).map(({ length }) => ({ part, length }))
   )
   return matches.toSorted((a, b) => b.length - a.length)[0]?.part
 }

@@ -1,11 +1,12 @@
 /** Parses the arguments of `npm test`, the `npm run test:*` scripts and `.ci/run`. */
 import { Command, InvalidArgumentError } from 'commander'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import { ROOT } from '../root.ts'
 import { coveringTests } from './coverage.ts'
 import { changedSince } from './git.ts'
 import { isQuick, PART_NAMES, partOf } from './parts.ts'
 import { shardOf } from './shards.ts'
-import { isIn, suiteOf, SUITES } from './suite.ts'
+import { suiteOf, SUITES } from './suite.ts'
 
 export interface Selection {
   files: string[]
@@ -61,14 +62,14 @@ export function select(args: string[], allFiles: string[], defaultGroup = 'all')
   const isInScript = (file: string): boolean =>
     group in SCRIPTS && (paths.length > 0 || SCRIPTS[group]?.(file) === true)
   const inGroup = allFiles.filter((file) => isInScript(file) || suiteOf(file) === group || partOf(file) === group)
-  const unmatchedPaths = paths.filter((path) => !inGroup.some((file) => isIn(file, path)))
+  const unmatchedPaths = paths.filter((path) => !inGroup.some((file) => isWithin(file, path)))
   // A directory may contain only tests of other suites, but a path with no tests at all is a typo.
   if (
-    unmatchedPaths.some((path) => !allFiles.some((file) => isIn(file, path))) ||
+    unmatchedPaths.some((path) => !allFiles.some((file) => isWithin(file, path))) ||
     (paths.length > 0 && unmatchedPaths.length === paths.length)
   )
     command.error(`no test file in: ${unmatchedPaths.join(', ')}`)
-  let chosen = inGroup.filter((file) => paths.length === 0 || paths.some((path) => isIn(file, path)))
+  let chosen = inGroup.filter((file) => paths.length === 0 || paths.some((path) => isWithin(file, path)))
   if (since !== undefined) {
     const changed = changedSince(ROOT, since) ?? command.error(`this clone has no commit '${since}': see \`git log\``)
     chosen = coveringTests(changed, chosen)

@@ -24,11 +24,6 @@ export function findTests(): string[] {
   return globSync(pattern, { cwd: ROOT, exclude: ['**/node_modules/**'] }).sort()
 }
 
-/** Whether `file` is `path`, or lies in that directory. */
-export function isIn(file: string, path: string): boolean {
-  return file === path || file.startsWith(`${path}/`)
-}
-
 /** The paths of system test files in a directory, given without their suffix. */
 export function systemFiles(dir: string, ...names: string[]): string[] {
   return names.map((name) => `${dir}/${name}.system.test.ts`)

@@ -5,6 +5,7 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { CODE_FOLDER } from '../../node/core/installation.ts'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 import type { ScenarioFile } from './schema.ts'
 
 /** The subdirectory of the results directory that holds the copies. */
@@ -81,8 +82,7 @@ function addWithImports(file: string, found: Set<string>): void {
  * copied.
  */
 function isSwarmSource(file: string): boolean {
-  const isInside = (folder: string): boolean => file.startsWith(`${folder}${sep}`)
-  return isInside(CODE_FOLDER) && !isInside(join(CODE_FOLDER, 'testnet', 'scenarios'))
+  return isWithin(file, CODE_FOLDER) && !isWithin(file, join(CODE_FOLDER, 'testnet', 'scenarios'))
 }
 
 function commonFolder(a: string, b: string): string {

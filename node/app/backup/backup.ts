@@ -33,7 +33,7 @@ import { KEY_FILE } from '../../files/archive/node-folder.ts'
 import type { SelectedEntry } from '../../files/archive/select.ts'
 import { BLOCK_BYTES } from '../../files/archive/tar-header.ts'
 import { writeEntries } from '../../files/archive/write-tar.ts'
-import { isBelow } from '../../files/data/library.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import { loadOrCreateIdentity } from '../../network/p2p/identity.ts'
 import { EVENT_LOG, ownBlobDigest, selectFiles, ignoreMissingFile } from './contents.ts'
 import { encrypt } from './encryption.ts'
@@ -78,7 +78,7 @@ export async function checkBackup(dataDir: string, file: string): Promise<void> 
   await access(`${dirname(file)}/`, constants.W_OK).catch((cause: Error) => {
     throw new BackupError('ERR_BACKUP_FILE', `cannot write ${file} (${cause.message}): choose another directory`)
   })
-  if (isBelow(await realpath(dirname(file)), await realpath(dataDir)))
+  if (isWithin(await realpath(dirname(file)), await realpath(dataDir)))
     throw new BackupError('ERR_BACKUP_FILE', `${file} is inside the data directory: choose a place outside of it`)
 }
 

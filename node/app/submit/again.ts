@@ -6,12 +6,12 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isDevSession } from '../../../protocol/fit/features.ts'
 import { isWithin } from '../../core/text/only.ts'
-import { isBelow } from '../../files/data/library.ts'
 import { imageFiles } from '../../files/images/own-images.ts'
 import { isUploadFolder } from '../../files/uploads.ts'
 import type { EarlierSubmission } from '../../jobs/job.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { NOTEBOOK_TOKEN } from '../../jobs/running/requester/notebook.ts'
+import { isWithin as isPathWithin } from '../../machine/privileged/host/within.ts'
 import { UsageError } from '../command/errors.ts'
 import { isYamlFile } from './after-file.ts'
 import { type Described, describeJob, type JobOptions } from './describe.ts'
@@ -182,7 +182,7 @@ function changedInputs(earlierJob: EarlierSubmission, newJob: EarlierSubmission)
   for (const pair of flags.data ?? []) {
     const [name = ''] = pair.split('=', 1)
     const path = pair.slice(name.length + 1)
-    if (!((newJob.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isBelow(path, dir))
+    if (!((newJob.flags as RunFlags).data ?? []).includes(pair) && isAbsolute(path) && isPathWithin(path, dir))
       changes.push(`${path} is not uploaded with the code, because it was a dataset of ${job}`)
     const earlierSourceJob = sourceJobOf(earlierJob, name)
     const newSourceJob = sourceJobOf(newJob, name)

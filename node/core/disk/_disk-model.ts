@@ -1,5 +1,6 @@
 /** A disk that keeps only what POSIX promises, fed with the system calls that strace has recorded. */
 import { dirname } from 'node:path'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 export const STRACE = [
   ...['strace', '-f', '-qq', '-y', '--seccomp-bpf', '-s', '1024', '-e', 'status=successful', '-e'],
@@ -18,7 +19,6 @@ export function lossesIn(trace: string): Map<string, string[]> {
   const known = new Set<string>()
   const losses = new Map<string, string[]>()
   const name = (path: string): void => void [names.add(path), known.add(path)]
-  const isIn = (path: string, root: string): boolean => path === root || path.startsWith(`${root}/`)
   for (const line of trace.split('\n')) {
     const call = /^\d+ +(\w+)\(/.exec(line)?.[1] ?? ''
     const [first = '', second = ''] = [...line.matchAll(/"([^"]*)"/g)].map(([, text]) => text)
@@ -27,8 +27,8 @@ export function lossesIn(trace: string): Map<string, string[]> {
       const path = first.slice(ACKNOWLEDGED.length).replace(/\\n$/, '')
       losses.set(path, [
         ...(known.has(path) ? [] : ['it was never written']),
-        ...[...bytes].filter((each) => isIn(each, path)).map((each) => `bytes of ${each}`),
-        ...[...names].filter((each) => isIn(each, path) || isIn(path, each)).map((each) => `name of ${each}`)
+        ...[...bytes].filter((each) => isWithin(each, path)).map((each) => `bytes of ${each}`),
+        ...[...names].filter((each) => isWithin(each, path) || isWithin(path, each)).map((each) => `name of ${each}`)
       ])
     } else if (call.startsWith('mkdir')) name(first)
     else if (call === 'openat' && line.includes('O_CREAT') && !known.has(first)) name(first)
@@ -40,7 +40,7 @@ export function lossesIn(trace: string): Map<string, string[]> {
       for (const path of names) if (dirname(path) === file) names.delete(path)
     } else if (/^(?:rename|link)/.test(call)) {
       for (const set of [bytes, names, known])
-        for (const path of [...set].filter((each) => isIn(each, first))) {
+        for (const path of [...set].filter((each) => isWithin(each, first))) {
           if (call.startsWith('rename')) set.delete(path)
           set.add(second + path.slice(first.length))
         }

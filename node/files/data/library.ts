@@ -7,6 +7,7 @@ import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Digest } from '../../../protocol/messages/messages.ts'
 import { DATASET_PATTERN } from '../../../protocol/messages/shape.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import { chunksFrom } from '../blob/chunker.ts'
 import { BlobError } from '../blob/errors.ts'
 import {
@@ -119,7 +120,7 @@ export class DataLibrary {
     const remainingRoots = this.names().map(({ path }) => path)
     const keys: string[] = [`name ${name}`, `prints ${name}`]
     for (const file of await this.#filesBelow(root))
-      if (!remainingRoots.some((other) => isBelow(file, other))) keys.push(`file ${file}`)
+      if (!remainingRoots.some((other) => isWithin(file, other))) keys.push(`file ${file}`)
     await this.#section.batch(
       keys.map((key) => ({ type: 'del' as const, key })),
       SYNCED
@@ -259,7 +260,7 @@ export class DataLibrary {
     const files: string[] = []
     for await (const key of this.#section.keys({ gte: `file ${root}`, lt: `file ${root}0` })) {
       const file = key.slice('file '.length)
-      if (isBelow(file, root)) files.push(file)
+      if (isWithin(file, root)) files.push(file)
     }
     return files
   }
@@ -293,13 +294,4 @@ function chunkBytesOf(root: string, scannedFiles: readonly FoundFile[]): number 
     if (!(cause instanceof BlobError)) throw cause
     throw new DataError(DataErrorCode.tooLarge, `${root}: ${cause.message}`, { cause })
   }
-}
-
-export function isBelow(file: string, root: string): boolean {
-  return file === root || file.startsWith(root.endsWith('/') ? root : `${root}/`)
-}
-
-/** Whether one path is, or contains, the other. */
-export function overlap(a: string, b: string): boolean {
-  return isBelow(a, b) || isBelow(b, a)
 }

@@ -4,15 +4,9 @@ import { ALWAYS_ATTESTED, ATTESTED } from '../../../protocol/contacts.ts'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
 import type { Dataset } from '../../../protocol/messages/messages.ts'
 import { NodeError, NodeErrorCode } from '../../core/errors.ts'
-import {
-  DEFAULT_VOLUME,
-  mountPath,
-  NO_DEFAULT_VOLUME,
-  pathsOverlap,
-  parseVolumes,
-  volumesProblem
-} from '../../lease/volumes/spec.ts'
+import { DEFAULT_VOLUME, mountPath, NO_DEFAULT_VOLUME, parseVolumes, volumesProblem } from '../../lease/volumes/spec.ts'
 import { isMemberEntry } from '../../core/text/only.ts'
+import { pathsOverlap } from '../../machine/privileged/host/within.ts'
 import type { JobSubmission } from '../job.ts'
 import { parseRule } from '../people/audience-rules.ts'
 import { addsWorkers } from '../../../protocol/messages/roster.ts'

@@ -5,7 +5,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { someNames } from '../../core/text/some-names.ts'
-import { isWithin } from '../../machine/privileged/host/within.ts'
+import { isWithin, pathsOverlap } from '../../machine/privileged/host/within.ts'
 import type { ImageSpec } from '../../machine/privileged/verbs.ts'
 import { SandboxPaths } from '../sandbox/spec.ts'
 import { namesInLayer, readFromLayers, realPathIn, statIn } from './layer-files.ts'
@@ -70,7 +70,7 @@ export function planImageLayout(image: ImageSettings, layers: readonly string[],
   const realWorkPath = realPathIn(layers, SandboxPaths.work)
   const belowWork = [...(usesWorkdir ? [workdir] : []), realWorkPath].filter(
     (path, at, all) =>
-      statIn(layers, path)?.isDirectory() === true && !all.slice(at + 1).some((other) => overlap(path, other))
+      statIn(layers, path)?.isDirectory() === true && !all.slice(at + 1).some((other) => pathsOverlap(path, other))
   )
   const entrypoint = image.entrypoint.map((arg, at) => toAbsoluteArg(layers, workdir, arg, at === 0))
   return {
@@ -137,11 +137,6 @@ function refersTo(layers: readonly string[], workdir: string, arg: string): bool
     const paths = [part, module, `${module}.py`].map((name) => posix.resolve(workdir, name))
     return paths.some((path) => path.startsWith(`${workdir}/`) && statIn(layers, path) !== undefined)
   })
-}
-
-/** overlayfs rejects layers that are nested in each other. */
-function overlap(one: string, other: string): boolean {
-  return isWithin(one, other) || isWithin(other, one)
 }
 
 function isSameCommand(one: readonly string[], other: readonly string[]): boolean {

@@ -2,7 +2,8 @@
 import { posix } from 'node:path'
 import type { Requirements } from '../../../protocol/messages/messages.ts'
 import { survivesLosses } from '../../../protocol/messages/roster.ts'
-import { mountPath, parseVolumes, pathsOverlap } from '../volumes/spec.ts'
+import { pathsOverlap } from '../../machine/privileged/host/within.ts'
+import { mountPath, parseVolumes } from '../volumes/spec.ts'
 
 export const MAX_SHARED_DIRS = 16
 /** A relative path that stays inside. Neither `~` nor variables are expanded. */

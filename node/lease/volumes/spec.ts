@@ -1,6 +1,7 @@
 /** The syntax of `--volume`. Requesters and providers both check it. */
 import { posix } from 'node:path'
 import type { JobVolume } from '../../../protocol/market/volumes.ts'
+import { pathsOverlap } from '../../machine/privileged/host/within.ts'
 
 export const NO_DEFAULT_VOLUME = 'none'
 export const DEFAULT_VOLUME = { name: 'home-cache', path: '~/.cache' } as const
@@ -32,10 +33,6 @@ export function withoutDefaultVolume({ volume = [] }: { volume?: string | string
 
 export function mountPath(path: string, home = '/ray', cwd = '/work'): string {
   return posix.resolve(cwd, /^~(\/|$)/.test(path) ? home + path.slice(1) : path)
-}
-
-export function pathsOverlap(a: string, b: string): boolean {
-  return `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`)
 }
 
 /** Validates a job's volumes. Returns the problem and a suggested fix, or undefined if they are valid. */

@@ -1,4 +1,5 @@
 import { omitUndefined } from '../../core/given.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 import { SandboxPaths } from '../sandbox/spec.ts'
 
 type Variables = Record<string, string>
@@ -13,7 +14,7 @@ export function cacheVariables(cacheDir: string, project: string, env: Readonly<
   const { XDG_CACHE_HOME: caches = cacheDir, HF_HOME: hub = `${caches}/huggingface` } = env
   const { HF_DATASETS_CACHE: datasets, TORCH_EXTENSIONS_DIR: extensions } = env
   // Many images set these variables to their defaults.
-  const isInCacheVolume = (path: string): boolean => `${path}/`.startsWith(`${cacheDir}/`)
+  const isInCacheVolume = (path: string): boolean => isWithin(path, cacheDir)
   return omitUndefined({
     HF_DATASETS_CACHE: datasets === undefined && isInCacheVolume(hub) ? `${hub}/datasets/${project}` : undefined,
     TORCH_EXTENSIONS_DIR:

@@ -4,9 +4,9 @@
  */
 import { isAbsolute } from 'node:path'
 import { isBucketUrl } from '../../files/buckets/address.ts'
-import { overlap } from '../../files/data/library.ts'
 import type { SwarmNode } from '../../jobs/node.ts'
 import { unfinishedAmong } from '../../jobs/unfinished.ts'
+import { pathsOverlap } from '../../machine/privileged/host/within.ts'
 import { WorkloadError } from '../base/errors.ts'
 import { resultsReadBy } from './order.ts'
 import type { SavedStep } from './setup.ts'
@@ -27,7 +27,7 @@ export async function checkUnwritten(
   const inputPaths = [...steps.flatMap(({ job }) => job.data ?? []).flatMap(({ path }) => path ?? []), ...inputs]
   const unfinished = await unfinishedAmong(externalJobs, async (job) => await node.findAwaited(job))
   return unfinished.flatMap(({ name, output }) => {
-    const path = inputPaths.find((inputPath) => isAbsolute(inputPath) && overlap(inputPath, output))
+    const path = inputPaths.find((inputPath) => isAbsolute(inputPath) && pathsOverlap(inputPath, output))
     if (path !== undefined) {
       const message = `the pipeline reads ${path}, where the job ${name} has yet to write its results: use job:${name} as a dataset, or wait for that job first`
       throw new WorkloadError('steps', 'ORDER', message)

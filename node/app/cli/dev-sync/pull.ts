@@ -10,6 +10,7 @@ import { isCredentialPath } from '../../../files/archive/credentials.ts'
 import { IGNORE_FILES } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
 import { pathProblem, targetProblem } from '../../../files/archive/names.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 import { isTemporary, type LocalTree } from './local-tree.ts'
 import type { RemoteTree } from './remote-tree.ts'
 import { formatPathList, type SyncContext } from './push.ts'
@@ -39,7 +40,7 @@ interface Change {
 
 export async function pull(context: SyncContext, { paths, dryRun }: PullRequest): Promise<PullResult> {
   const { tree, baseline, remote } = context
-  const isWanted = (path: string): boolean => paths.length === 0 || paths.some((prefix) => isWithin(prefix, path))
+  const isWanted = (path: string): boolean => paths.length === 0 || paths.some((prefix) => hasPrefix(path, prefix))
   const remoteOnly = paths.filter((path) => path !== '' && !tree.entries.has(path))
   const notFound = await remote.request('missing', remoteOnly)
   const failed = notFound.map((path) => ({ path, reason: 'it does not exist in the session' }))
@@ -48,7 +49,7 @@ export async function pull(context: SyncContext, { paths, dryRun }: PullRequest)
   const sizes = new Map<string, number>()
   const changed = (await remote.request('changed')).filter(([path]) => isWanted(path) && !isTemporary(path))
   for (const prefix of remoteOnly)
-    if (!notFound.includes(prefix) && !changed.some(([path]) => isWithin(prefix, path)))
+    if (!notFound.includes(prefix) && !changed.some(([path]) => hasPrefix(path, prefix)))
       failed.push({ path: prefix, reason: 'it is empty, a build product, a cache or in a volume; use swarm job cp' })
   for (const [path, sizeBytes] of changed) {
     const reason = pathProblem(path)
@@ -90,8 +91,9 @@ export async function findDivergedPaths({ tree, baseline, remote }: SyncContext)
   return paths.filter((path, index) => versions[index] !== tree.version(path))
 }
 
-function isWithin(prefix: string, path: string): boolean {
-  return prefix === '' || `${path}/`.startsWith(`${prefix}/`)
+/** The empty prefix stands for the whole tree. */
+function hasPrefix(path: string, prefix: string): boolean {
+  return prefix === '' || isWithin(path, prefix)
 }
 
 async function isExcluded(tree: LocalTree, path: string): Promise<boolean> {
@@ -114,7 +116,7 @@ async function checkLink(tree: LocalTree, path: string, links: ReadonlyMap<strin
   for (const incoming of [links, new Map([[path, target]])]) {
     const finalTarget = await resolveLinkWithin(tree.dir, path, incoming)
     if (finalTarget === undefined) throw new Error('it points outside through another link, or in a loop')
-    if (finalTarget === '.' || isWithin(finalTarget, path)) throw new Error('it points to a directory above itself')
+    if (finalTarget === '.' || isWithin(path, finalTarget)) throw new Error('it points to a directory above itself')
     const isUnsynced = !tree.entries.has(finalTarget) && lstatIfExists(pathIn(tree.dir, finalTarget)) !== undefined
     if (isUnsynced && ((await isExcluded(tree, finalTarget)) || (await tree.ignores(finalTarget, true))))
       throw new Error('it points to a file that is excluded from the sync')

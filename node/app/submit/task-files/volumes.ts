@@ -4,13 +4,8 @@
  */
 import { existsSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import {
-  DEFAULT_VOLUME,
-  mountPath,
-  NO_DEFAULT_VOLUME,
-  pathsOverlap,
-  parseVolumes
-} from '../../../lease/volumes/spec.ts'
+import { DEFAULT_VOLUME, mountPath, NO_DEFAULT_VOLUME, parseVolumes } from '../../../lease/volumes/spec.ts'
+import { pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import type { Conversion } from './conversion.ts'
 
 /** Removes from the job any volume that the copy would write to. Volumes are caches, and their content is untouched. */

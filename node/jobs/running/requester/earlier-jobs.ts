@@ -11,10 +11,11 @@ import { NodeError, NodeErrorCode } from '../../../core/errors.ts'
 import { isResultFolder } from '../../../files/ignored-results.ts'
 import { isLocalDataPath, jobAddress, jobInAddress } from '../../../files/data/address.ts'
 import { DataError, DataErrorCode } from '../../../files/data/errors.ts'
-import { type DataLibrary, isBelow, overlap } from '../../../files/data/library.ts'
+import type { DataLibrary } from '../../../files/data/library.ts'
 import type { RequestedData } from '../../../files/data/own-sets.ts'
 import { leftOutOfResult } from '../../../files/data/result-notes.ts'
 import { type JobRecord, LOG_NAME, onlyInBucket, isSingleOutput } from '../../../files/transfer/job-files.ts'
+import { isWithin, pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import { JobPhase, type JobPage, type JobQuery, type JobSubmission, type JobView } from '../../job.ts'
 import { endDetail } from '../../job-end.ts'
 import { byFormerName } from '../../job-name.ts'
@@ -218,7 +219,7 @@ function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
   if (jobs.length === 0) return false
   const from = jobInAddress(path)
   if (from !== undefined) return jobs.some(({ job }) => job === from)
-  return !isLocalDataPath(path) || jobs.some(({ output }) => overlap(path, output))
+  return !isLocalDataPath(path) || jobs.some(({ output }) => pathsOverlap(path, output))
 }
 
 /**
@@ -226,9 +227,9 @@ function mayBeWritten(path: string, jobs: readonly JobView[]): boolean {
  * is uploaded as is, with stale files from an earlier run.
  */
 function staleResultWarning({ name, output, command }: JobView, { source, data = [] }: JobSubmission): string[] {
-  if (!('dir' in source) || source.dir === '' || !overlap(output, source.dir)) return []
-  const isCreatedBySwarm = [output, dirname(output)].some((dir) => !isBelow(source.dir, dir) && isResultFolder(dir))
-  if (isCreatedBySwarm || data.some(({ path = '' }) => isAbsolute(path) && overlap(path, output))) return []
+  if (!('dir' in source) || source.dir === '' || !pathsOverlap(output, source.dir)) return []
+  const isCreatedBySwarm = [output, dirname(output)].some((dir) => !isWithin(source.dir, dir) && isResultFolder(dir))
+  if (isCreatedBySwarm || data.some(({ path = '' }) => isAbsolute(path) && pathsOverlap(path, output))) return []
   const address = isMapWorker({ command }) ? output : `job:${name}`
   return [
     `${output} is uploaded as it is now, without the results that ${name} will write there: to read those, add --data NAME=${address}`

@@ -1,6 +1,14 @@
 import { join } from 'node:path'
 
-/** Whether an absolute path is this directory or lies below it. Links are not resolved. */
+/**
+ * Whether a path is this directory or lies below it. Both are absolute, or relative to the same directory. Links are
+ * not resolved.
+ */
 export function isWithin(path: string, directory: string): boolean {
   return join(path, '/').startsWith(join(directory, '/'))
+}
+
+/** Whether one path is, or contains, the other. */
+export function pathsOverlap(one: string, other: string): boolean {
+  return isWithin(one, other) || isWithin(other, one)
 }

@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { PrivilegedError } from '../error.ts'
 import { HELPER_TIMEOUT_MS } from '../host/awake.ts'
 import { readText } from '../host/read.ts'
+import { isWithin } from '../host/within.ts'
 import type { PrivilegedOptions } from '../jobs.ts'
 import { type UidRange, uidRange } from './users.ts'
 
@@ -46,10 +47,6 @@ export async function probeProcessHost({ python, maxLandlock = Infinity }: Proce
   throw new PrivilegedError('missing-tool', 'Python 3.9 or newer with ctypes is missing: apt-get install python3')
 }
 
-export function isBelow(path: string, folder: string): boolean {
-  return `${path}/`.startsWith(folder.endsWith('/') ? folder : `${folder}/`)
-}
-
 /** Whether every user can traverse all directories on a path. */
 export function isWorldTraversable(path: string): boolean {
   const isTraversable = (current: string): boolean => {
@@ -68,7 +65,7 @@ export function findScratch(): string | undefined {
       const { mode } = statSync(path)
       // Without the sticky bit, a job's user could swap the folders in which the node works.
       const isSafeForJobUsers = uidRange() === undefined || (isWorldTraversable(path) && (mode & 0o1002) !== 0o002)
-      const isUsable = candidate.startsWith('/') && SHORT_PATH.test(path) && !isBelow(path, '/dev') && !isNoexec(path)
+      const isUsable = candidate.startsWith('/') && SHORT_PATH.test(path) && !isWithin(path, '/dev') && !isNoexec(path)
       return isUsable && isSafeForJobUsers ? [path] : []
     } catch {
       return []
@@ -78,5 +75,5 @@ export function findScratch(): string | undefined {
 
 function isNoexec(path: string): boolean {
   const mounts = [...readText('/proc/self/mounts').matchAll(/^\S+ (\S+) \S+ (\S+)/gm)]
-  return /\bnoexec\b/.test(mounts.findLast(([, mountPoint = '']) => isBelow(path, mountPoint))?.[2] ?? '')
+  return /\bnoexec\b/.test(mounts.findLast(([, mountPoint = '']) => isWithin(path, mountPoint))?.[2] ?? '')
 }

@@ -7,8 +7,9 @@ import { basename, dirname, join } from 'node:path'
 import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { run, runUnchecked } from '../host/command.ts'
+import { isWithin } from '../host/within.ts'
 import type { JobName } from '../names.ts'
-import { isBelow, isWorldTraversable, type ProcessHost } from './host.ts'
+import { isWorldTraversable, type ProcessHost } from './host.ts'
 import { type PythonClones, runClone } from './clones.ts'
 import { isWritable } from '../host/read.ts'
 import { shmOf, type Traces } from './traces.ts'
@@ -176,7 +177,7 @@ export class SandboxLayout {
   }
 
   async diskUsageMib(): Promise<number> {
-    const ownedFolders = this.writable.filter((path) => isBelow(path, this.root))
+    const ownedFolders = this.writable.filter((path) => isWithin(path, this.root))
     const outputs = [await runUnchecked(['du', '-skx0', '--', this.path('tmp'), ...ownedFolders])]
     if (this.uid !== undefined)
       outputs.push(await runUnchecked([...findFilesOf(this.uid), '-exec', 'du', '-skx0', '{}', '+']))

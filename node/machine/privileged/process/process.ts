@@ -9,11 +9,12 @@ import { checkCidr, checkHost, checkPort } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
 import { MemoryGuard } from '../eviction.ts'
 import { gpuProblem } from '../gpu/gpu.ts'
+import { isWithin } from '../host/within.ts'
 import { checkOwner, type JobName } from '../names.ts'
 import { SharedNetwork } from '../shared-network/shared-network.ts'
 import { KeyedQueue } from '../queues.ts'
 import { processCapabilities } from './capabilities.ts'
-import { isBelow, type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
+import { type ProcessHost, type ProcessOptions, probeProcessHost } from './host.ts'
 import { PythonClones } from './clones.ts'
 import { ProcessSandbox } from './sandbox.ts'
 import { isSpare, Traces } from './traces.ts'
@@ -136,7 +137,7 @@ class ProcessSandboxes {
 
   movedFolders(parentDir: string): string[] {
     return [...this.#sandboxes.values()].flatMap(({ layout }) =>
-      layout.borrowed !== undefined && isBelow(layout.borrowed, parentDir) ? [layout.path('build')] : []
+      layout.borrowed !== undefined && isWithin(layout.borrowed, parentDir) ? [layout.path('build')] : []
     )
   }
 

@@ -2,8 +2,8 @@
 import { existsSync, globSync } from 'node:fs'
 import { join } from 'node:path'
 import { isWritable } from '../host/read.ts'
+import { isWithin } from '../host/within.ts'
 import { ETC_ENTRIES, SYSTEM_FOLDERS } from '../system-files.ts'
-import { isBelow } from './host.ts'
 
 /**
  * Paths, keyed by kind of access. `read`: read and execute. `list`: only list. `use`: read and write existing files.
@@ -52,6 +52,6 @@ export function rulesFor(root: string, paths: Pick<Rules, 'read' | 'use' | 'own'
     unlisted: ['/dev/shm'],
     // Skip the directory that holds the sandbox roots: writing to another member's sandbox path must fail, not create
     // that path here.
-    shared: hasOwnUser ? ['/tmp', '/dev/shm'].filter((path) => !isBelow(root, path)) : []
+    shared: hasOwnUser ? ['/tmp', '/dev/shm'].filter((path) => !isWithin(root, path)) : []
   }
 }

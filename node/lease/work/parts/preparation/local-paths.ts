@@ -4,10 +4,11 @@
  */
 import { NOTE } from '../../../../files/transfer/log-notes.ts'
 import { hasAbility } from '../../../../machine/privileged/abilities.ts'
+import { pathsOverlap } from '../../../../machine/privileged/host/within.ts'
 import type { LocalMounts } from '../../../../machine/privileged/mounts/local-paths.ts'
 import { ReasonCode } from '../../../../../protocol/messages/messages.ts'
 import { LayerError, LayerErrorCode } from '../../../environment/errors.ts'
-import { mountPath, pathsOverlap } from '../../../volumes/spec.ts'
+import { mountPath } from '../../../volumes/spec.ts'
 import type { LeaseContext } from '../context.ts'
 import type { LeaseParts, LeaseWorkOptions } from '../parts.ts'
 
