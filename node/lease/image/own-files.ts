@@ -68,6 +68,7 @@ export function planImageLayout(image: ImageSettings, layers: readonly string[],
   const program = [...image.entrypoint, ...(isSameCommand(job.command, image.command ?? []) ? job.command : [])]
   const usesWorkdir = job.hasFiles && workdir !== '/' && program.some((arg) => refersTo(layers, workdir, arg))
   const realWorkPath = realPathIn(layers, SandboxPaths.work)
+  // overlayfs rejects layers that are nested in each other.
   const belowWork = [...(usesWorkdir ? [workdir] : []), realWorkPath].filter(
     (path, at, all) =>
       statIn(layers, path)?.isDirectory() === true && !all.slice(at + 1).some((other) => pathsOverlap(path, other))
