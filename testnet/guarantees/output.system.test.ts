@@ -1,4 +1,4 @@
-/** Output never ends a job. `TEST_ROWS='per-node'` runs only the rows whose titles match. */
+/** A log takes bounded disk space. `TEST_ROWS='per-node'` runs only the rows whose titles match. */
 import { globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import ava from 'ava'
