@@ -1,6 +1,6 @@
 /**
  * The sandbox levels: implementations of the sandbox with different strengths, for hosts that grant different
- * privileges. ARCHITECTURE.md says how to add one.
+ * privileges. node/machine/README.md says how to add one.
  */
 
 /**
