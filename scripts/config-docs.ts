@@ -124,24 +124,42 @@ function withFieldTables(file: string): string {
   )
 }
 
-/** `docs/reference/http-api.md`: its handwritten introduction, then a table for each group of operations. */
+/** The groups of operations that most clients need. The manual leaves the others' descriptions to the OpenAPI document. */
+const DESCRIBED_SECTIONS = ['Submit a workload', 'Jobs']
+
+function routeLabel(name: string): string {
+  return `\`${name.replaceAll(/:(\w+)/g, '{$1}')}\``
+}
+
+/** `docs/reference/http-api.md`: its handwritten introduction, tables of the main operations, and an index of the rest. */
 function apiPage(): string {
   const introduction = /^[^]*<!-- `npm run gen` writes the rest .*-->\n/.exec(
     readOrEmpty('docs/reference/http-api.md')
   )?.[0]
   if (introduction === undefined)
     throw new Error('docs/reference/http-api.md lacks the comment "`npm run gen` writes the rest …"')
-  const tables = Object.entries(SECTIONS).flatMap(([heading, operations]) => [
+  const sections = Object.entries(SECTIONS)
+  const described = sections.filter(([heading]) => DESCRIBED_SECTIONS.includes(heading))
+  const others = sections.filter(([heading]) => !DESCRIBED_SECTIONS.includes(heading))
+  const tables = described.flatMap(([heading, operations]) => [
     `## ${heading}`,
     '',
     '| operation | description |',
     '|---|---|',
     ...Object.entries(operations).map(([name, [summary, , , media]]) =>
-      tableRow(`\`${name.replaceAll(/:(\w+)/g, '{$1}')}\``, media === undefined ? summary : `${summary} (\`${media}\`)`)
+      tableRow(routeLabel(name), media === undefined ? summary : `${summary} (\`${media}\`)`)
     ),
     ''
   ])
-  return [introduction, ...tables].join('\n')
+  const index = [
+    '## Other operations',
+    '',
+    '`GET /openapi.json` describes each of these, with its fields and an example.',
+    '',
+    ...others.map(([heading, operations]) => `- **${heading}:** ${Object.keys(operations).map(routeLabel).join(', ')}`),
+    ''
+  ]
+  return [introduction, ...tables, ...index].join('\n')
 }
 
 /** The path and generator of each generated file. */
