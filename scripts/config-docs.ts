@@ -48,8 +48,8 @@ const INTRODUCTION = [
   '```',
   '',
   'Times are written like `90s`, `10m` or `7d`, and sizes like `512MB`, `8GB` or `8GiB`. A size is rounded up to whole MiB, or to',
-  'whole GiB if its variable ends in `_GIB`. Variables take units too. A bare number there has the unit that ends the name, or',
-  'else is milliseconds. Keys of `config.json` follow the variables: `SWARM_MEMORY_MIB` is `memoryMib`.'
+  'whole GiB if its variable ends in `_GIB`. In a variable, a number without a unit gets the unit in the name, such as MiB for',
+  '`_MIB`, or else milliseconds. Keys of `config.json` follow the variables: `SWARM_MEMORY_MIB` is `memoryMib`.'
 ]
 
 const HEADINGS: Record<ConfigGroup, string> = {
