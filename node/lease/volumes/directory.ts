@@ -12,7 +12,7 @@ import { isPresent } from '../../core/disk/missing.ts'
 import { replaceFile } from '../../core/disk/replace-file.ts'
 import { syncToDisk } from '../../core/disk/sync.ts'
 import { tryParseJson } from '../../core/text/json.ts'
-import { runUnchecked } from '../../machine/privileged/host/command.ts'
+import { du } from '../../machine/privileged/host/du.ts'
 import { removeFolder } from '../../machine/privileged/host/remove-folder.ts'
 
 export const TRASH = 'removed'
@@ -85,10 +85,8 @@ export class VolumeDirectory {
 
   async measure(): Promise<void> {
     if (await this.isEmpty()) return void (this.record.sizeBytes = 0)
-    const du = async (unit: string): Promise<number> =>
-      Number(/^\d+/.exec((await runUnchecked(['du', '-sx', unit, '--', this.files])).stdout)?.[0] ?? 1)
-    const [bytes, files] = await Promise.all([du('-B1'), du('--inodes')])
-    this.record.sizeBytes = Math.max(bytes, files * MIN_BYTES_PER_FILE)
+    const [kib, files] = await Promise.all([du([this.files], 'kib'), du([this.files], 'inodes')])
+    this.record.sizeBytes = Math.max(kib * 1024, Math.max(1, files) * MIN_BYTES_PER_FILE)
   }
 
   async evict(): Promise<void> {

@@ -5,6 +5,7 @@ import { type HostPaths, OpenPaths } from './arguments/host-paths.ts'
 import { ATTACHABLE, type Attacher, IMAGE_ROOT, JOB_HOME } from './mounts/attach.ts'
 import type { ProcessGroups } from './cgroup.ts'
 import { runUnchecked } from './host/command.ts'
+import { du } from './host/du.ts'
 import { Connector } from './network/connect.ts'
 import {
   type EgressLink,
@@ -344,10 +345,10 @@ export class Job {
    * symlinks.
    */
   async diskUsageMib(): Promise<number> {
-    const du: [string, ...string[]] = ['du', '-skx', '--', this.names.folder]
     const nsenterArgs = nsenterRootArgs(this.names)
-    const { stdout } = await runUnchecked(nsenterArgs.length === 0 ? du : ['nsenter', ...nsenterArgs, '--', ...du])
-    return Math.ceil(Number(/^[0-9]+/.exec(stdout)?.[0] ?? 0) / 1024)
+    const run: typeof runUnchecked = async (argv) =>
+      await runUnchecked(nsenterArgs.length === 0 ? argv : ['nsenter', ...nsenterArgs, '--', ...argv])
+    return Math.ceil((await du([this.names.folder], 'kib', run)) / 1024)
   }
 
   /** The job's CPU, memory and network usage. */

@@ -6,8 +6,9 @@ import { chmodSync, chownSync, existsSync, mkdirSync, realpathSync, rmSync, syml
 import { basename, dirname, join } from 'node:path'
 import { checkExists } from '../arguments/check.ts'
 import { PrivilegedError } from '../error.ts'
-import { run, runUnchecked } from '../host/command.ts'
+import { run } from '../host/command.ts'
 import { isWithin } from '../host/within.ts'
+import { du, duOfFound } from '../host/du.ts'
 import type { JobName } from '../names.ts'
 import { isWorldTraversable, type ProcessHost } from './host.ts'
 import { type PythonClones, runClone } from './clones.ts'
@@ -178,11 +179,9 @@ export class SandboxLayout {
 
   async diskUsageMib(): Promise<number> {
     const ownedFolders = this.writable.filter((path) => isWithin(path, this.root))
-    const outputs = [await runUnchecked(['du', '-skx0', '--', this.path('tmp'), ...ownedFolders])]
-    if (this.uid !== undefined)
-      outputs.push(await runUnchecked([...findFilesOf(this.uid), '-exec', 'du', '-skx0', '{}', '+']))
-    const lines = outputs.flatMap(({ stdout }) => stdout.split('\0'))
-    return Math.ceil(lines.reduce((kib, line) => kib + (Number.parseInt(line, 10) || 0), 0) / 1024)
+    const ownKib = await du([this.path('tmp'), ...ownedFolders], 'kib')
+    const strayKib = this.uid === undefined ? 0 : await duOfFound(findFilesOf(this.uid))
+    return Math.ceil((ownKib + strayKib) / 1024)
   }
 
   /** Aborts clones in progress. */
