@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import test from 'ava'
 import type { Privileged, SandboxProcess } from '../../machine/privileged/verbs.ts'
 import { leaseLimits } from '../sandbox/limits.ts'
+import { ProcessSpecs } from './process-specs.ts'
 import type { StartMessage } from './ray/launcher.ts'
 import { RayLease } from './lease.ts'
 import type { StartOptions } from './runtime.ts'
@@ -89,6 +90,22 @@ test('the worker that Ray starts ahead imports Ray Data only if asked to', async
   t.is(without, undefined)
   const { RAY_preload_python_modules: having } = (await startMessage({ importsDataAhead: true })).env ?? {}
   t.is(having, '_swarm_ray.ahead')
+})
+
+test('Ray Data waits without a limit only in a job that can add workers, unless the job sets one', async (t) => {
+  const name = 'RAY_DATA_EXECUTION_NO_PROGRESS_TIMEOUT_S'
+  const limitOfProgram = (addsWorkers: boolean, env: Record<string, string> = {}): string | undefined => {
+    const host = { privileged: {} as Privileged, environment: ENVIRONMENT }
+    const place = { name: 'a', limits: leaseLimits(1000, 1), gpus: [], gpuCount: 0, workDir: '/', logDir: '/' }
+    const job = { headAddress: '100.64.255.1', logFile: '/log', env }
+    const specs = new ProcessSpecs({ ...host, ...place, logFile: job.logFile }, '')
+    specs.configure({ ...job, token: 'ab', provider: 'p', addsWorkers })
+    return specs.program({ ...job, argv: ['python', 'etl.py'] }, false).env?.[name]
+  }
+  t.is(limitOfProgram(false), undefined)
+  t.is(limitOfProgram(true), '-1')
+  t.is(limitOfProgram(true, { [name]: '600' }), '600')
+  t.is((await startMessage({ addsWorkers: true })).env?.[name], '-1', 'also for what `ray job submit` starts')
 })
 
 test('if a program dies with its sandbox, the end of the sandbox is reported first, as the reason', async (t) => {

@@ -5,6 +5,7 @@ import type { ImageSettings } from '../image/settings.ts'
 import { outageVariables } from '../sandbox/outage-variables.ts'
 import { homeDir } from '../sandbox/start-dir.ts'
 import {
+  ADDS_WORKERS_ENVIRONMENT,
   DATA_ENVIRONMENT,
   ELASTIC_ENVIRONMENT,
   SandboxPaths,
@@ -36,7 +37,8 @@ export class ProcessSpecs {
   readonly #root: string
   #inheritedEnv: Record<string, string> = {}
   #elasticEnv: Readonly<Record<string, string>> = {}
-  #outageEnv: Readonly<Record<string, string>> = {}
+  /** Keeps Ray waiting for members that are silent or have not joined yet. */
+  #timeoutEnv: Readonly<Record<string, string>> = {}
   /** Assumed if the job may bring its own Ray, until its packages are known. */
   usesJobsOwnRay: boolean
 
@@ -66,7 +68,10 @@ export class ProcessSpecs {
   configure(start: StartOptions): void {
     this.#inheritedEnv = rayInheritableVariables(start.env ?? {})
     this.#elasticEnv = start.elastic === true ? ELASTIC_ENVIRONMENT : {}
-    this.#outageEnv = start.ridesOutOutages === true ? outageVariables(this.#inheritedEnv) : {}
+    this.#timeoutEnv = {
+      ...(start.ridesOutOutages === true ? outageVariables(this.#inheritedEnv) : {}),
+      ...(start.addsWorkers === true ? ADDS_WORKERS_ENVIRONMENT : {})
+    }
   }
 
   sandbox(): SandboxSpec {
@@ -96,7 +101,7 @@ export class ProcessSpecs {
       ...this.#inheritedEnv,
       ...this.#envForRayVersion(this.#elasticEnv),
       ...message.env,
-      ...this.#outageEnv,
+      ...this.#timeoutEnv,
       ...(start.importsDataAhead === true ? this.#envForRayVersion(DATA_ENVIRONMENT) : {}),
       ...(start.workerAhead === false ? NO_WORKER_PRESTART : {}),
       ...(start.perNode === true ? PER_NODE_ENVIRONMENT : {})
@@ -141,7 +146,7 @@ export class ProcessSpecs {
   #environment(home?: string): Record<string, string> {
     const { environment, gpus, gpuCount } = this.#options
     const common = this.#envForRayVersion(sandboxEnvironment(environment, this.#root, home))
-    return { ...common, ...this.#outageEnv, ...gpuEnvironment(gpus, gpuCount, this.#root) }
+    return { ...common, ...this.#timeoutEnv, ...gpuEnvironment(gpus, gpuCount, this.#root) }
   }
 
   #envForRayVersion(env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {

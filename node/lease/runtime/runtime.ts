@@ -52,6 +52,8 @@ export interface StartOptions {
   elastic?: boolean
   /** Whether Ray must wait for a silent member as long as Swarm does. Default false. */
   ridesOutOutages?: boolean
+  /** Whether workers may join the running job. Ray Data then waits for them without a limit. Default false. */
+  addsWorkers?: boolean
   /**
    * Whether every member runs the job's command (`--per-node`). Ray then yields the CPUs to it, and starts no worker
    * until a driver connects. Default false.

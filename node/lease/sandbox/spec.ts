@@ -293,6 +293,14 @@ export const ELASTIC_ENVIRONMENT: Readonly<Record<string, string>> = {
   RAY_TRAIN_ENABLE_PREEMPTION_WATCHER: '0'
 }
 
+/**
+ * For a job that can add workers. Ray Data fails after 30 minutes without progress, but in a busy network the worker
+ * that it needs may take longer to join.
+ */
+export const ADDS_WORKERS_ENVIRONMENT: Readonly<Record<string, string>> = {
+  RAY_DATA_EXECUTION_NO_PROGRESS_TIMEOUT_S: '-1'
+}
+
 /** Removes the speed-ups for Ray Data and Ray Train, which use internals of the managed version of Ray. */
 export function withoutManagedRayHooks(env: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(env).filter(([, value]) => !value.startsWith('_swarm_ray.')))

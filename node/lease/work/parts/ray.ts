@@ -128,6 +128,7 @@ export class LeaseRay {
       labels,
       elastic: isElastic,
       ridesOutOutages: info()?.ridesOutOutages,
+      addsWorkers: info()?.addsWorkers,
       perNode: isPerNode,
       importsDataAhead,
       autoscaler: this.#autoscaler(callerOptions.env),
