@@ -8,7 +8,7 @@ import DHT, { type DhtOptions } from 'bittorrent-dht'
 import { settleWithin } from '../../../core/waiting.ts'
 import { publicKeyOf } from '../identity.ts'
 import type { Outside } from '../outside.ts'
-import { asReadOnly, withAddressFilter, withSearchDeadline } from './socket.ts'
+import { asReadOnly, withAddressFilter, withRouteCheck, withSearchDeadline } from './socket.ts'
 
 /** How long to wait for further DNS results once one bootstrap node is resolved. */
 const DNS_GRACE_MS = 1000
@@ -48,12 +48,14 @@ export function verifySignature(signature: Uint8Array, message: Uint8Array, publ
  * Runs `work` with a new client. After 30 s the search stops, and `work` finishes with what it has found. Resolves with
  * undefined on abort, or after 50 s.
  * @param work is retried with a new client if it has no result and only bootstrap nodes answered
+ * @param onNoRoute is called if this machine has no IPv4 route to a DHT node
  */
 export async function withClient<T>(
   outside: Outside,
   signal: AbortSignal,
   work: (client: DHT) => Promise<T>,
-  host: DhtHost = DEFAULT_HOST
+  host: DhtHost = DEFAULT_HOST,
+  onNoRoute: () => void = () => {}
 ): Promise<T | undefined> {
   const { queryMs = 2000 } = host
   const searchEnd = performance.now() + SEARCH_TIMEOUTS * queryMs
@@ -67,7 +69,8 @@ export async function withClient<T>(
   let bootstrap = (await Promise.race([resolveNames(outside, host), ended.promise])) ?? []
   let result: T | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS && bootstrap.length > 0 && !signal.aborted; attempt++) {
-    const socket = withSearchDeadline(asReadOnly(withAddressFilter(host.openSocket(), outside.mayReach)), isSearchOver)
+    const opened = withRouteCheck(host.openSocket(), onNoRoute)
+    const socket = withSearchDeadline(asReadOnly(withAddressFilter(opened, outside.mayReach)), isSearchOver)
     const client = newClient({ bootstrap, socket, timeout: queryMs })
     client.on('error', end)
     try {

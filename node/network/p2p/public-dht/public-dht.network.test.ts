@@ -116,3 +116,15 @@ test('nodes that do not answer end a search, and it is known that none did', asy
   t.deepEqual(await client.find(), [])
   t.regex(client.view().problem ?? '', /no response over UDP/)
 })
+
+test('a machine without an IPv4 route is told so, and no firewall is blamed', async (t) => {
+  const unreachable = Object.assign(new Error('send ENETUNREACH'), { code: 'ENETUNREACH' })
+  const send = (...args: unknown[]): void => (args.at(-1) as (error: Error) => void)(unreachable)
+  const openSocket = () => Object.assign(createSocket('udp4'), { send })
+  const host = { openSocket, resolve: async () => [], queryMs: 200 }
+  const { dht, key } = await makeWorld(t, { live: 1 })
+  const client = createPublicDht({ key, outside: withDhtNodes(CLOSED_OUTSIDE, dht.nodes), host })
+  t.teardown(client.close)
+  await client.source.find(() => t.fail(), never)
+  t.regex(client.view().problem ?? '', /^this machine has no IPv4 route/)
+})

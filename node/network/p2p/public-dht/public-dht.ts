@@ -54,17 +54,18 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
   const keys = formerKey === undefined ? [key] : [key, formerKey]
   const closed = new AbortController()
   const running = new Set<Promise<unknown>>()
-  let isUnresponsive = false
+  let problem: string | undefined
 
   /** Runs one operation on a new client, until `work` calls `done`. */
   const runOperation = async <T>(
     work: (client: DHT, done: (result: T) => void) => void,
-    signal = closed.signal
+    signal = closed.signal,
+    onNoRoute?: () => void
   ): Promise<T | undefined> => {
     if (outside.dhtNodes.length === 0 || signal.aborted || closed.signal.aborted) return undefined
     const { withClient } = await import('./client.ts')
     const result = (client: DHT): Promise<T> => new Promise((done) => work(client, done))
-    const operation = withClient(outside, AbortSignal.any([signal, closed.signal]), result, host)
+    const operation = withClient(outside, AbortSignal.any([signal, closed.signal]), result, host, onNoRoute)
     running.add(operation)
     return await operation.finally(() => running.delete(operation))
   }
@@ -81,7 +82,8 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
     const candidates = new Candidates(outside.mayReach)
     let hasResponse = false
     let hasFound = false
-    await runOperation<boolean>((client, done) => {
+    let whySilent = 'no response over UDP: a firewall may block it'
+    const search = (client: DHT, done: (hasFound: boolean) => void): void => {
       client.on('node', () => (hasResponse = true))
       onPeerResponses(client, (entries) => {
         hasFound = true
@@ -89,8 +91,11 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
           found(multiaddr(`/ip4/${host}/tcp/${port}`))
       })
       client.lookup(key, () => done(hasFound))
-    }, signal)
-    if (!signal.aborted && !closed.signal.aborted) isUnresponsive = !hasResponse
+    }
+    await runOperation(search, signal, () => {
+      whySilent = 'this machine has no IPv4 route, which the public DHT needs: join with an invitation instead'
+    })
+    if (!signal.aborted && !closed.signal.aborted) problem = hasResponse ? undefined : whySilent
   }
 
   return {
@@ -123,7 +128,7 @@ export function createPublicDht({ key, formerKey, outside, host }: PublicDhtOpti
     view: (): PublicDhtView => {
       const isUsed = outside.dhtNodes.length > 0
       if (!isUsed) return { isUsed, problem: `the public DHT is not used: ${outside.closed}` }
-      return isUnresponsive ? { isUsed, problem: 'no response over UDP: a firewall may block it' } : { isUsed }
+      return problem === undefined ? { isUsed } : { isUsed, problem }
     },
     close: async (): Promise<void> => {
       closed.abort(new Error('this node is stopping'))

@@ -3,7 +3,8 @@ import type { Socket } from 'node:dgram'
 import { isIPv4 } from 'node:net'
 
 /** The only overload of `send` that the library uses. */
-type Send = (bytes: Uint8Array, offset: number, length: number, port: number, host: string, done: () => void) => void
+type Send = (bytes: Uint8Array, offset: number, length: number, port: number, host: string, done: Sent) => void
+type Sent = (error?: NodeJS.ErrnoException | null) => void
 
 /** The end of a bencoded query: its two-byte transaction ID and the message type `q`. */
 const QUERY_END = /^1:t2:[^]{2}1:y1:qe$/
@@ -51,4 +52,15 @@ export function withSearchDeadline(socket: Socket, isOver: () => boolean): Socke
       ? done()
       : send(bytes, offset, length, port, host, done)
   return Object.assign(socket, { send: limited })
+}
+
+/** Reports that this machine has no route for a datagram. The library ignores errors of `send`. */
+export function withRouteCheck(socket: Socket, onNoRoute: () => void): Socket {
+  const send = socket.send.bind(socket) as Send
+  const checked: Send = (bytes, offset, length, port, host, done) =>
+    send(bytes, offset, length, port, host, (error) => {
+      if (error?.code === 'ENETUNREACH') onNoRoute()
+      done(error)
+    })
+  return Object.assign(socket, { send: checked })
 }
