@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { findTool } from '../../machine/privileged/host/command.ts'
 import { sharingPrograms } from '../../machine/privileged/mounts/fuse.ts'
 import { findCompiler } from '../../machine/privileged/shared-network/build.ts'
-import { SUDO_PATH } from '../../core/sudo.mjs'
-import { quietly, say, SetupError, step } from './progress.mjs'
+import { PackagesLockedError, runPackageManager } from './package-manager.ts'
+import { say, SetupError, step } from './progress.mjs'
 
 /** On Debian, `python3 -m venv` needs an extra package, so this checks that the modules can be imported. */
 function hasVenv(): boolean {
@@ -120,19 +120,17 @@ function installAdvice(missing: readonly string[]): string {
 /** Skips recommended packages, because wireguard-tools would otherwise pull in a kernel. */
 async function aptInstall(missing: readonly string[]): Promise<void> {
   say('  installing system packages: up to 350 MB with their dependencies; `swarm setup --remove` removes them')
-  // dpkg needs the programs in sbin, which a user's PATH lacks.
-  const env = { ...process.env, PATH: `${process.env['PATH']}:${SUDO_PATH}`, DEBIAN_FRONTEND: 'noninteractive' }
-  const update = (): Promise<void> => step('apt-get update', () => quietly('apt-get', ['update'], { env }))
+  const update = (): Promise<void> => step('apt-get update', () => runPackageManager('apt-get', ['update']))
   const install = (): Promise<void> =>
     step(`apt-get install ${missing.join(' ')}`, () =>
-      quietly('apt-get', ['install', '-y', '--no-install-recommends', ...missing], { env })
+      runPackageManager('apt-get', ['install', '-y', '--no-install-recommends', ...missing])
     )
   const hasPackageLists = readdirSync('/var/lib/apt/lists').some((name) => name.includes('_Packages'))
   if (!hasPackageLists) await update()
   try {
     await install()
   } catch (error) {
-    if (!hasPackageLists) throw error
+    if (!hasPackageLists || error instanceof PackagesLockedError) throw error
     await update()
     await install()
   }
@@ -175,9 +173,12 @@ export async function installSystem(isRequired: boolean): Promise<string[]> {
 export async function removeSystem(packages: readonly string[]): Promise<string[]> {
   const stillNeeded: string[] = []
   for (const name of packages) {
-    const removed = await step(`dpkg --remove ${name}`, () => quietly('dpkg', ['--remove', name])).then(
+    const removed = await step(`dpkg --remove ${name}`, () => runPackageManager('dpkg', ['--remove', name])).then(
       () => true,
-      () => false
+      (error: unknown) => {
+        if (error instanceof PackagesLockedError) throw error
+        return false
+      }
     )
     if (!removed) stillNeeded.push(name)
   }
