@@ -1,14 +1,16 @@
 /** Installs and removes a node's system service, using systemd, or launchd on macOS. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { SwarmError } from '../../../protocol/errors.ts'
 import { defaultDataDir } from '../../core/config/paths.ts'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { shellWord } from '../../core/text/shell-word.ts'
 import { DELEGATED } from '../../machine/privileged/cgroup-delegation.ts'
-import { launchdAgent, type ServiceOptions, systemdUnit } from './files.ts'
+import { launchdAgent, type ServiceOptions, systemdUnit, UNIT_HEADER } from './files.ts'
+import { NeedrestartExclusion } from './needrestart.ts'
+import { namesIn } from '../../machine/privileged/host/read.ts'
 import { makeFolderSync } from '../../core/disk/folder.ts'
 import { replaceFileSync } from '../../core/disk/replace-file.ts'
 import { syncTree } from '../../core/disk/sync.ts'
@@ -30,6 +32,7 @@ export interface OperatingSystem {
   home: string
   /** The directory of system-wide systemd units. */
   systemUnits: string
+  needrestartDir: string
   hasSystemd: () => boolean
   /** Runs a command. Resolves with its output, and rejects if it fails. */
   run: (file: string, args: string[]) => Promise<string>
@@ -52,6 +55,7 @@ export const THIS_OS: OperatingSystem = {
   uid: process.getuid?.() ?? 0,
   home: homeFolder(),
   systemUnits: '/etc/systemd/system',
+  needrestartDir: '/etc/needrestart',
   // The check that sd_booted(3) documents.
   hasSystemd: () => existsSync('/run/systemd/system'),
   run: (file, args) =>
@@ -70,6 +74,7 @@ export class Service {
   #os: OperatingSystem
   #isMac: boolean
   #isSystem: boolean
+  #needrestart: NeedrestartExclusion
 
   constructor(dataDir: string, os: OperatingSystem = THIS_OS) {
     this.#os = os
@@ -82,6 +87,7 @@ export class Service {
     this.file = this.#isMac
       ? join(os.home, 'Library', 'LaunchAgents', `${this.name}.plist`)
       : join(units, `${this.name}.service`)
+    this.#needrestart = new NeedrestartExclusion(os.needrestartDir, this.name)
   }
 
   /** The content of the unit or agent file. */
@@ -129,22 +135,56 @@ export class Service {
       await this.#os.run('launchctl', args)
       return
     }
+    if (this.#isSystem) this.#needrestart.add()
     await this.#systemctl('daemon-reload')
     await this.#systemctl('enable', this.name)
     // systemd does not fsync the symlink that enables the unit.
     await syncTree(dirname(this.file))
-    // Without lingering, a user's services run only while the user is logged in.
-    if (!this.#isSystem) await this.#os.run('loginctl', ['enable-linger'])
+    if (!this.#isSystem) await this.#enableLinger()
     if (start) await this.#systemctl('start', this.name)
+  }
+
+  /** Adds the needrestart exclusion to a system service that an older version installed. Returns a warning if it cannot. */
+  upgrade(): string | undefined {
+    if (!this.#isSystem || !existsSync(this.file)) return undefined
+    try {
+      if (readFileSync(this.file, 'utf8').startsWith(UNIT_HEADER)) this.#needrestart.add()
+      return undefined
+    } catch (error) {
+      return `needrestart may restart ${this.name} during a job, because it could not be excluded: ${(error as Error).message}`
+    }
+  }
+
+  /** Exists if it was Swarm that enabled lingering for this user. */
+  get #lingerMarker(): string {
+    return join(dirname(this.file), '.swarm-enabled-linger')
+  }
+
+  /** Without lingering, a user's services run only while the user is logged in. */
+  async #enableLinger(): Promise<void> {
+    const query = ['show-user', String(this.#os.uid), '--property=Linger']
+    const wasEnabled = (await this.#os.run('loginctl', query).catch(() => '')) === 'Linger=yes'
+    await this.#os.run('loginctl', ['enable-linger'])
+    if (!wasEnabled) writeFileSync(this.#lingerMarker, '')
+  }
+
+  /** Undoes `#enableLinger`, unless another of the user's services starts at boot by now. */
+  async #restoreLinger(): Promise<void> {
+    if (!existsSync(this.#lingerMarker) || namesIn(join(dirname(this.file), 'default.target.wants')).length > 0) return
+    await this.#os.run('loginctl', ['disable-linger'])
+    rmSync(this.#lingerMarker)
   }
 
   /** Stops the service, letting hosted jobs finish first, and removes it. Returns false if it was not installed. */
   async remove(): Promise<boolean> {
+    if (this.#isSystem) this.#needrestart.remove()
     if (!existsSync(this.file)) return false
     if (this.#isMac) await this.#os.run('launchctl', ['bootout', this.#launchdTarget]).catch(() => '')
     else if (this.#os.hasSystemd()) await this.#systemctl('disable', '--now', this.name)
     rmSync(this.file, { force: true })
-    if (!this.#isMac && this.#os.hasSystemd()) await this.#systemctl('daemon-reload')
+    if (this.#isMac || !this.#os.hasSystemd()) return true
+    await this.#systemctl('daemon-reload')
+    await this.#restoreLinger()
     return true
   }
 

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -22,6 +22,7 @@ function fakeOs(t: ExecutionContext, change: Partial<OperatingSystem> = {}) {
     uid: 0,
     home,
     systemUnits: join(home, 'system'),
+    needrestartDir: join(home, 'needrestart'),
     hasSystemd: () => true,
     run: async (file, args) => {
       ran.push([file, ...args].join(' '))
@@ -78,6 +79,60 @@ test("a user without root gets a service of the user's own, which starts without
   t.true(ran.includes('loginctl enable-linger'))
   t.true(ran.includes(`systemctl --user start ${service.name}`))
 })
+
+test('needrestart spares a system service until it is removed', async (t) => {
+  const { os } = fakeOs(t)
+  const first = new Service('/srv/a', os)
+  const second = new Service('/srv/b', os)
+  const exclusionOf = ({ name }: Service): string => join(os.needrestartDir, 'conf.d', `${name}.conf`)
+  for (const service of [first, second]) await service.install(OPTIONS, false)
+  t.true(readFileSync(exclusionOf(first), 'utf8').endsWith(`{override_rc}{qr(^${first.name}\\.service$)} = 0;\n`))
+  await first.remove()
+  t.deepEqual([first, second].map(exclusionOf).map(existsSync), [false, true])
+  await second.remove()
+  t.false(existsSync(os.needrestartDir))
+})
+
+test("an update excludes an older service from needrestart, but not the owner's own unit, and keeps edits", async (t) => {
+  const { os } = fakeOs(t)
+  const service = new Service('/srv/node', os)
+  const exclusion = join(os.needrestartDir, 'conf.d', `${service.name}.conf`)
+  t.is(service.upgrade(), undefined)
+  mkdirSync(os.systemUnits)
+  writeFileSync(service.file, '[Service]\n')
+  service.upgrade()
+  t.false(existsSync(exclusion))
+  writeFileSync(service.file, '# Written by `swarm service install`, which replaces it.\n[Unit]\n')
+  writeFileSync(os.needrestartDir, '')
+  t.regex(service.upgrade() ?? '', /needrestart may restart/)
+  rmSync(os.needrestartDir)
+  t.is(service.upgrade(), undefined)
+  t.regex(readFileSync(exclusion, 'utf8'), /override_rc/)
+  writeFileSync(exclusion, '# edited')
+  service.upgrade()
+  t.is(readFileSync(exclusion, 'utf8'), '# edited')
+})
+
+for (const [title, linger, otherUnit, isDisabled] of [
+  ['ends the lingering that Swarm enabled', 'no', '', true],
+  ['keeps lingering that was enabled before', 'yes', '', false],
+  ['keeps lingering for another service', 'no', 'syncthing.service', false]
+] as const)
+  test(`removing a user's service ${title}`, async (t) => {
+    const ran: string[] = []
+    const run = async (_file: string, args: string[]): Promise<string> => {
+      ran.push(args.join(' '))
+      return `Linger=${ran.includes('enable-linger') ? 'yes' : linger}`
+    }
+    const { os } = fakeOs(t, { uid: 1000, run })
+    const service = new Service('/srv/node', os)
+    await service.install(OPTIONS, true)
+    await service.install(OPTIONS, true)
+    t.false(existsSync(os.needrestartDir))
+    mkdirSync(join(service.file, '../default.target.wants', otherUnit), { recursive: true })
+    await service.remove()
+    t.is(ran.includes('disable-linger'), isDisabled)
+  })
 
 test('without systemd nothing is written, and the error says what to do instead', async (t) => {
   const { os } = fakeOs(t, { hasSystemd: () => false })

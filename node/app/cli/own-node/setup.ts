@@ -10,7 +10,8 @@ import { removeSetUp, setUp } from '../../setup/setup.ts'
 import type { Invocation } from '../../command/command.ts'
 import { findNode } from '../../connection/connect.ts'
 import { internalError, UsageError } from '../../command/errors.ts'
-import { printJson } from '../../terminal/output.ts'
+import { Service } from '../../service/manager.ts'
+import { printJson, warn } from '../../terminal/output.ts'
 import { hasNodeStarted } from '../../../core/store/ownership.ts'
 import { excludeConfinedNode } from '../../setup/confinement.ts'
 
@@ -24,6 +25,9 @@ export async function setup(invocation: Invocation<SetupFlags>): Promise<void> {
   if (flags.remove === true) return await removeSetup(invocation)
   if (flags.data === true) throw new UsageError('--data requires --remove', 'swarm setup --remove --data')
   const { config } = await findNode(flags, env)
+  // `swarm update` runs this command in the new version, also if the node is not restarted.
+  const serviceWarning = new Service(config.dataDir).upgrade()
+  if (serviceWarning !== undefined) warn(output.err, serviceWarning)
   const { installed, python } = await setUp(config)
   if (output.json) return printJson(output, { installed, python })
   if (installed.length > 0) output.out.line(`installed ${installed.join(', ')}`)
@@ -70,5 +74,7 @@ async function removeSetup({ flags, env, output }: Invocation<SetupFlags>): Prom
   if (staying.length > 0) line(`kept ${staying.join(', ')}: other packages need them`)
   if (flags.data !== true)
     line(`kept ${dataDir}: identity, settings and results (\`swarm setup --remove --data\` removes them too)`)
+  const service = await new Service(dataDir).state()
+  if (service.installed) line(`kept ${service.file}: \`swarm service remove\` removes the service`)
   if (IS_PACKAGE) line('`npm uninstall --global swarm` removes Swarm itself')
 }

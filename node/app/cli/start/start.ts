@@ -28,6 +28,7 @@ import { withFreePort } from '../../daemon/shared-port.ts'
 import { checkOwnership } from '../../../core/store/ownership.ts'
 import { ReachKind } from '../../../network/reach-kind.ts'
 import { handover } from '../../../machine/privileged/monitor/confined.ts'
+import { Service } from '../../service/manager.ts'
 import { hasRootSettings } from '../../../core/config/root-settings.ts'
 
 /** The flags of `start` that are not settings. */
@@ -71,6 +72,9 @@ export async function start(invocation: Invocation<StartFlags>): Promise<number>
     if (await askBeforeStart(output.err, loadedConfig)) loadedConfig = loadConfig(configFlags, env)
   }
   if (flags.detach === true) return await startDetached(invocation, config, socket)
+  // An update with npm or git runs no other code of the new version.
+  const serviceWarning = new Service(config.dataDir).upgrade()
+  if (serviceWarning !== undefined) warn(output.err, serviceWarning)
   loadedConfig = await withFreePort(loadedConfig, output.err)
   if (!loadedConfig.config.confine)
     return await runNode(
