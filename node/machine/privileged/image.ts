@@ -21,6 +21,9 @@ const DRIVER_FILES = {
   '/usr/share/nvidia/nvoptix.bin': ['/usr/share/nvidia/nvoptix.bin', '/usr/local/share/nvidia/nvoptix.bin']
 }
 
+/** In WSL, `libcuda.so.1` is only a loader. It opens the driver itself below this path, which Windows tells it. */
+const WSL_DRIVER_STORE = '/usr/lib/wsl/drivers'
+
 /** Placeholder for the job's uid in files for an image. The uid is not known until the sandbox exists. */
 export const UID_PLACEHOLDER = '{uid}'
 
@@ -48,7 +51,7 @@ export async function sharedMounts(
   return [
     ...folders,
     ...NETWORK_FILES.map((path): SharedMount => [path, path, false]),
-    ...(hasNvidia(gpus) ? await driverMounts() : [])
+    ...(hasNvidia(gpus) ? await driverMounts(gpus) : [])
   ]
 }
 
@@ -61,9 +64,11 @@ function hasNvidia(gpus: SandboxSpec['gpus']): boolean {
   return gpus.some(({ driver }) => driver !== 'amd')
 }
 
-async function driverMounts(): Promise<SharedMount[]> {
+async function driverMounts(gpus: SandboxSpec['gpus']): Promise<SharedMount[]> {
   const { libraries } = await driverLibraries()
+  const stores = gpus.some(({ driver }) => driver === 'wsl') ? [WSL_DRIVER_STORE].filter(existsSync) : []
   return [
+    ...stores.map((path): SharedMount => [path, path, true]),
     ...[...librariesByName(libraries)].map(([name, path]): SharedMount => [path, `${DRIVER_FOLDER}/${name}`, false]),
     ...Object.entries(DRIVER_FILES).flatMap(([target, sources]): SharedMount[] => {
       const source = sources.find((path) => existsSync(path))

@@ -161,6 +161,26 @@ compiling(
   }
 )
 
+real(`${NEEDS} an image in WSL gets the driver store, read-only`, async (t) => {
+  const host = await startHost(t, {
+    'lib/wsl/drivers/.keep': '-',
+    'store/nv_dispi.inf/libcuda.so.1.1': 'driver\n',
+    nodes: `mknod -m 666 /dev/dxg c 195 254
+mount -t overlay -o lowerdir=FOLDER/lib:/usr/lib none /usr/lib
+mount --bind FOLDER/store /usr/lib/wsl/drivers`
+  })
+  const gpus = [{ uuid: 'GPU-1', minor: 0, driver: 'wsl' }]
+  const script = 'cd /usr/lib/wsl/drivers; cat */libcuda.so.1.1; echo > new'
+  const output = await host.call(
+    new URL('./_driver-image.ts', import.meta.url),
+    'outputInImage',
+    gpus,
+    ['/bin/cat'],
+    script
+  )
+  t.regex(String(output), /^driver\n.*Read-only file system/)
+})
+
 real(`${NEEDS} a job in WSL gets the one node that Windows has for all GPUs`, async (t) => {
   const host = await startHost(t, { nodes: 'mknod -m 666 /dev/dxg c 10 200\n' })
   t.regex(await host.sh([{ uuid: 'GPU-1', minor: 0, driver: 'wsl' }], 'ls /dev'), /^dxg$/m)
