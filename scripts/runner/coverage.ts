@@ -181,6 +181,7 @@ export const COVERAGE: Readonly<Record<string, string[]>> = {
     GUARANTEE_TESTS
   ],
 
+  'node/machine': [...local('hazards'), 'node/app/doctor'],
   'node/machine/egress': rootless('features'),
   'node/machine/gpu': [...local('gpu'), ...cli('start/gpus'), 'node/app/doctor', 'node/lease/gpus'],
   'node/machine/privileged': [...local('job'), 'testnet/rootless', 'node/lease', GUARANTEE_TESTS],

@@ -1,12 +1,13 @@
 /** Checks that apply to every machine: the Node.js version, the data directory and the clock. */
 import { execFile } from 'node:child_process'
-import { access, constants, lstat, stat, statfs } from 'node:fs/promises'
+import { access, constants, lstat, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { SUGGESTED_COMMANDS } from '../../core/installation.ts'
 import { writableByOthers } from '../../core/store/folder-access.ts'
 import { shellWord } from '../format/text.ts'
 import { type Check, defineCheck, fail, pass, warn } from './check.ts'
+import { diskSpace, setWindowsDrive } from '../../machine/disk.ts'
 import { diskProblem } from '../../core/disk/unwritable.ts'
 import { ownershipProblem } from '../../core/store/ownership.ts'
 import { SET_CLOCK } from '../../network/clocks.ts'
@@ -37,7 +38,8 @@ export const nodeVersion = defineCheck('node-version', 'Node', 'requester', asyn
   )
 })
 
-export const dataFolder = defineCheck('data-folder', 'data folder', 'requester', async ({ config: { dataDir } }) => {
+export const dataFolder = defineCheck('data-folder', 'data folder', 'requester', async ({ config }) => {
+  const { dataDir } = config
   const dirProblem = diskProblem(dataDir) ?? ownershipProblem(dataDir)
   if (dirProblem !== undefined) return fail(dirProblem.problem, dirProblem.fix)
   const stats = await lstat(dataDir).catch(() => undefined)
@@ -50,8 +52,8 @@ export const dataFolder = defineCheck('data-folder', 'data folder', 'requester',
     findings.push(...fail(`${dataDir} belongs to user ${stats.uid}`, `sudo chown -R ${uid} ${shellWord(dataDir)}`))
   const permissionProblem = await writableByOthers(dataDir)
   if (permissionProblem !== undefined) findings.push(...fail(permissionProblem.problem, permissionProblem.fix))
-  const { bavail, bsize } = await statfs(dataDir)
-  const freeBytes = bavail * bsize
+  setWindowsDrive(config.windowsDrive)
+  const freeBytes = (await diskSpace(dataDir)).freeMib * 2 ** 20
   if (freeBytes < LOW_DISK_BYTES) {
     const text = `${dataDir} has ${Math.round(freeBytes / 2 ** 20)} MiB free`
     const fix = `du -xh -d 2 ${shellWord(dataDir)} | sort -h   (shows what uses the space; or choose another directory with --data-dir)`

@@ -1,5 +1,7 @@
 /** Free disk space, and the reserve that leases and datasets must leave free. */
-import { statfs } from 'node:fs/promises'
+import { diskSpace, type DiskSpace } from '../../machine/disk.ts'
+
+export { diskSpace, type DiskSpace }
 
 const MIB = 1024 * 1024
 /** The minimum reserve. On a large disk, `RESERVE_SHARE` of its size applies instead. */
@@ -17,26 +19,6 @@ export function setOwnerReserveMib(mib: number): void {
 
 export function getOwnerReserveMib(): number {
   return ownerReserveMib
-}
-
-/**
- * Disk usage. `freeFiles` and `totalFiles` count inodes, and are 0 on a file system without an inode limit, such as
- * Btrfs.
- */
-export interface DiskSpace {
-  freeMib: number
-  totalMib: number
-  freeFiles: number
-  totalFiles: number
-}
-
-/**
- * The space on the disk that holds a directory.
- * @throws errors from `statfs`
- */
-export async function diskSpace(dir: string): Promise<DiskSpace> {
-  const { bavail, blocks, bsize, ffree: freeFiles, files: totalFiles } = await statfs(dir)
-  return { freeMib: (bavail * bsize) / MIB, totalMib: (blocks * bsize) / MIB, freeFiles, totalFiles }
 }
 
 /** How much has to stay free on a disk of this size, in MiB. */

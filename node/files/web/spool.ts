@@ -4,8 +4,9 @@
  */
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { type FileHandle, mkdir, open, statfs, unlink } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { diskSpace } from '../../core/disk/disk-space.ts'
 import { takeBuffer } from '../blob/buffer-pool.ts'
 
 /** A copy that nobody has read for this long is removed. */
@@ -73,8 +74,8 @@ export class Spool {
   async #download(): Promise<void> {
     const { dir, sizeBytes } = this.#options
     await mkdir(dir, { recursive: true, mode: 0o700 })
-    const { bavail, bsize } = await statfs(dir)
-    if (bavail * bsize < sizeBytes + RESERVE_BYTES)
+    const { freeMib } = await diskSpace(dir)
+    if (freeMib * 2 ** 20 < sizeBytes + RESERVE_BYTES)
       throw new Error(`it sends only whole files, and ${dir} has no room for ${sizeBytes} bytes: free some disk space`)
     const path = join(dir, `spool-${randomUUID()}`)
     const file = await open(path, 'wx+', 0o600)

@@ -50,6 +50,7 @@ export interface Gates {
   command?: string[]
   env?: Record<string, string>
   logBytes?: number
+  onLeaseCount?: (count: number) => void
   /** Ray has not started on this host yet. */
   isFirstRay?: boolean
   /** Free space of the disk, of 100 GB. Default: that of the host */
@@ -188,6 +189,7 @@ export async function testWork(t: ExecutionContext, gates: Gates = {}) {
     ...(freeMib && {
       spaceOf: async () => ({ freeMib: freeMib(), totalMib: 100_000, freeFiles: 900_000, totalFiles: 1_000_000 })
     }),
+    ...(gates.onLeaseCount && { onLeaseCount: gates.onLeaseCount }),
     devices: new Map(),
     powerLimits: () => (gates.power === undefined ? [] : [{ gpu: 'GPU-a', watts: 250 }]),
     client,

@@ -32,6 +32,22 @@ async function runToEnd(world: Awaited<ReturnType<typeof testWork>>): Promise<vo
   await reported('programExited')
 }
 
+test('a lease counts from its preparation until it is cleaned up', async (t) => {
+  const counts: number[] = []
+  const released = gate()
+  const onLeaseCount = (count: number): void => {
+    counts.push(count)
+    if (count === 0) released.resolve()
+  }
+  const world = await testWork(t, { onLeaseCount })
+  await runToEnd(world)
+  t.deepEqual(counts, [1])
+  world.stop(true)
+  await released.promise
+  t.deepEqual(counts, [1, 0])
+  t.true(world.done.includes('destroy'))
+})
+
 test('the steps of a lease come in order, its output and log are kept, and no files are left', async (t) => {
   const { work, dir, done, kept, exit, reported, prepare, join: joinMesh, start, stop } = await testWork(t)
   prepare()

@@ -38,6 +38,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
     const info = (): LeaseInfo | undefined => options.leaseInfo(effect.lease)
     const work: LeaseWork = new LeaseWork({ ...options, ray, effect, name, info, recentBandwidths })
     workByLease.set(effect.lease, work)
+    options.onLeaseCount?.(workByLease.size)
     work.prepare()
   }
   const stop = (effect: Extract<WorkEffect, { type: 'stopWork' }>): void => {
@@ -60,6 +61,7 @@ export function createWork(options: WorkOptions): WorkRuntime {
     void work.stop(effect.pack, graceOptions || undefined).then(
       () => {
         if (workByLease.get(effect.lease) === work) workByLease.delete(effect.lease)
+        options.onLeaseCount?.(workByLease.size)
       },
       // Retry a failed stop. The protocol retries stopping a lease, but not units that are only reserved.
       () => void setTimeout(() => workByLease.get(effect.lease) === work && stop(effect), RESTOP_MS).unref()

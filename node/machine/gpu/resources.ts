@@ -1,15 +1,13 @@
 /** Finds out what this machine can offer: GPUs, cores, memory and disk. */
-import { statfs } from 'node:fs/promises'
 import { cpus } from 'node:os'
 import { dirname, resolve } from 'node:path'
+import { diskSpace } from '../disk.ts'
 import { allocationProblems, readAllocation } from './allocation.ts'
 import type { AmdGpu } from './amd.ts'
 import { detectGpus } from './detect.ts'
 import type { NvidiaGpu } from './nvidia-rows.ts'
 import { makeUnits, type Units, type UnitSettings } from './units.ts'
 import { assignedGpus, gpusWith, visibleGpus } from './visible.ts'
-
-const MIB = 1024 * 1024
 
 /** The machine's resources, as a provider advertises them. */
 export interface Resources extends Units {
@@ -71,8 +69,7 @@ export async function detectResources(
  */
 export async function freeMib(path: string): Promise<number> {
   try {
-    const { bavail, bsize } = await statfs(path)
-    return Math.floor((bavail * bsize) / MIB)
+    return Math.floor((await diskSpace(path)).freeMib)
   } catch (error) {
     const parent = dirname(path)
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || parent === path) return 0

@@ -88,6 +88,11 @@ export const provider = {
     defaultText: 'none',
     description: 'How long jobs may keep running after the end of `--hours`'
   }),
+  keepAwake: setting<boolean>({
+    kind: kinds.boolean,
+    default: true,
+    description: 'Keep the machine from suspending while it runs a job'
+  }),
   for: optional<number>({
     kind: quantities.duration(10_000),
     defaultText: 'until it is stopped',
@@ -130,6 +135,12 @@ export const provider = {
     defaultText: '5% of the disk or 2 GiB, whichever is larger',
     topic: 'disk',
     description: 'Disk space that Swarm and its jobs must leave free'
+  }),
+  windowsDrive: optional<string>({
+    kind: kinds.path,
+    defaultText: '/mnt/c in WSL',
+    topic: 'disk',
+    description: "The Windows drive that holds WSL's disk, and limits its free space"
   }),
   monthlyTrafficGib: setting<number>({
     kind: quantities.gib(0, 1_000_000),

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { PeerState } from '../../../../protocol/peer.ts'
 import { systemClock } from '../../../core/clock.ts'
 import { setOwnerReserveMib } from '../../../core/disk/disk-space.ts'
+import { setWindowsDrive } from '../../../machine/disk.ts'
 import { publicName } from '../../../core/text/public-name.ts'
 import { checkNetworkNotLost, knownNetwork } from '../../../core/networks/networks.ts'
 import type { Config } from '../../../core/config/index.ts'
@@ -78,6 +79,7 @@ export async function openFoundation(
   const hasMetrics = config.metrics || config.metricsPort !== undefined
   const metrics = hasMetrics ? (await import('../../../core/events/prometheus.ts')).createMetrics() : NO_METRICS
   setOwnerReserveMib(config.leaveFreeGib * 1024)
+  setWindowsDrive(config.windowsDrive)
   /** This month's traffic and its limit. */
   const traffic = new MonthlyTraffic({
     file: join(config.dataDir, 'traffic.json'),

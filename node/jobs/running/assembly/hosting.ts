@@ -42,7 +42,7 @@ export async function openHosting(
     events,
     stateOf: link.stateOf,
     leased: () => leasedUnits(link.stateOf()),
-    makeWork(host, { layers, pythons, gpus, imageLayers, volumes }) {
+    makeWork(host, { layers, pythons, gpus, imageLayers, volumes, onLeaseCount }) {
       gpus?.samples.subscribe((samples) => {
         updateGpuGauges(metrics.gpus, samples)
         machineUsage.addGpus(gpuLevels(host.resources, samples))
@@ -52,6 +52,7 @@ export async function openHosting(
         host,
         traffic: parts.traffic,
         publicAddresses: () => p2p.publicAddresses(),
+        ...(onLeaseCount && { onLeaseCount }),
         ...(layers && { layers }),
         ...(volumes && { volumes }),
         ...(pythons && { pythons }),

@@ -10,6 +10,7 @@ import { NODE_WORK_ENTRY } from '../../../core/state/node-files.ts'
 import type { PythonEnvironment } from '../../../lease/environment/python.ts'
 import type { Resources } from '../../../machine/gpu/resources.ts'
 import { SUGGESTED_COMMANDS } from '../../../core/installation.ts'
+import { windowsDriveWarnings } from '../../../machine/disk.ts'
 import { hasAbility } from '../../../machine/privileged/abilities.ts'
 import { type Isolation, levelHas } from '../../../machine/privileged/isolation.ts'
 import { isConfined } from '../../../machine/privileged/monitor/confined.ts'
@@ -207,7 +208,7 @@ export function hostWarnings(
   const { resources, gateMissing, imagesMissing, egressMissing } = host
   const buildProblem = config.build && offering ? buildsUnavailableReason(config, host) : undefined
   const warnings = config.offer && runtimeMissing !== '' ? [`this node offers nothing: ${runtimeMissing}`] : []
-  warnings.push(...(resources?.problems ?? []), ...limitWarnings(config, host))
+  warnings.push(...(resources?.problems ?? []), ...limitWarnings(config, host), ...windowsDriveWarnings())
   if (buildProblem !== undefined) warnings.push(`jobs with requirements are rejected on this node: ${buildProblem}`)
   // Warn about the next two features only with the full sandbox. For a weaker one, the status already lists what it
   // lacks.

@@ -26,6 +26,7 @@ import type { WorkRuntime } from '../../../lease/work/work.ts'
 import { ownerName } from '../../../lease/work/names.ts'
 import { type Environments, openEnvironments } from './environments.ts'
 import { canMount, type Host, hostWarnings, workFolder } from './host.ts'
+import { KeepAwake } from './keep-awake.ts'
 import type { Pythons } from './pythons.ts'
 import { type HostingChange, hostSettings, type HostSettings } from './settings.ts'
 
@@ -41,6 +42,7 @@ export interface HostParts {
   /** The unpacked layers of container images. */
   imageLayers?: LayerStore | undefined
   volumes?: VolumeStore
+  onLeaseCount?: (count: number) => void
 }
 
 export interface HostingOptions {
@@ -72,10 +74,12 @@ export class Hosting {
   #retrying: Promise<void> | undefined
   #warnings: string[] = []
   readonly #benchmarkServer: BenchmarkServer
+  readonly #keepAwake: KeepAwake
 
   private constructor(options: HostingOptions, host: Host) {
     this.#options = options
     this.#host = host
+    this.#keepAwake = new KeepAwake(options.config)
     this.#work = options.makeWork(host, {})
     const { clock, leased, stateOf } = options
     this.volumes = volumeStore(options, () => this.#onChange())
@@ -129,6 +133,7 @@ export class Hosting {
     return [
       ...hostWarnings(this.#options.config, this.#host, settings),
       ...this.#warnings,
+      ...this.#keepAwake.warnings,
       ...(this.#gpus?.warnings ?? []),
       ...(this.#pythons?.warnings ?? [])
     ]
@@ -205,7 +210,8 @@ export class Hosting {
       pythons: this.#pythons,
       gpus: this.#gpus,
       imageLayers: this.#imageLayers,
-      volumes: this.volumes
+      volumes: this.volumes,
+      onLeaseCount: (count) => void this.#keepAwake.update(count)
     })
     this.#host = host
   }
@@ -248,8 +254,12 @@ export class Hosting {
   async close(): Promise<void> {
     this.#onChange = () => {}
     await this.#retrying?.catch(() => {})
-    await this.#host.privileged?.keepReady(0)
-    await Promise.all([this.#work.close(), this.#gpus?.close()])
+    try {
+      await this.#host.privileged?.keepReady(0)
+      await Promise.all([this.#work.close(), this.#gpus?.close()])
+    } finally {
+      await this.#keepAwake.update(0)
+    }
     await this.volumes.close()
     await Promise.all([this.#environments?.close(), this.#pythons?.close(), this.#imageLayers?.close()])
   }

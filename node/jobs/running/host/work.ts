@@ -34,6 +34,7 @@ export interface WorkContext
   volumes?: WorkOptions['volumes']
   uploadCache?: WorkOptions['uploadCache']
   traffic?: WorkOptions['traffic']
+  onLeaseCount?: (count: number) => void
   stateOf: () => PeerState
 }
 

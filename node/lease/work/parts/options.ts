@@ -77,6 +77,8 @@ export interface WorkOptions {
   pythons?: PythonSource
   /** The longest that a stopped program may take to save its work. Default: what its job asks for. */
   maxGraceMs?: number
+  /** Called when the work of a lease begins, and when it has been cleaned up. */
+  onLeaseCount?: (count: number) => void
   /** See `watchDisk`; for tests. */
   spaceOf?: DiskWatchOptions['spaceOf']
   /** See `watchDisk`; for tests. */

@@ -6,6 +6,7 @@ import type { Server, Socket } from 'node:net'
 import type { Duplex, Readable, Writable } from 'node:stream'
 import { PrivilegedError } from '../../error.ts'
 import { AwakeTimer, HELPER_TIMEOUT_MS } from '../../host/awake.ts'
+import { SleepInhibitor } from '../../host/sleep-inhibitor.ts'
 import { hasJobFiles, syncDeletions } from '../../levels/job-files.ts'
 import type { PrivilegedOptions } from '../../jobs.ts'
 import type { FileGate } from '../../mounts/gate.ts'
@@ -37,6 +38,7 @@ export class RpcCalls {
   readonly #gates = new Map<unknown, GateEntry>()
   /** Resolvers for the streams that the node has been asked to open. */
   readonly #pendingStreams = new Map<unknown, (isOpen: boolean) => void>()
+  readonly #sleepInhibitor = new SleepInhibitor()
   #lastStreamId = 0
 
   constructor(variants: SandboxVariants, responses: ResponseChannel, options: PrivilegedOptions) {
@@ -89,13 +91,16 @@ export class RpcCalls {
         return hasJobFiles(this.#options.stateDir, first)
       case 'syncDeletions':
         return await syncDeletions(this.#options.stateDir)
+      case 'inhibitSleep':
+        return await this.#sleepInhibitor.set(first === true)
       default:
         return await call()
     }
   }
 
-  /** Fails everything that is still waiting for the node. */
+  /** Fails everything that is still waiting for the node, and lets the machine sleep again. */
   close(): void {
+    void this.#sleepInhibitor.set(false)
     for (const id of this.#gates.keys()) this.#dropGate(id)
     for (const settle of this.#pendingStreams.values()) settle(false)
   }
