@@ -11,6 +11,8 @@ import { NATS } from '../sim/scenario/scenario.ts'
 import { distribution, map, number, oneOf, fraction, path, rate, size, text, time, integer } from './fields.ts'
 import { parseFraction as partOf } from './units.ts'
 import { FIELDS } from './job-trace/columns.ts'
+import { DATE_ORDERS } from './job-trace/dates.ts'
+import { DECIMAL_MARKS } from './job-trace/numbers.ts'
 
 /** The version of the format that this program reads and writes. */
 export const SCENARIO_FORMAT = 'swarm-scenario/1'
@@ -210,7 +212,13 @@ const jobTrace = z.union(
         .describe('Multiplies the arrival times, durations and time limits. Default: 1.'),
       columns: map(Object.fromEntries(FIELDS.map((field) => [field, text('a heading, or none').optional()])))
         .optional()
-        .describe('The headings of columns that are not found by their usual names.')
+        .describe('The headings of columns that are not found by their usual names.'),
+      dates: oneOf([...DATE_ORDERS, 'spreadsheet'])
+        .optional()
+        .describe('How to read dates like 02/03/2026. With spreadsheet, numbers like 46083.5 are dates in days.'),
+      decimal: oneOf(DECIMAL_MARKS)
+        .optional()
+        .describe('The mark before decimals, which decides whether 3,600 and 3.600 mean 3.6 or 3600.')
     })
   ],
   { error: 'a path, or a map like {file: jobs.csv, from: 30d}' }

@@ -125,12 +125,20 @@ function traceSpec(
     file,
     from = '0ms',
     scale = 1,
-    columns = {}
+    columns = {},
+    ...notation
   } = typeof config.trace === 'string' ? { file: config.trace } : config.trace
   const location = locate(['workload', 'jobs', 'trace'])
   const text = files.text(file, location)
   if (!isCurrent(scenario)) return { atMs: readArrivals(file, text) }
-  const trace = readJobTrace(file, text, { ...scenario, columns, scale, gpus: config.gpus ?? 1, fromMs: timeMs(from) })
+  const trace = readJobTrace(file, text, {
+    ...scenario,
+    ...notation,
+    columns,
+    scale,
+    gpus: config.gpus ?? 1,
+    fromMs: timeMs(from)
+  })
   if (config.duration !== undefined || trace.jobs[0]?.durationMs !== undefined) return { trace }
   throw new UsageError(
     `${location}: ${file} has no durations`,

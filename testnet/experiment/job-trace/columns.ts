@@ -7,14 +7,14 @@ import { isTime, unitOf, wordsOf } from '../../sim/churn/trace-time.ts'
 const HEADINGS = {
   arrival:
     'arrival arrivals arrivaltime arrived submit submittime submitted submittedat submittedtime submission submissiontime creationtime time timestamp',
-  duration: 'duration runtime elapsed elapsedraw',
-  start: 'start starttime started scheduledtime',
+  duration: 'duration runtime elapsed elapsedraw executiontime',
+  start: 'start starttime started scheduledtime startingtime',
   end: 'end endtime ended finishtime deletiontime',
-  nodes: 'nodes numnodes nodenum nnodes',
-  gpus: 'gpus gpu numgpu numgpus gpunum ngpus alloctres reqtres',
-  limit: 'limit timelimit requestedtime',
+  nodes: 'nodes numnodes nodenum nnodes allocnodes reqnodes',
+  gpus: 'gpus gpu numgpu numgpus gpunum ngpus alloctres reqtres requestednumberofresources',
+  limit: 'limit timelimit requestedtime timelimitraw',
   user: 'user userid username uid',
-  id: 'id job jobid name jobname'
+  id: 'id job jobid jobidraw name jobname'
 } as const
 
 export type Field = keyof typeof HEADINGS
@@ -34,6 +34,8 @@ export interface JobColumns {
   columns: Partial<Record<Field, Column>>
   /** The headings of the other columns. */
   unused: string[]
+  /** About lines that were skipped. */
+  warnings: string[]
 }
 
 /** The fields of the Standard Workload Format, version 2.2. A processor becomes a GPU. */
@@ -44,15 +46,24 @@ const SWF_HEADINGS =
 /** The statuses of the parts of a preempted job, which has a line of its own too. */
 const SWF_PARTIAL_STATUSES: ReadonlySet<string> = new Set(['2', '3', '4'])
 
+/** Batsim's resources become GPUs, unless the scenario takes them for nodes. */
+const BATSIM_RESOURCES = 'requested_number_of_resources'
+/** How many lines to search for the header, which may have a title above it. */
+const MAX_TITLE_LINES = 20
+/** The first cell of a spreadsheet's row of sums. `sum` could be the name of a job. */
+const TOTAL = /^((Grand )?[Tt]otals?|TOTAL|Sum|SUM):?$/
+
 /** @throws UsageError */
 export function readColumns(file: string, text: string, names: ColumnNames): JobColumns {
   const isSwf = /\.swf(\.gz)?$/i.test(file) || /^;\s*(Version|Computer|MaxJobs)\s*:/m.test(text)
-  const { headings, rows, separator } = isSwf ? swfTable(text) : plainTable(file, text)
+  const { headings, rows, separator, warnings = [] } = isSwf ? swfTable(text) : plainTable(file, text, names)
   const ragged = rows.find(({ cells }) => cells.length < headings.length || cells.slice(headings.length).some(Boolean))
   if (ragged !== undefined)
     throw new UsageError(
       `${file}, line ${ragged.line}: it has ${ragged.cells.length} columns instead of ${headings.length}`,
-      'complete or remove the line, and write decimals with a point'
+      ragged.cells.some((cell) => cell.startsWith('"'))
+        ? 'remove the line breaks from its cells'
+        : 'complete or remove the line, and write decimals with a point'
     )
   const columns: JobColumns['columns'] = {}
   const named = { ...(isSwf && { gpus: 'processors' }), ...names }
@@ -60,6 +71,8 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
     const column = columnOf(file, headings, field, named)
     if (column !== undefined) columns[field] = column
   }
+  if (names.nodes === BATSIM_RESOURCES && names.gpus === undefined && columns.gpus?.heading === BATSIM_RESOURCES)
+    delete columns.gpus
   if (columns.arrival === undefined)
     throw new UsageError(
       `${file}: which of the columns ${headings.join(', ')} has the arrival times?`,
@@ -72,30 +85,40 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
   }
   if (columns.duration !== undefined || columns.start === undefined) delete columns.end
   const used = new Set(Object.values(columns).map(({ index }) => index))
-  return { rows, separator, columns, unused: headings.filter((heading, index) => heading !== '' && !used.has(index)) }
+  const unused = headings.filter((heading, index) => heading !== '' && !used.has(index))
+  return { rows, separator, columns, unused, warnings }
 }
 
 function columnOf(file: string, headings: readonly string[], field: Field, names: ColumnNames): Column | undefined {
   const name = names[field]
   if (name === 'none') return undefined
-  const columns = headings.map((heading, index) => ({ index, heading, unitMs: unitOf(wordsOf(heading)) }))
+  const columns = headings.map((heading, index) => ({ index, heading, unitMs: unitOfHeading(heading) }))
   if (name !== undefined) {
     if (headings.includes(name)) return columns[headings.indexOf(name)]
     throw new UsageError(`${file} has no column '${name}' for ${field}`, `use one of ${headings.join(', ')}`)
   }
-  const keys = columns.map(({ heading, unitMs }) =>
-    wordsOf(heading)
-      .slice(0, unitMs === undefined ? undefined : -1)
-      .join('')
-  )
+  const keys = headings.map(keyOf)
   const key = HEADINGS[field].split(' ').find((each) => keys.includes(each))
   return key === undefined ? undefined : columns[keys.indexOf(key)]
 }
 
-type Table = Pick<JobColumns, 'rows' | 'separator'> & { headings: readonly string[] }
+/** A heading as `HEADINGS` lists it. */
+function keyOf(heading: string): string {
+  const words = wordsOf(heading)
+  return (unitOf(words) === undefined ? words : words.slice(0, -1)).join('')
+}
 
-function plainTable(file: string, text: string): Table {
-  const { rows, separator } = readTable(text)
+function unitOfHeading(heading: string): number | undefined {
+  // `sacct` gives this column in minutes, although ElapsedRaw is in seconds.
+  return unitOf(wordsOf(heading)) ?? (keyOf(heading) === 'timelimitraw' ? 60_000 : undefined)
+}
+
+type Table = Pick<JobColumns, 'rows' | 'separator'> & { headings: readonly string[]; warnings?: string[] }
+
+function plainTable(file: string, text: string, names: ColumnNames): Table {
+  if (/^ *-{3,}( +-{3,})+ *\r?$/m.test(text) && /^ *JobID(Raw)? /m.test(text))
+    throw new UsageError(`${file}: sacct has cut its cells to a fixed width`, 'run sacct again with --parsable2')
+  const { rows, separator, comments } = readTable(withoutTitle(text, names))
   const [first, ...others] = rows.filter(({ cells }) => cells.some(Boolean))
   if (first === undefined)
     throw new UsageError(`${file}: the file is empty`, 'write a header row, and one job per line')
@@ -111,7 +134,39 @@ function plainTable(file: string, text: string): Table {
   // R writes row names without a heading.
   const hasRowNames = separator === '' && others[0]?.cells.length === first.cells.length + 1
   const headings = first.cells.slice(0, first.cells.findLastIndex(Boolean) + 1)
-  return { headings: hasRowNames ? ['', ...headings] : headings, rows: others, separator }
+  const total = TOTAL.test(others.at(-1)?.cells.find(Boolean) ?? '') ? others.pop() : undefined
+  // A job's name, or a spreadsheet's error such as #N/A, can make a line look like a comment.
+  const hidden = comments.filter(
+    ({ line, cells }) => line > first.line && cells.length === first.cells.length && cells.slice(1).some(isTime)
+  )
+  const warnings = [
+    total && `line ${total.line} of the job trace is left out, because it looks like a row of totals`,
+    hidden[0] &&
+      `${hidden.length} lines of the job trace look like jobs, but are comments because they begin with # or %; the first is line ${hidden[0].line}`
+  ].filter((warning) => warning !== undefined)
+  return { headings: hasRowNames ? ['', ...headings] : headings, rows: others, separator, warnings }
+}
+
+/** Empties the lines above the header, which is the first line with the most known headings. */
+function withoutTitle(text: string, names: ColumnNames): string {
+  const lines = text.split(/\r\n?|\n/)
+  // Excel's `sep=;` above a title still applies.
+  const from = (start: number, end?: number): string =>
+    lines
+      .slice(0, end)
+      .map((line, index) => (index >= start || /^"?sep=/i.test(line) ? line : ''))
+      .join('\n')
+  let best = { start: 0, known: 0 }
+  for (let start = 0; start < MAX_TITLE_LINES; start++) {
+    // Each line is split anew, because a comma in a title says nothing about the table's separator.
+    const cells = readTable(from(start, start + MAX_TITLE_LINES)).rows[0]?.cells.filter(Boolean) ?? []
+    if (cells.length > 0 && cells.every(isTime)) break
+    const known = FIELDS.filter((field) =>
+      cells.some((cell) => cell === names[field] || HEADINGS[field].split(' ').includes(keyOf(cell)))
+    ).length
+    if (known > best.known && !cells.some(isTime)) best = { start, known }
+  }
+  return best.start === 0 ? text : from(best.start)
 }
 
 function swfTable(text: string): Table {

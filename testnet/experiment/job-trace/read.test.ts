@@ -1,5 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
+import { UsageError } from '../../../node/app/command/errors.ts'
 import { currentScenario } from '../_scenario.ts'
 
 function read(t: ExecutionContext, content: string | Uint8Array, options = '', file = 'jobs.csv') {
@@ -52,7 +53,85 @@ test("Slurm's resources give the GPUs, and a job that never ran is left out", (t
 })
 
 test("arrival times that may be a spreadsheet's dates get a warning", (t) => {
-  t.regex(read(t, 'arrival,duration\n43934.41,5\n43935.5,5', 'from: 12h').warnings, /read as seconds/)
+  t.regex(
+    read(t, 'arrival,duration\n43934.41,5\n43935.5,5', 'from: 12h').warnings,
+    /read as seconds.*dates: spreadsheet/
+  )
+})
+
+const FIRST_JOB = 'submit,duration\n2026-03-02 00:00,1\n'
+
+for (const [date, atMs, options] of [
+  ['2 Mar 2026 0:10', 600_000],
+  ['02-MAR-2026 00:10:30', 630_000],
+  ['"March 2, 2026, 12:10 AM"', 600_000],
+  ['2 Mar 2026 12:10 pm +12:00', 600_000],
+  ['02.03.2026 00:10', 600_000],
+  ['2026-03-02 UTC', 0],
+  ['2026/3/2 0:10', 600_000],
+  ['02/03/2026 00:10', 600_000, 'dates: day-first'],
+  ['3/2/26 0:10', 600_000, 'dates: month-first'],
+  ['03.02.2026 00:10', 600_000, 'dates: month-first'],
+  ['3/2/2026 0:10,1\n3/15/2026', 600_000],
+  ['2/3/2026 0:10,1\n15/3/2026', 600_000]
+] as const)
+  test(`the date ${JSON.stringify(date)} is read`, (t) => {
+    t.is(read(t, `${FIRST_JOB}${date},1`, options).jobs[1], `3 - ${atMs} 1000 - - -`)
+  })
+
+test("a spreadsheet's dates are read if the scenario says so", (t) => {
+  const { jobs, warnings } = read(t, 'submit,start,end\n46083.25,46083.5,46083.75', 'dates: spreadsheet')
+  t.deepEqual(jobs, ['2 - 0 21600000 - - -'])
+  t.notRegex(warnings, /read as seconds/)
+})
+
+for (const [text, durationMs, options] of [
+  ['arrival,duration\n1,3.600', 3_600],
+  ['arrival,duration\n1,"3,600.5"', 3_600_500],
+  ['arrival,duration\n1,"3,600"', 3_600_000, 'decimal: point'],
+  ['arrival,duration\n1,"3,600"', 3_600, 'decimal: comma'],
+  ['arrival;duration\n1;3.600', 3_600_000, 'decimal: comma'],
+  ['arrival;duration\n1,0;3.600', 3_600_000],
+  ['arrival;duration\n1.0;3.600', 3_600],
+  ['arrival;duration\n1;0,125', 125],
+  ['arrival;duration\n1;3\u00a0600,5', 3_600_500]
+] as const)
+  test(`${JSON.stringify(text)} lasts ${durationMs} ms`, (t) => {
+    t.deepEqual(read(t, text, options).jobs, [`2 - 1000 ${durationMs} - - -`])
+  })
+
+for (const title of ['Jobs of March||\n||', 'Jobs, March\nSubmitted: 2026-03-31', 'sep=|\nTime||Resources'])
+  test(`the title ${JSON.stringify(title)} is skipped`, (t) => {
+    const text = `${title}\nSubmit|Elapsed|AllocTRES\n1|5|cpu=8,gres/gpu=2`
+    t.deepEqual(read(t, text).jobs, ['4 - 1000 5000 - 1 2'])
+  })
+
+test('a row of totals, and a comment that looks like a job, are left out with a warning', (t) => {
+  const { jobs, warnings } = read(t, 'id,arrival,duration\na,1,5\n#N/A,2,5\n# one, two, three\nTotal,3,10')
+  t.deepEqual(jobs, ['a - 1000 5000 - - -'])
+  t.regex(warnings, /line 5 .* totals/)
+  t.regex(warnings, /1 lines .* are comments .* line 3/)
+})
+
+test("sacct's raw time limit is in minutes, and jobs that exceed their limit are counted", (t) => {
+  const text = `JobIDRaw|JobName|Submit|ElapsedRaw|TimelimitRaw|AllocNodes
+1|a|0|1800|60|2
+1.batch|batch|0|1800||1
+2|b|0|1830|30|1`
+  for (const options of ['', 'columns: {limit: TimelimitRaw}']) {
+    const { jobs, warnings } = read(t, text, options)
+    t.deepEqual(jobs, ['1 - 0 1800000 3600000 2 -', '2 - 0 1830000 1800000 1 -'])
+    t.regex(warnings, /1 of 2 jobs exceed their time limit/)
+  }
+  t.notRegex(read(t, text, 'columns: {limit: none}').warnings, /time limit/)
+})
+
+test("Batsim's resources are GPUs, unless they are named as nodes", (t) => {
+  const text = `job_id,submission_time,requested_number_of_resources,requested_time,starting_time,execution_time,finish_time
+1,1.000000,2,-1.000000,3.000000,10.500000,13.500000
+2,2.000000,2,60.000000,,,`
+  t.deepEqual(read(t, text).jobs, ['1 - 1000 10500 - 1 2'])
+  t.deepEqual(read(t, text, 'columns: {nodes: requested_number_of_resources}').jobs, ['1 - 1000 10500 - 2 -'])
 })
 
 const SWF = `; Version: 2.2
@@ -85,7 +164,23 @@ test('units, clock times, decimal commas and named columns are understood', (t) 
   ])
 })
 
+for (const [text, key] of [
+  ['submit,duration\n02/03/2026,1', 'dates'],
+  ['submit,duration\n15/03/2026,1\n03/15/2026,1', 'dates'],
+  ['submit,duration\n15.03.26,1', 'dates'],
+  ['arrival,duration\n1,"3,600"', 'decimal'],
+  ['arrival;duration\n1;3.600', 'decimal']
+] as const)
+  test(`${JSON.stringify(text)} is ambiguous without the key ${key}`, (t) => {
+    const { message, hint } = t.throws(() => read(t, text), { instanceOf: UsageError })
+    t.regex(message, /line 2, column/)
+    t.true(hint.includes(`workload.jobs.trace.${key}`))
+  })
+
 for (const [text, message] of [
+  ['submit,duration\n30 Feb 2026,1', /'30 Feb 2026' is not accepted/],
+  ['submit,duration\n2 Mar 2026 10:00 CET,1', /CET' is not accepted/],
+  ['JobID     Submit\n----- ----------\n1     2026-03-0+', /fixed width/],
   ['arrival,duration\n1,soon', /line 2, column duration: 'soon'/],
   ['arrival,duration\n1,2,5', /line 2: it has 3 columns instead of 2/],
   ['arrival,duration,gpus\n1,2', /line 2: it has 2 columns instead of 3/],

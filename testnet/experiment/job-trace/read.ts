@@ -2,9 +2,9 @@
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { durationMs, type JobTrace, type Scenario, type TracedJob } from '../../sim/scenario/scenario.ts'
 import { type ColumnNames, type JobColumns, readColumns } from './columns.ts'
-import { type JobValues, valuesOf } from './values.ts'
+import { type JobValues, type Notation, readValues } from './values.ts'
 
-export interface TraceOptions extends Pick<Scenario, 'population' | 'phases'> {
+export interface TraceOptions extends Pick<Scenario, 'population' | 'phases'>, Notation {
   columns: ColumnNames
   /** The GPUs on each node, if the trace does not say. */
   gpus: number
@@ -25,7 +25,7 @@ const SLURM_STEP = /^(.+)\.(?:batch|extern|interactive|\d+)$/
 /** @throws UsageError if the trace is invalid, or has no job for this run */
 export function readJobTrace(file: string, text: string, options: TraceOptions): JobTrace {
   const table = readColumns(file, text, options.columns)
-  const all = table.rows.map((row) => valuesOf(file, table, row))
+  const all = readValues(file, table, options)
   const firstMs = all.reduce((first, { atMs = Infinity }) => Math.min(first, atMs), Infinity)
   const originMs = (firstMs > MAX_RELATIVE_TIME_MS ? firstMs : 0) + options.fromMs
   const ids = new Set(all.map(({ id }) => id))
@@ -49,15 +49,22 @@ export function readJobTrace(file: string, text: string, options: TraceOptions):
   const { unused } = table
   const lastMs = all.reduce((last, { atMs = 0 }) => Math.max(last, atMs), 0)
   const mayBeDays =
-    table.columns.arrival?.unitMs === undefined && firstMs > SERIAL_DATES_MS[0] && lastMs < SERIAL_DATES_MS[1]
+    options.dates !== 'spreadsheet' &&
+    table.columns.arrival?.unitMs === undefined &&
+    firstMs > SERIAL_DATES_MS[0] &&
+    lastMs < SERIAL_DATES_MS[1]
+  const overLimit = jobs.filter(({ durationMs: ranMs = 0, limitMs = Infinity }) => ranMs > limitMs).length
   const warnings = [
     mayBeDays &&
-      "the arrival times are read as seconds; if they are a spreadsheet's dates, save them like 2026-01-31 10:00:00",
+      "the arrival times are read as seconds; if they are a spreadsheet's dates, save them like 2026-01-31 10:00:00, or set workload.jobs.trace.dates: spreadsheet",
+    ...table.warnings,
     unused.length > 0 &&
       `the job trace has columns that are not used: ${unused.join(', ')}; workload.jobs.trace.columns can assign them`,
     reasons !== '' && `${jobs.length} of ${all.length} jobs in the trace are used; left out: ${reasons}`,
     roundedUp > 0 &&
-      `${roundedUp} jobs get more GPUs than in the trace, since each node of a job has the same whole number`
+      `${roundedUp} jobs get more GPUs than in the trace, since each node of a job has the same whole number`,
+    overLimit > 0 &&
+      `${overLimit} of ${jobs.length} jobs exceed their time limit in the trace, so they can end as term-over, without a slowdown; to let them finish, set workload.jobs.trace.columns.limit: none`
   ]
   return { jobs: jobs.sort((a, b) => a.atMs - b.atMs), warnings: warnings.filter((each) => each !== false) }
 }

@@ -1,14 +1,10 @@
-/** Parses the cells of one line of a job trace. */
+/** Parses the cells of a job trace. */
 import { UsageError } from '../../../node/app/command/errors.ts'
 import type { Row } from '../../sim/churn/trace-table.ts'
-import {
-  isUnknown,
-  mayHaveThousands,
-  numberOf,
-  parseTimestampMs,
-  THOUSANDS_SEPARATOR_ERROR
-} from '../../sim/churn/trace-time.ts'
+import { isUnknown, numberOf, parseTimestampMs, THOUSANDS_SEPARATOR_ERROR } from '../../sim/churn/trace-time.ts'
 import type { Field, JobColumns } from './columns.ts'
+import { type DateOrder, dateOrderOf, isoDate } from './dates.ts'
+import { type DecimalMark, decimalMarkOf, plainNumber } from './numbers.ts'
 
 /** A job as its trace has it. A value is undefined if its column is missing, or if the cell marks it as unknown. */
 export interface JobValues {
@@ -22,15 +18,46 @@ export interface JobValues {
   user: string | undefined
 }
 
+/** What a scenario says about the dates and numbers in its trace. */
+export interface Notation {
+  dates?: DateOrder | 'spreadsheet' | undefined
+  decimal?: DecimalMark | undefined
+}
+
+/** The notation that the cells of a trace show. */
+interface ShownNotation {
+  order: DateOrder | undefined
+  mark: DecimalMark | undefined
+}
+
 type Parser = (cell: string, unitMs: number | undefined) => number | undefined
 
+const DAY_MS = 86_400_000
 /** How the Standard Workload Format and Slurm mark a missing value. */
-const MISSING = /^(-1(\.0*)?|unknown|unlimited|partition_limit)$/i
+const MISSING = /^(-1([.,]0*)?|unknown|unlimited|invalid|partition_limit)$/i
 /** A duration as Slurm and pandas write it: `1-02:03:04` or `1 days 02:03:04`. */
 const CLOCK_DURATION = /^(?:(\d+)(?:-| days?,? ))?(\d+):(\d\d):(\d\d(?:\.\d+)?)$/
 
 /** @throws UsageError that names the line and the column */
-export function valuesOf(file: string, { columns, separator }: JobColumns, { line, cells }: Row): JobValues {
+export function readValues(file: string, table: JobColumns, notation: Notation): JobValues[] {
+  const cellsOf = (fields: Field[]): string[] =>
+    fields.flatMap((field) => table.rows.flatMap(({ cells }) => cells[table.columns[field]?.index ?? -1] ?? []))
+  const moments = cellsOf(['arrival', 'start', 'end'])
+  const shown = {
+    order: dateOrderOf(moments),
+    mark: decimalMarkOf(moments.concat(cellsOf(['duration', 'limit', 'nodes', 'gpus'])))
+  }
+  return table.rows.map((row) => valuesOf(file, table, row, notation, shown))
+}
+
+function valuesOf(
+  file: string,
+  { columns, separator }: JobColumns,
+  { line, cells }: Row,
+  { dates, decimal }: Notation,
+  shown: ShownNotation
+): JobValues {
+  const where = (field: Field): string => `${file}, line ${line}, column ${columns[field]?.heading}: '${text(field)}'`
   const text = (field: Field): string | undefined => {
     const cell = cells[columns[field]?.index ?? -1]
     return cell === undefined || isUnknown(cell) || MISSING.test(cell) ? undefined : cell
@@ -38,17 +65,34 @@ export function valuesOf(file: string, { columns, separator }: JobColumns, { lin
   const number = (field: Field, parse: Parser, hint: string): number | undefined => {
     const cell = text(field)
     if (cell === undefined) return undefined
-    const where = `${file}, line ${line}, column ${columns[field]?.heading}: '${cell}'`
-    if (mayHaveThousands(cell, separator)) throw new UsageError(`${where} ${THOUSANDS_SEPARATOR_ERROR}`)
-    const value = parse(cell, columns[field]?.unitMs)
+    // Programs write 3.600 for 3.6. Spreadsheets that mean 3600 separate their columns by semicolons.
+    const usualMark = separator !== ';' && cell.includes('.') ? 'point' : undefined
+    const plain = plainNumber(cell, decimal ?? shown.mark ?? usualMark)
+    if (plain === undefined)
+      throw new UsageError(
+        `${where(field)} ${THOUSANDS_SEPARATOR_ERROR}`,
+        'or set workload.jobs.trace.decimal to the mark before decimals: point or comma'
+      )
+    const value = parse(plain, columns[field]?.unitMs)
     if (value !== undefined && value >= 0) return value
     throw new UsageError(
-      `${where} is not accepted`,
+      `${where(field)} is not accepted`,
       field === 'arrival' ? hint : `${hint}, or leave the column out with trace.columns.${field}: none`
     )
   }
-  const moment = (field: Field): number | undefined =>
-    number(field, parseTimestampMs, 'write seconds or a date like 2026-01-31T10:00:00Z')
+  const moment = (field: Field): number | undefined => {
+    const parse: Parser = (cell, unitMs) => {
+      const ms = parseTimestampMs(cell, dates === 'spreadsheet' ? DAY_MS : unitMs)
+      if (ms !== undefined) return ms
+      const iso = isoDate(cell, dates === 'spreadsheet' ? undefined : dates, shown.order)
+      if (iso !== undefined) return parseTimestampMs(iso, undefined)
+      throw new UsageError(
+        `${where(field)} is an ambiguous date`,
+        'set workload.jobs.trace.dates to day-first or month-first, or write dates like 2026-01-31T10:00:00Z'
+      )
+    }
+    return number(field, parse, 'write seconds or a date like 2026-01-31T10:00:00Z')
+  }
   const span = (field: Field): number | undefined => number(field, parseDurationMs, 'write seconds or HH:MM:SS')
   const hasRun = columns.start === undefined || text('start') !== undefined || Boolean(span('duration'))
   const ranMs = columns.end === undefined ? NaN : (moment('end') ?? NaN) - (moment('start') ?? NaN)
