@@ -45,7 +45,7 @@ interface GracePeriod {
 
 /**
  * The work of one lease. `stop` can be called at any time and ends whatever is under way. A failure is reported once,
- * as `workFailed`. After `stop`, only `stopped` is reported.
+ * as `workFailed`. After `stop`, no exit or failure is reported, and the last report is `stopped`.
  */
 export class LeaseWork {
   readonly lease: LeaseKey
