@@ -52,16 +52,16 @@ function takeLock(program: string): Lock {
   // Detached, because Ctrl+C in the node's terminal does not end its jobs at once.
   const child = spawn(program, INHIBIT_ARGS, { cwd: '/', env: TOOL_ENVIRONMENT, detached: true })
   const { promise, resolve } = Promise.withResolvers<string | undefined>()
-  const timeout = new AwakeTimer(() => {
-    resolve('systemd-logind does not answer')
-    child.kill('SIGKILL')
-  }, HELPER_TIMEOUT_MS)
+  child.once('error', ({ message }) => resolve(message))
   let stderr = ''
   child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()))
-  child.once('error', ({ message }) => resolve(message))
   child.once('close', () => resolve(NO_LOGIND.test(stderr) ? undefined : lastLines(stderr) || 'systemd-inhibit failed'))
   // `cat` starts only once the lock is held, and then echoes this line.
   child.stdin.on('error', () => {}).write('\n')
   child.stdout.once('data', () => resolve(undefined))
+  const timeout = new AwakeTimer(() => {
+    resolve('systemd-logind does not answer')
+    child.kill('SIGKILL')
+  }, HELPER_TIMEOUT_MS)
   return { problem: promise.finally(() => timeout.clear()), release: () => child.stdin.end() }
 }
