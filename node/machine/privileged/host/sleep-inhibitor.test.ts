@@ -25,11 +25,22 @@ test('one lock names Swarm, blocks only sleep, and can be taken again after its 
   for (const round of [1, 2]) {
     t.deepEqual(await Promise.all([inhibitor.set(true), inhibitor.set(true)]), [undefined, undefined])
     t.true(isHeld())
-    t.is(calls().match(/^--what=sleep --mode=block --who=Swarm /gm)?.length, round)
+    t.is(calls().match(/^--mode=block-weak --what=sleep --who=Swarm /gm)?.length, round)
     await inhibitor.set(false)
     await until(() => !isHeld(), 30_000)
     t.false(isHeld())
   }
+})
+
+test('an older systemd gets the mode that it knows', async (t) => {
+  const refusal = 'echo "Failed to inhibit: Invalid mode specification block-weak" >&2; exit 1'
+  const { program, isHeld } = fakeProgram(t, `[ "$1" = --mode=block ] || { ${refusal}; }; ${HOLD}`)
+  const inhibitor = new SleepInhibitor(() => program)
+  t.is(await inhibitor.set(true), undefined)
+  t.true(isHeld())
+  await inhibitor.set(false)
+  await until(() => !isHeld(), 30_000)
+  t.false(isHeld())
 })
 
 test('the lock is released when its owner is killed', async (t) => {
