@@ -139,7 +139,7 @@ export const PROGRAM_FIELDS = {
     "providers that may see the job: mine, friends, friends' names like anna,ben, member:NAME, attested, or anyone (default: the only setting, or else anyone)",
     { topic: 'selection', to: 'job.only', page: '../guides/privacy.md' }
   ),
-  withinSetting: field(booleanFlag, 'apply the only setting in addition to --only, which otherwise replaces it', {
+  withinSetting: field(booleanFlag, 'apply your `swarm only` rule as well; by default, --only replaces it', {
     topic: 'selection',
     to: 'job.withinSetting',
     isFlagOnly: true,
