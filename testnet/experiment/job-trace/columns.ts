@@ -2,6 +2,7 @@
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { readTable, type Row } from '../../sim/churn/trace-table.ts'
 import { isTime, unitOf, wordsOf } from '../../sim/churn/trace-time.ts'
+import { isTimeOrDate } from './dates.ts'
 
 /** The headings that published traces use for each field, best first, without their unit, case and punctuation. */
 const HEADINGS = {
@@ -11,7 +12,7 @@ const HEADINGS = {
   start: 'start starttime started scheduledtime startingtime',
   end: 'end endtime ended finishtime deletiontime',
   nodes: 'nodes numnodes nodenum nnodes allocnodes reqnodes',
-  gpus: 'gpus gpu numgpu numgpus gpunum ngpus alloctres reqtres requestednumberofresources',
+  gpus: 'gpus gpu numgpu numgpus gpunum ngpus alloctres reqtres requestednumberofresources requestednumberofprocessors',
   limit: 'limit timelimit requestedtime timelimitraw',
   user: 'user userid username uid',
   id: 'id job jobid jobidraw name jobname'
@@ -46,8 +47,6 @@ const SWF_HEADINGS =
 /** The statuses of the parts of a preempted job, which has a line of its own too. */
 const SWF_PARTIAL_STATUSES: ReadonlySet<string> = new Set(['2', '3', '4'])
 
-/** Batsim's resources become GPUs, unless the scenario takes them for nodes. */
-const BATSIM_RESOURCES = 'requested_number_of_resources'
 /** How many lines to search for the header, which may have a title above it. */
 const MAX_TITLE_LINES = 20
 /** The first cell of a spreadsheet's row of sums. `sum` could be the name of a job. */
@@ -71,8 +70,12 @@ export function readColumns(file: string, text: string, names: ColumnNames): Job
     const column = columnOf(file, headings, field, named)
     if (column !== undefined) columns[field] = column
   }
-  if (names.nodes === BATSIM_RESOURCES && names.gpus === undefined && columns.gpus?.heading === BATSIM_RESOURCES)
+  // Batsim's resources become GPUs, unless the scenario takes them for nodes.
+  if (names.gpus === undefined && columns.gpus?.heading === names.nodes && names.nodes?.startsWith('requested_number'))
     delete columns.gpus
+  // Outside of Batsim, an execution time may be CPU time, or lack its unit. A start and an end are unambiguous.
+  const isExecutionTime = names.duration === undefined && keyOf(columns.duration?.heading ?? '') === 'executiontime'
+  if (isExecutionTime && columns.start !== undefined && columns.end !== undefined) delete columns.duration
   if (columns.arrival === undefined)
     throw new UsageError(
       `${file}: which of the columns ${headings.join(', ')} has the arrival times?`,
@@ -122,13 +125,13 @@ function plainTable(file: string, text: string, names: ColumnNames): Table {
   const [first, ...others] = rows.filter(({ cells }) => cells.some(Boolean))
   if (first === undefined)
     throw new UsageError(`${file}: the file is empty`, 'write a header row, and one job per line')
-  if (first.cells.some(isTime)) {
-    if (first.cells.length === 1) return { headings: ['arrival'], rows: [first, ...others], separator }
+  if (first.cells.length === 1 && first.cells.every(isTimeOrDate))
+    return { headings: ['arrival'], rows: [first, ...others], separator }
+  if (first.cells.some(isTime))
     throw new UsageError(
       `${file}, line ${first.line}: the columns have no names`,
       'add a header row like arrival,duration,gpus,user'
     )
-  }
   if (first.cells.filter(Boolean).length === 1 && (others[0]?.cells.filter(Boolean).length ?? 0) > 2)
     throw new UsageError(`${file}, line ${first.line}: this is no header row`, 'remove titles, or begin them with #')
   // R writes row names without a heading.
@@ -137,7 +140,7 @@ function plainTable(file: string, text: string, names: ColumnNames): Table {
   const total = TOTAL.test(others.at(-1)?.cells.find(Boolean) ?? '') ? others.pop() : undefined
   // A job's name, or a spreadsheet's error such as #N/A, can make a line look like a comment.
   const hidden = comments.filter(
-    ({ line, cells }) => line > first.line && cells.length === first.cells.length && cells.slice(1).some(isTime)
+    ({ line, cells }) => line > first.line && cells.length === first.cells.length && cells.slice(1).some(isTimeOrDate)
   )
   const warnings = [
     total && `line ${total.line} of the job trace is left out, because it looks like a row of totals`,
@@ -147,7 +150,7 @@ function plainTable(file: string, text: string, names: ColumnNames): Table {
   return { headings: hasRowNames ? ['', ...headings] : headings, rows: others, separator, warnings }
 }
 
-/** Empties the lines above the header, which is the first line with the most known headings. */
+/** Empties the lines above the header, which is the first line that ranks highest as one. */
 function withoutTitle(text: string, names: ColumnNames): string {
   const lines = text.split(/\r\n?|\n/)
   // Excel's `sep=;` above a title still applies.
@@ -156,17 +159,24 @@ function withoutTitle(text: string, names: ColumnNames): string {
       .slice(0, end)
       .map((line, index) => (index >= start || /^"?sep=/i.test(line) ? line : ''))
       .join('\n')
-  let best = { start: 0, known: 0 }
+  let best = { start: 0, rank: 0 }
   for (let start = 0; start < MAX_TITLE_LINES; start++) {
     // Each line is split anew, because a comma in a title says nothing about the table's separator.
     const cells = readTable(from(start, start + MAX_TITLE_LINES)).rows[0]?.cells.filter(Boolean) ?? []
     if (cells.length > 0 && cells.every(isTime)) break
-    const known = FIELDS.filter((field) =>
-      cells.some((cell) => cell === names[field] || HEADINGS[field].split(' ').includes(keyOf(cell)))
-    ).length
-    if (known > best.known && !cells.some(isTime)) best = { start, known }
+    const rank = headerRank(cells, names)
+    if (rank > best.rank) best = { start, rank }
   }
   return best.start === 0 ? text : from(best.start)
+}
+
+/** Counts the known headings. The arrival's outweighs all others, which a job's `user1` and `job1` resemble too. */
+function headerRank(cells: readonly string[], names: ColumnNames): number {
+  if (cells.some(isTime)) return 0
+  const known = FIELDS.filter((field) =>
+    cells.some((cell) => cell === names[field] || HEADINGS[field].split(' ').includes(keyOf(cell)))
+  )
+  return known.length + (known.includes('arrival') ? FIELDS.length : 0)
 }
 
 function swfTable(text: string): Table {

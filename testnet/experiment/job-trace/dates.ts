@@ -1,4 +1,5 @@
 /** Rewrites dates as people and spreadsheets write them into ISO 8601. */
+import { isTime } from '../../sim/churn/trace-time.ts'
 
 export const DATE_ORDERS = ['day-first', 'month-first'] as const
 export type DateOrder = (typeof DATE_ORDERS)[number]
@@ -42,6 +43,11 @@ export function isoDate(cell: string, order?: DateOrder, shownOrder?: DateOrder)
   const known = order ?? shownOrder ?? (separator === '.' ? 'day-first' : undefined)
   if (known === undefined) return undefined
   return known === 'day-first' ? iso(year, second, first) : iso(year, first, second)
+}
+
+/** Whether a cell is a number or a date in any notation, and so no heading. */
+export function isTimeOrDate(cell: string): boolean {
+  return isTime(cell) || DATE_ORDERS.some((order) => isTime(isoDate(cell, order) ?? cell))
 }
 
 function monthNumber(word: string): number | undefined {

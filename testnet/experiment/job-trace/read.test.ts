@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
 import { UsageError } from '../../../node/app/command/errors.ts'
 import { currentScenario } from '../_scenario.ts'
+import { readColumns } from './columns.ts'
 
 function read(t: ExecutionContext, content: string | Uint8Array, options = '', file = 'jobs.csv') {
   const yaml = `phases: {measure: 1h}
@@ -105,6 +106,31 @@ for (const title of ['Jobs of March||\n||', 'Jobs, March\nSubmitted: 2026-03-31'
     const text = `${title}\nSubmit|Elapsed|AllocTRES\n1|5|cpu=8,gres/gpu=2`
     t.deepEqual(read(t, text).jobs, ['4 - 1000 5000 - 1 2'])
   })
+
+test('a job whose cells resemble headings is not taken for the header', (t) => {
+  t.deepEqual(read(t, 'Submitted,Elapsed,A,B,C\n15/03/2026,0:00:01,user1,job1,gpu').jobs, ['2 - 0 1000 - - -'])
+  t.deepEqual(read(t, 'submit,elapsed,a,b,c\nNA,NA,user1,job1,gpu\n5,1,,,').jobs, ['3 - 5000 1000 - - -'])
+})
+
+test('dates in any notation mark a line as a job', (t) => {
+  t.is(readColumns('jobs.txt', '15/03/2026 10:00\n15/03/2026 10:01', {}).rows.length, 2)
+  t.regex(
+    read(t, 'id,submit,elapsed\na,15/03/2026,0:00:01\n#N/A,15/03/2026,0:00:01').warnings,
+    /1 lines .* are comments/
+  )
+})
+
+test('a start and an end outrank an execution time, unless the scenario names it', (t) => {
+  const text = 'submit,start,end,execution_time\n1,2,12,80'
+  t.deepEqual(read(t, text).jobs, ['2 - 1000 10000 - - -'])
+  t.deepEqual(read(t, text, 'columns: {duration: execution_time}').jobs, ['2 - 1000 80000 - - -'])
+})
+
+test("an older Batsim's processors are read like its resources", (t) => {
+  const text = 'jobID,submission_time,requested_number_of_processors,execution_time\n7,1,2,5'
+  t.deepEqual(read(t, text).jobs, ['7 - 1000 5000 - 1 2'])
+  t.deepEqual(read(t, text, 'columns: {nodes: requested_number_of_processors}').jobs, ['7 - 1000 5000 - 2 -'])
+})
 
 test('a row of totals, and a comment that looks like a job, are left out with a warning', (t) => {
   const { jobs, warnings } = read(t, 'id,arrival,duration\na,1,5\n#N/A,2,5\n# one, two, three\nTotal,3,10')
