@@ -50,6 +50,9 @@ export interface ServiceState {
 /** This timeout is long, because stopping the service waits for hosted jobs to finish. */
 const COMMAND_TIMEOUT_MS = 8 * 86_400_000
 
+/** The targets that a user's systemd starts without a login. */
+const BOOT_TARGETS = ['default', 'timers', 'sockets', 'paths']
+
 export const THIS_OS: OperatingSystem = {
   platform: process.platform,
   uid: process.getuid?.() ?? 0,
@@ -168,24 +171,30 @@ export class Service {
     if (!wasEnabled) writeFileSync(this.#lingerMarker, '')
   }
 
-  /** Undoes `#enableLinger`, unless another of the user's services starts at boot by now. */
+  /** Undoes `#enableLinger`, unless another of the user's services, timers or sockets starts at boot by now. */
   async #restoreLinger(): Promise<void> {
-    if (!existsSync(this.#lingerMarker) || namesIn(join(dirname(this.file), 'default.target.wants')).length > 0) return
+    const hasUnits = (target: string): boolean => namesIn(join(dirname(this.file), `${target}.target.wants`)).length > 0
+    if (!existsSync(this.#lingerMarker) || BOOT_TARGETS.some(hasUnits)) return
     await this.#os.run('loginctl', ['disable-linger'])
     rmSync(this.#lingerMarker)
   }
 
   /** Stops the service, letting hosted jobs finish first, and removes it. Returns false if it was not installed. */
   async remove(): Promise<boolean> {
+    const isInstalled = existsSync(this.file)
+    if (isInstalled) await this.#removeUnit()
+    // Last, because jobs may run for hours while the service stops.
     if (this.#isSystem) this.#needrestart.remove()
-    if (!existsSync(this.file)) return false
+    return isInstalled
+  }
+
+  async #removeUnit(): Promise<void> {
     if (this.#isMac) await this.#os.run('launchctl', ['bootout', this.#launchdTarget]).catch(() => '')
     else if (this.#os.hasSystemd()) await this.#systemctl('disable', '--now', this.name)
     rmSync(this.file, { force: true })
-    if (this.#isMac || !this.#os.hasSystemd()) return true
+    if (this.#isMac || !this.#os.hasSystemd()) return
     await this.#systemctl('daemon-reload')
     await this.#restoreLinger()
-    return true
   }
 
   async state(): Promise<ServiceState> {

@@ -93,6 +93,14 @@ test('needrestart spares a system service until it is removed', async (t) => {
   t.false(existsSync(os.needrestartDir))
 })
 
+test('needrestart spares a service until it has stopped', async (t) => {
+  const { os } = fakeOs(t)
+  await new Service('/srv/node', os).install(OPTIONS, true)
+  const run = async (): Promise<string> => await Promise.reject(new Error('interrupted'))
+  await t.throwsAsync(new Service('/srv/node', { ...os, run }).remove())
+  t.true(existsSync(os.needrestartDir))
+})
+
 test("an update excludes an older service from needrestart, but not the owner's own unit, and keeps edits", async (t) => {
   const { os } = fakeOs(t)
   const service = new Service('/srv/node', os)
@@ -114,9 +122,10 @@ test("an update excludes an older service from needrestart, but not the owner's 
 })
 
 for (const [title, linger, otherUnit, isDisabled] of [
-  ['ends the lingering that Swarm enabled', 'no', '', true],
-  ['keeps lingering that was enabled before', 'yes', '', false],
-  ['keeps lingering for another service', 'no', 'syncthing.service', false]
+  ['ends the lingering that Swarm enabled', 'no', 'default.target.wants', true],
+  ['keeps lingering that was enabled before', 'yes', 'default.target.wants', false],
+  ['keeps lingering for another service', 'no', 'default.target.wants/syncthing.service', false],
+  ['keeps lingering for a timer', 'no', 'timers.target.wants/backup.timer', false]
 ] as const)
   test(`removing a user's service ${title}`, async (t) => {
     const ran: string[] = []
@@ -129,7 +138,7 @@ for (const [title, linger, otherUnit, isDisabled] of [
     await service.install(OPTIONS, true)
     await service.install(OPTIONS, true)
     t.false(existsSync(os.needrestartDir))
-    mkdirSync(join(service.file, '../default.target.wants', otherUnit), { recursive: true })
+    mkdirSync(join(service.file, '..', otherUnit), { recursive: true })
     await service.remove()
     t.is(ran.includes('disable-linger'), isDisabled)
   })
