@@ -1,6 +1,6 @@
 /** A disk that keeps only what POSIX promises, fed with the system calls that strace has recorded. */
 import { dirname } from 'node:path'
-import { isWithin } from '../../machine/privileged/host/within.ts'
+import { isWithin, pathsOverlap } from '../../machine/privileged/host/within.ts'
 
 export const STRACE = [
   ...['strace', '-f', '-qq', '-y', '--seccomp-bpf', '-s', '1024', '-e', 'status=successful', '-e'],
@@ -28,7 +28,7 @@ export function lossesIn(trace: string): Map<string, string[]> {
       losses.set(path, [
         ...(known.has(path) ? [] : ['it was never written']),
         ...[...bytes].filter((each) => isWithin(each, path)).map((each) => `bytes of ${each}`),
-        ...[...names].filter((each) => isWithin(each, path) || isWithin(path, each)).map((each) => `name of ${each}`)
+        ...[...names].filter((each) => pathsOverlap(each, path)).map((each) => `name of ${each}`)
       ])
     } else if (call.startsWith('mkdir')) name(first)
     else if (call === 'openat' && line.includes('O_CREAT') && !known.has(first)) name(first)

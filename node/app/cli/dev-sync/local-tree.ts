@@ -5,7 +5,7 @@
 import { type FSWatcher, watch } from 'node:fs'
 import { basename, dirname, join, matchesGlob } from 'node:path'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
-import { isWithin } from '../../../machine/privileged/host/within.ts'
+import { pathsOverlap } from '../../../machine/privileged/host/within.ts'
 import { isCredentialFile } from '../../../files/archive/credential-files.ts'
 import { IGNORE_FILES, type IgnoreRules } from '../../../files/archive/ignore-rules.ts'
 import { ARCHIVE_LIMITS, formatMib } from '../../../files/archive/limits.ts'
@@ -123,8 +123,7 @@ export class LocalTree {
   /** Whether the session got this path only through `--include`. It is not synced, and must not be deleted there. */
   isOnlyIncluded(path: string): boolean {
     const file = join(this.dir, path)
-    const covers = (each: string): boolean =>
-      isWithin(file, each) || isWithin(each, file) || matchesGlob(file, `${each}{,/**}`)
+    const covers = (each: string): boolean => pathsOverlap(file, each) || matchesGlob(file, `${each}{,/**}`)
     if (this.entries.has(path) || !this.included.some(covers)) return false
     return lstatIfExists(pathIn(this.dir, path)) !== undefined
   }

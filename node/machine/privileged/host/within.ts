@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 
 /**
- * Whether a path is this directory or lies below it. Both are absolute, or relative to the same directory. Links are
- * not resolved.
+ * Whether a path is this directory or lies below it. Both are absolute, or both lie below the directory that they
+ * are relative to, which rules out `.`. Links are not resolved.
  */
 export function isWithin(path: string, directory: string): boolean {
   return join(path, '/').startsWith(join(directory, '/'))
