@@ -310,3 +310,11 @@ for (const [what, program, message] of [
   test(`a total stops a training with ${what}`, async (t) => {
     await t.throwsAsync(launch('train.py', totalProgram(program)), { message })
   })
+
+test('the advice for wrong ranks depends on how the training was started', async (t) => {
+  const underTorchrun = totalProgram('join(1, 2)', { TORCHELASTIC_RUN_ID: 'a' })
+  const withLightning = totalProgram('import sys; sys.modules["lightning"] = sys; join(1, 2)')
+  await t.throwsAsync(launch('train.py', totalProgram('join(1, 2)')), { message: /ranks\. Start it with torchrun/ })
+  await t.throwsAsync(launch('train.py', underTorchrun), { message: /ranks\. Use torchrun's RANK/ })
+  await t.throwsAsync(launch('train.py', withLightning), { message: /on each\. To use it, replace --total-gpus/ })
+})

@@ -155,6 +155,7 @@ test(`${needs} a training whose ranks cannot be right fails, and names --nodes`,
     const { code, stdout, stderr } = await train(program, launcher)
     t.not(code, 0)
     t.regex(stdout + stderr, problem)
+    t.regex(stderr.slice(stderr.lastIndexOf('last lines:')), /swarm: the providers of this job have 4, 1, 1 GPUs/)
   }
   await stage.checkHistory(t)
 })

@@ -8,11 +8,10 @@ from __future__ import annotations
 import functools
 import os
 import sys
+import traceback
 from typing import Any, NoReturn
 
 from _swarm_hooks.finder import stop
-
-_USE_RANK = "Start it with torchrun, and use its RANK and WORLD_SIZE"
 
 
 def counts() -> list[int]:
@@ -25,6 +24,16 @@ def refuse(problem: str, fix: str = "") -> NoReturn:
     equal = "replace --total-gpus with --nodes and --gpus"
     advice = f"{fix}, or {equal}" if fix else f"To use it, {equal}"
     stop(f"the providers of this job have {layout} GPUs, but {problem}. {advice}")
+
+
+def _refuse_training(problem: str) -> NoReturn:
+    # The stack names the program's line, and lets the job's summary find this error above torchrun's own.
+    traceback.print_stack(sys._getframe(2))
+    if "lightning" in sys.modules or "pytorch_lightning" in sys.modules:
+        refuse(f"{problem}: Lightning assumes the same number on each")
+    if "TORCHELASTIC_RUN_ID" in os.environ:
+        refuse(problem, "Use torchrun's RANK and WORLD_SIZE in the program")
+    refuse(problem, "Start it with torchrun and use its RANK and WORLD_SIZE")
 
 
 def require_value(given: dict[str, str], flag: str, expected: int) -> None:
@@ -44,13 +53,13 @@ def check_process_group(module: Any) -> None:
         rank = _number(args[4] if len(args) > 4 else settings.get("rank"), "RANK")
         gpus = counts()
         if size > sum(gpus):
-            refuse(f"the program expects {size} ranks: like Lightning, it assumes the same number on each")
+            _refuse_training(f"the program expects {size} ranks")
         member = int(os.environ["SWARM_NODE_RANK"])
         first = sum(gpus[:member])
         # torchrun's dynamic rendezvous numbers the members in its own order.
         is_from_torchrun = "TORCHELASTIC_RUN_ID" in os.environ and str(rank) == os.environ.get("RANK")
         if size == sum(gpus) and rank >= 0 and not is_from_torchrun and not first <= rank < first + gpus[member]:
-            refuse(f"the program has computed rank {rank}, which is on another provider", _USE_RANK)
+            _refuse_training(f"the program has computed rank {rank}, which is on another provider")
         return original(*args, **settings)
 
     module.init_process_group = init_process_group
@@ -74,7 +83,7 @@ def check_sampler(module: Any) -> None:
         size, rank = distributed.get_world_size(), distributed.get_rank()
         # Fewer shares are right where several ranks hold one copy of the model.
         if self.num_replicas > size or (self.num_replicas == size and self.rank != rank):
-            refuse(f"rank {rank} of {size} reads the data as rank {self.rank} of {self.num_replicas}", _USE_RANK)
+            _refuse_training(f"rank {rank} of {size} reads the data as rank {self.rank} of {self.num_replicas}")
 
     module.DistributedSampler.__init__ = __init__
 
@@ -92,7 +101,6 @@ def check_steps(module: Any) -> None:
         distributed = sys.modules["torch.distributed"]
         size = distributed.get_world_size() if distributed.is_available() and distributed.is_initialized() else 1
         if size != sum(gpus):
-            fix = "Start it with torchrun, pass --env WORLD_SIZE=1 for separate models"
-            refuse(f"this process trains with {size} of {sum(gpus)} ranks", fix)
+            _refuse_training(f"this process trains with {size} of {sum(gpus)} ranks")
 
     module.register_optimizer_step_pre_hook(check)
