@@ -1,5 +1,5 @@
 /** A Debian VM under qemu, without KVM. Commands run in it over ssh. */
-import { rmSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { shellWord } from '../../node/app/format/text.ts'
 import { GUEST, TAP } from './addresses.ts'
@@ -7,6 +7,7 @@ import { OWNER } from './build/base.ts'
 import type { Disk } from './build/disk.ts'
 import { Daemon } from './daemon.ts'
 import type { Lan } from './lan.ts'
+import { LID_KERNEL_FLAG, LID_TABLE } from './lid.ts'
 import { type CommandResult, type RunOptions, printProgress, type Shell, assertSucceeded } from './shell.ts'
 
 /** All flags after the first three only speed up emulation or allow for its slowness. */
@@ -41,8 +42,11 @@ export class Guest {
   async boot(): Promise<void> {
     printProgress('  booting')
     const { base, image } = this.disk
-    const kernelArgs = ['-kernel', join(base, 'vmlinuz'), '-initrd', join(base, 'initrd'), '-append', KERNEL_FLAGS]
-    const argv = ['qemu-system-x86_64', ...QEMU_FLAGS, ...kernelArgs, '-drive', `file=${image},format=raw,if=virtio`]
+    const kernelFlags = `${KERNEL_FLAGS} ${LID_KERNEL_FLAG}`
+    const kernelArgs = ['-kernel', join(base, 'vmlinuz'), '-initrd', join(base, 'initrd'), '-append', kernelFlags]
+    writeFileSync(`${image}.lid`, LID_TABLE)
+    const devices = ['-drive', `file=${image},format=raw,if=virtio`, '-acpitable', `sig=SSDT,data=${image}.lid`]
+    const argv = ['qemu-system-x86_64', ...QEMU_FLAGS, ...kernelArgs, ...devices]
     const qemu = new Daemon(this.#lan.inside(argv), join(this.#logs, 'console.log'))
     this.#qemu = qemu
     await qemu.until(this.#shell, 'the guest answers', async () => {

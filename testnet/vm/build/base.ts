@@ -32,13 +32,14 @@ const INSTALL_SCRIPT = `
 printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
 apt-get update
 apt-get install -y --no-install-recommends linux-image-cloud-amd64 initramfs-tools zstd e2fsprogs \\
-  systemd systemd-sysv udev dbus sudo openssh-server ufw apparmor procps kmod iproute2
+  systemd systemd-sysv udev dbus sudo openssh-server ufw apparmor procps kmod iproute2 needrestart polkitd
 apt-get clean
 useradd --create-home --shell /bin/bash ${OWNER}; chmod 700 /home/${OWNER}
 systemctl enable systemd-networkd ssh
 
 # Under emulation these cost minutes at a boot: AppArmor's profiles of programs that Swarm never starts, and chores.
 find /etc/apparmor.d -maxdepth 1 -type f ! -name '*bwrap*' ! -name '*userns*' ! -name 'wg*' -delete
+sed -i /pam_systemd/d /etc/pam.d/common-session /etc/pam.d/runuser-l
 systemctl mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service fstrim.timer \\
   serial-getty@ttyS0.service getty@tty1.service getty-static.service
 mkdir -p /etc/systemd/system-generators

@@ -5,6 +5,7 @@ import { attestation, sameImage } from './attestation.ts'
 import { badDisks, changedBoot } from './changed-boot.ts'
 import { apt, datasets, image, requirements } from './contents.ts'
 import { removal, update } from './installation.ts'
+import { needrestart, sleep, sleepRefused } from './interruptions.ts'
 import { memory, ray, sharedJob } from './jobs.ts'
 import { egress, firewall } from './network.ts'
 import { bugReport, doctor, ownJobs, service, setup } from './owner.ts'
@@ -28,6 +29,9 @@ export const SCENARIOS: readonly Scenario[] = [
   bugReport,
   ubuntuProfiles,
   confinement,
+  needrestart,
+  sleep,
+  sleepRefused,
   reboot,
   powerCut,
   removal,

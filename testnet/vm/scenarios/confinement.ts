@@ -8,7 +8,7 @@ import { printProgress } from '../shell.ts'
 import type { Site } from '../site.ts'
 
 const MONITOR_PID_COMMAND = 'systemctl show --value -p MainPID swarm'
-const NODE_PID_COMMAND = String.raw`ss -Hlntp 'sport = 4101' | grep -oPm1 'pid=\K\d+'`
+export const NODE_PID_COMMAND = String.raw`ss -Hlntp 'sport = 4101' | grep -oPm1 'pid=\K\d+'`
 
 /** Prints the real, effective, saved and file system uid of each process of the service with a TCP or UDP port. */
 const LISTENER_UIDS_SCRIPT = String.raw`for pid in $(ss -Hlntup | grep -oP 'pid=\K\d+' | sort -u); do

@@ -26,6 +26,7 @@ export const update: Scenario = {
     printProgress('  swarm update')
     await install(shell, guest.disk.image, 'rm /etc/pip.conf; swarm update /root/swarm.tgz', file)
     await guest.boot()
+    await guest.run('test -s /etc/needrestart/conf.d/swarm.conf')
     await site.waitUntilOffering()
     const source = await shell.run(['tar', '-xOf', file, 'package/dist/source.json'])
     assert.match(await runningVersion(), new RegExp((JSON.parse(source) as { commit: string }).commit.slice(0, 12)))
@@ -44,7 +45,7 @@ const LIST_LEFTOVERS_SCRIPT = `
 systemctl list-unit-files --no-legend 'swarm*' || true
 command -v swarm bwrap wg wireguard-go || true
 find ${DATA_DIR} /root/.local/state/swarm /usr/local/lib/node_modules/swarm /run/netns ! -type d 2> /dev/null | head
-find /sys/fs/cgroup -name 'swarm*'
+find /sys/fs/cgroup /etc/needrestart -name 'swarm*'
 ip -o link | grep -v -e ' lo:' -e ' en' || true
 grep swarm /proc/mounts || true
 pgrep -a 'node|python|MainThread' || true`
