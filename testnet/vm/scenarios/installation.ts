@@ -48,7 +48,7 @@ find ${DATA_DIR} /root/.local/state/swarm /usr/local/lib/node_modules/swarm /run
 find /sys/fs/cgroup /etc/needrestart -name 'swarm*'
 ip -o link | grep -v -e ' lo:' -e ' en' || true
 grep swarm /proc/mounts || true
-pgrep -a 'node|python|MainThread' || true`
+pgrep -a '^(node|python|MainThread)' || true`
 
 export const removal: Scenario = {
   name: 'removal',
