@@ -23,7 +23,8 @@ const SOURCES = [
   '_swarm_site.py',
   '_swarm_startup/__init__.py',
   '_swarm_startup/sitecustomize.py',
-  '_swarm_ray/launchers.py'
+  '_swarm_ray/launchers.py',
+  '_swarm_ray/total.py'
 ]
 
 const FILES = {
