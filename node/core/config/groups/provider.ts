@@ -91,6 +91,7 @@ export const provider = {
   keepAwake: setting<boolean>({
     kind: kinds.boolean,
     default: true,
+    topic: 'common',
     description: 'Keep the machine from suspending while it runs a job'
   }),
   for: optional<number>({
