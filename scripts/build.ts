@@ -59,9 +59,8 @@ const UNUSED_FILES = [
   // Browser bundles.
   'node_modules/{@libp2p/*,@chainsafe/*,@multiformats/*,libp2p,datastore-*}/dist/index.min.js',
   'node_modules/protobufjs/dist',
-  // Type declarations, which those of `swarm/client` never import.
-  'node_modules/{@libp2p/*,libp2p,hono}/dist/**/*.d.ts',
-  'node_modules/zod/**/*.d.{ts,cts}',
+  // Type declarations, which those of `swarm/client` never import. The compiler needs its own for the next build.
+  'node_modules/!(@types|@typescript|typescript)/**/*.d.{ts,cts,mts}',
   // Documentation.
   'node_modules/**/{CHANGELOG.md,typedoc-urls.json}',
   'node_modules/pino/docs',
