@@ -1,6 +1,6 @@
 /** Maps the names in a member's result to the paths at which the local run would have written them. */
 import { join } from 'node:path'
-import { NOTES } from '../../files/transfer/output-folder.ts'
+import { NOTES } from '../../files/transfer/result-notes.ts'
 import { namesIn, statOf } from './disk.ts'
 import type { JobRecord } from './record.ts'
 

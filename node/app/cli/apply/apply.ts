@@ -1,6 +1,6 @@
 /** Applies a result and reports on it, for `swarm job apply` and `swarm run --in-place`. */
 import { isDiskFull } from '../../../core/disk/disk-space.ts'
-import { readDeleted } from '../../../files/transfer/output-folder.ts'
+import { readDeleted } from '../../../files/transfer/result-notes.ts'
 import type { JobView } from '../../../jobs/job.ts'
 import { type Answer, applyResult, isMissed } from '../../apply/apply.ts'
 import { statOf } from '../../apply/disk.ts'

@@ -1,7 +1,7 @@
 /** Compares the results of a job's members after a restart or a loss: which files are there twice, and which are lost. */
 import { posix } from 'node:path'
 import { parseVersion, resultPathOf } from '../../../files/storage/backup-list.ts'
-import { RESTORED_NOTE } from '../../../files/transfer/output-folder.ts'
+import { RESTORED_NOTE } from '../../../files/transfer/result-notes.ts'
 import { isByProduct } from '../../../files/transfer/unshared/by-products.ts'
 import type { MissingFile, ResultFolder } from './folder.ts'
 

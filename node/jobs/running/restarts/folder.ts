@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import * as z from 'zod'
 import { tryParseJsonObject } from '../../../core/text/json.ts'
 import { nameOf, pathIn } from '../../../files/archive/byte-names.ts'
-import { RESTORED_NOTE } from '../../../files/transfer/output-folder.ts'
+import { RESTORED_NOTE } from '../../../files/transfer/result-notes.ts'
 import { RETURNED_FOLDER } from '../../../lease/scaling/files.ts'
 
 const MAX_NOTE_BYTES = 128 * 1024 * 1024

@@ -2,7 +2,7 @@
 import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fittingNames } from '../../../../core/text/some-names.ts'
-import { NOTES } from '../../../../files/transfer/output-folder.ts'
+import { NOTES } from '../../../../files/transfer/result-notes.ts'
 import type { JobResult } from '../../../../jobs/job.ts'
 import { cut } from '../../../format/table.ts'
 import { plain } from '../../../format/text.ts'
