@@ -10,6 +10,8 @@ import { packDirectory } from '../../files/archive/pack.ts'
 import { unpackArchive } from '../../files/archive/unpack.ts'
 import { type Clock, systemClock } from '../../core/clock.ts'
 import { resolveConfig } from '../../core/config/index.ts'
+import { pollUntilReady } from '../../files/transfer/ask.ts'
+import { isTransient, TransferError } from '../../files/transfer/errors.ts'
 import { attemptOwner } from '../../files/transfer/blobs.ts'
 import { createNode } from '../create.ts'
 import type { NodeOverrides } from './assembly/overrides.ts'
@@ -106,7 +108,13 @@ export function doubleWork(stage: Stage): (context: WorkContext) => WorkRuntime 
     const run = async (effect: Extract<WorkEffect, { type: 'startProgram' }>, work: LeaseWork): Promise<void> => {
       const { lease, epoch, requester } = effect
       const { job, attempt } = work.effect
-      const env = await client.fetchEnv(requester, job, attempt, work.stopped.signal)
+      const { signal } = work.stopped
+      // Like a real provider, wait for a requester that is away. At the end of a test, it may be the first to close.
+      const env = await pollUntilReady(
+        async () => await client.fetchEnv(requester, job, attempt, signal),
+        (error) => !(error instanceof TransferError) || isTransient(error),
+        signal
+      )
       const file = join(work.dir, 'program.log')
       await writeFile(file, '')
       const log = new LiveLog(file)
