@@ -10,6 +10,7 @@ import type { Cell, SweepValue } from './cells.ts'
 import type { DataFile } from './files.ts'
 import type { RunOutcome } from './outcome.ts'
 import type { ScenarioFile } from './schema.ts'
+import { isWithin } from '../../node/machine/privileged/host/within.ts'
 
 export const MANIFEST_FORMAT = 'swarm-sim-manifest/1'
 
@@ -166,8 +167,7 @@ export function folderOf({ scenario }: Manifest): string {
 }
 
 function relativeToProject(path: string): string {
-  const relativePath = relative(ROOT, path)
-  return relativePath.startsWith('..') ? path : relativePath === '' ? '.' : relativePath
+  return isWithin(resolve(path), ROOT) ? relative(ROOT, path) || '.' : path
 }
 
 /**

@@ -40,6 +40,7 @@ import {
 import { isStateFile, type Move, relocateJson, relocateKey } from './relocation.ts'
 import { restoreSettings } from './settings.ts'
 import { checkVacant, withStaging } from './staging.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 const WORKLOAD_FILE = /^(?:services|studies|maps|steps)\/([^/]+)\/(service|study|map|steps)\.json$/
 
@@ -115,7 +116,7 @@ async function restoreInto(dir: string, options: RestoreOptions): Promise<Restor
   await replaceFile(restoredMarkerFile(dir), `${JSON.stringify({ host, createdAt })}\n`)
   await noteGap(section(db, SectionName.audit), { fromAt: createdAt, untilAt: Date.now() })
 
-  const isMissing = (path: string): boolean => !path.startsWith(`${dataDir}/`) && !existsSync(path)
+  const isMissing = (path: string): boolean => !isWithin(path, dataDir) && !existsSync(path)
   const library = new DataLibrary(section(db, SectionName.data))
   await library.open()
   for (const { name, path, only } of library.names()) {

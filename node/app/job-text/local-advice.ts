@@ -25,6 +25,7 @@ import { realPathOf } from '../../files/data/disk-files.ts'
 import { recentRecords } from '../apply/record.ts'
 import { verifiedRecipe } from '../connection/own-recipes.ts'
 import { reasonCodeOf } from '../../../protocol/older-texts.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 const UNSET_VARIABLE_ERROR = /^KeyError: '\w+'$|unbound variable|not set|environment variable/i
 const FAILED_IMPORT = /(?:No module named|Missing optional dependency|cannot import name '\w+' from) '?(\w+)/
@@ -177,7 +178,7 @@ async function missingModuleAdvice(module: string, local: LocalRun): Promise<str
   const modules = [module, ...otherImports].map((name) => ({ name, root: parentWith(dir, name) }))
   for (const { name, root } of modules) {
     if (root === undefined || (hasAny(root, PACKAGE_FILES) && !hasAny(dir, ['__init__.py']))) continue
-    if (local.hasRepository !== true && `${root}/`.startsWith(`${projectRoot(dir)}/`))
+    if (local.hasRepository !== true && isWithin(root, projectRoot(dir)))
       return `\`${name}\` needs the upload of ${root}: add \`--repository\``
     const line = `cd ${shellWord(relative(root, dir))} && ${command.map(shellWord).join(' ')}`
     return `\`${name}\` needs the upload of ${root}: use \`-C ${shellWord(root)} -- ${shellWord(line)}\``

@@ -1,5 +1,5 @@
 /** The summary after a run: results, receipts, why it failed, and what to do next. */
-import { basename, relative } from 'node:path'
+import { basename, relative, resolve } from 'node:path'
 import { responseJson, type ApiClient } from '../http/client.ts'
 import type { ReceiptJson } from '../schema/receipts.ts'
 import type { JobResult, JobView } from '../../jobs/job.ts'
@@ -26,6 +26,7 @@ import { splitLeftBehind } from '../../core/text/left-behind.ts'
 import { formatTotal } from '../../core/text/money.ts'
 import { costText } from '../format/cost.ts'
 import { outsideAdvice, outsideLines } from './written-outside.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 /** One line for each provider whose files were not all downloaded. `result` is undefined if the node has none. */
 export function missingOutputs(result: JobResult | undefined): string[] {
@@ -157,8 +158,7 @@ export function resultLocationText({ output, providers, log }: JobResult): strin
 
 /** Makes a path relative if it is inside the current directory. */
 export function shortPath(path: string): string {
-  const relativePath = relative(process.cwd(), path)
-  return relativePath.startsWith('..') ? path : relativePath
+  return isWithin(resolve(path), process.cwd()) ? relative(process.cwd(), path) : path
 }
 
 /** One line for each receipt: the provider, the usage, and who signed. */

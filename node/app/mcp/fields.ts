@@ -5,6 +5,7 @@ import { image as imageKind, isLocal, isNone } from '../../jobs/fields/kinds.ts'
 import { type JobFile, withDescriptions } from '../../jobs/fields/parts.ts'
 import { fileShape, jobSchema } from '../../jobs/fields/schema.ts'
 import { UsageError } from '../command/errors.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 const FORBIDDEN_FIELDS = {
   // The MCP tool has its own arguments for these.
@@ -61,7 +62,7 @@ export function refuseLocalAccess({ image, with: added = [], requirements }: Job
   for (const file of [requirements].flat()) {
     const path = resolve(folder, file)
     const realPath = existsSync(path) ? realpathSync(path) : ''
-    if (!realPath.endsWith('.txt') || !realPath.startsWith(`${realpathSync(folder)}/`))
+    if (!realPath.endsWith('.txt') || !isWithin(realPath, realpathSync(folder)))
       throw new UsageError(`requirements: ${file} is not a .txt file in ${folder}`, 'name one, or none')
   }
 }

@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs'
 import { isAbsolute, resolve } from 'node:path'
 import { homeFolder } from '../../core/disk/user-folders.ts'
 import { UsageError } from '../command/errors.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 /** Matches `/` and the usual home directories of any user, including Windows ones under WSL. */
 const HOMES = /^(?:\/|\/root|(?:\/var)?\/home(?:\/[^/]+)?|(?:\/mnt\/[a-z])?\/Users(?:\/[^/]+)?)$/
@@ -15,7 +16,7 @@ export function agentFolder(requestedPath: string | undefined, env: NodeJS.Proce
   const folder = resolve(cwd, requestedPath ?? '.')
   if (requestedPath !== undefined && isAbsolute(requestedPath)) return folder
   const realPath = resolveSymlinks(folder)
-  if (!HOMES.test(realPath) && !`${resolveSymlinks(homeFolder(env))}/`.startsWith(`${realPath}/`)) return folder
+  if (!HOMES.test(realPath) && !isWithin(resolveSymlinks(homeFolder(env)), realPath)) return folder
   throw new UsageError(
     `folder: ${folder} is a home directory or contains one, and all of it would be uploaded`,
     "set folder to the absolute path of the program's directory"

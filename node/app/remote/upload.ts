@@ -30,6 +30,7 @@ import { type Part, type Job, partsOf, type Submission } from './submission.ts'
 import { LocalFiles, type SendFile } from './local-files.ts'
 import { type DatasetSnapshot, type Entry, type FileEntry, type Snapshots, transferAll } from './wire.ts'
 import { uploadRoot } from '../../files/archive/upload-root.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 export class UnsupportedOnHostError extends UsageError {
   readonly what: string
@@ -86,11 +87,7 @@ export class Upload {
       folder.without = []
       if (folder.alsoFrom)
         folder.alsoFrom = await Promise.all(folder.alsoFrom.map((one) => this.#addUnfilteredDir(one)))
-      if (
-        'steps' in body &&
-        pipelineFile !== undefined &&
-        (body.file === pipelineFile || pipelineFile.startsWith(`${dir}/`))
-      )
+      if ('steps' in body && pipelineFile !== undefined && (body.file === pipelineFile || isWithin(pipelineFile, dir)))
         body.file = join(folder.dir.slice(0, -dir.length) || this.#root, pipelineFile)
     }
   }

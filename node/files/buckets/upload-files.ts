@@ -5,6 +5,7 @@
 import { open, readdir, realpath, stat } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { refused } from './errors.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 const PART_BYTES = 8 * 2 ** 20
 /** The limit of S3. */
@@ -36,7 +37,7 @@ export async function findFiles(folders: Folders): Promise<{ files: LocalFile[];
       const key = prefix + relative(root, path)
       // The job created these symlinks, so they must not expose other files on this machine.
       const file = entry.isSymbolicLink() ? await realpath(path).catch(() => '') : path
-      const stats = file.startsWith(`${root}/`) ? await stat(file).catch(explainInvalidName) : undefined
+      const stats = isWithin(file, root) ? await stat(file).catch(explainInvalidName) : undefined
       if (stats?.isFile() === true) files.push({ file, key, sizeBytes: stats.size })
       else skipped.push(key)
     }

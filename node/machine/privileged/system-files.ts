@@ -8,6 +8,7 @@ import { hostsText } from './hosts.ts'
 import { readText } from './host/read.ts'
 import { giveToJob } from './host/user.ts'
 import { HOST_NETWORK, type Names } from './names.ts'
+import { isWithin } from './host/within.ts'
 
 /** Files and folders of the host's /etc that a sandbox sees if they exist. None of them is secret. */
 export const ETC_ENTRIES = [
@@ -121,7 +122,7 @@ export function samePathMountArguments(paths: string[], mount: (path: string) =>
   const existing = new Set([...EXISTING_FOLDERS, ...SYSTEM_FOLDERS.map((name) => `/${name}`)])
   const mounted = ['/usr']
   for (const path of [...new Set(paths)].sort()) {
-    if (mounted.some((other) => path === other || path.startsWith(`${other}/`))) continue
+    if (mounted.some((other) => isWithin(path, other))) continue
     for (const parent of parentsOf(path)) {
       if (existing.has(parent)) continue
       existing.add(parent)

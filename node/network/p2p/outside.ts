@@ -6,11 +6,12 @@
  */
 import { isIP } from 'node:net'
 import { tmpdir } from 'node:os'
-import { resolve, sep } from 'node:path'
+import { resolve } from 'node:path'
 import { ipKind } from '../ip-kinds.ts'
 import { type Ancestor, ownAncestors, startingTool } from './outside-starter.ts'
 import type { ProfileName } from './profile.ts'
 import { handover } from '../../machine/privileged/monitor/confined.ts'
+import { isWithin } from '../../machine/privileged/host/within.ts'
 
 /** Bootstrap nodes of the BitTorrent DHT, run by three independent projects. */
 const DHT_NODES = ['dht.libtorrent.org:25401', 'dht.transmissionbt.com:6881', 'router.bt.ouinet.work:6881']
@@ -79,6 +80,6 @@ export function openOutside({
 
 function isTemporary(folder: string): boolean {
   return [handover()?.ownersTmp ?? tmpdir(), ...TEMPORARY_FOLDERS].some((tempDir) =>
-    `${resolve(folder)}${sep}`.startsWith(`${resolve(tempDir)}${sep}`)
+    isWithin(resolve(folder), resolve(tempDir))
   )
 }

@@ -1,6 +1,6 @@
 /** Finds a directory's dev session (the job behind `swarm dev`), or submits the job for a new one. */
 import { realpathSync, rmSync } from 'node:fs'
-import { basename, join, resolve, relative } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
 import { isNoGpu } from '../../../../protocol/fit/gpu-grammar.ts'
 import { DEV_MODULE } from '../../../../protocol/fit/features.ts'
 import { isLocalDataPath } from '../../../files/data/address.ts'
@@ -34,6 +34,7 @@ import {
 import { ensureSync, printNotices } from '../dev-sync/sync-client.ts'
 import { lstatIfExists } from '../dev-sync/version.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 export interface DevFlags extends RunFlags {
   idle?: string
@@ -90,7 +91,7 @@ export async function findSession(
   if (flags.name !== undefined) return namedSession
   const running: Session[] = []
   for (const each of sessions) {
-    const isMatch = each.dir === dir || (flags.workingDir === undefined && dir.startsWith(`${each.dir}/`))
+    const isMatch = each.dir === dir || (flags.workingDir === undefined && isWithin(dir, each.dir))
     if (isMatch && !hasSessionEnded(await fetchSessionJob(client, each.job))) running.push(each)
   }
   if (namedSession !== undefined && running.includes(namedSession)) return namedSession

@@ -1,5 +1,5 @@
 /** `swarm finetune`: trains a LoRA adapter in an ordinary job. */
-import { dirname, join, relative } from 'node:path'
+import { dirname, join } from 'node:path'
 import { cacheFolder } from '../../../core/disk/user-folders.ts'
 import { omitUndefined } from '../../../core/given.ts'
 import { isHubAddress } from '../../../files/models/address.ts'
@@ -29,6 +29,7 @@ import { placeTraining } from '../../engines/training/placement.ts'
 import { readExport, readTraining } from '../../engines/training/request.ts'
 import { prepareResume } from './resume.ts'
 import { Scratch } from '../../engines/training/scratch.ts'
+import { shortPath } from '../../job-text/summary.ts'
 
 const USAGE = 'swarm finetune hf:OWNER/MODEL examples.jsonl'
 /** The interval between progress lines when stderr is not a terminal. */
@@ -152,8 +153,7 @@ async function followTraining(
   // The job's own summary omits these examples, because they were skipped on this machine before the upload.
   for (const { name, findings } of sets)
     if (findings.skipped > 0) output.err.line(`${name} examples: ${findings.skipped} more skipped before the job`)
-  const relativePath = relative('.', folder)
-  const adapter = `${relativePath.startsWith('..') ? folder : relativePath}/adapter`
+  const adapter = `${shortPath(folder)}/adapter`
   // An adapter can leak its training examples, so suggest serving it with the same privacy flags.
   const flags = { adapter, ...omitUndefined({ gpus: needs?.gpus && '1', only, forget }) }
   if (address !== undefined) output.err.line(`→ serve it: swarm serve ${shellWord(address)} ${recipeText({ flags })}`)

@@ -9,6 +9,7 @@ import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { checkGranted } from '../../../core/disk/granted.ts'
 import { projectRoot } from '../../../files/archive/upload-root.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 /** Interpreters that are usually given a file of the working directory. */
 const INTERPRETERS = /^(python|python3|python3\.\d+|bash|sh)$/
@@ -55,9 +56,10 @@ export function entryPoint(
     : scriptArgument
   // A setup script may create the file.
   if ((hasImage || hasSetup) && isAbsolute(file)) return ''
-  const relativePath = relative(folder, resolve(folder, file))
-  if (isAbsolute(file) || relative(root, resolve(folder, file)).startsWith('..')) {
-    const isInRepository = resolve(folder, file).startsWith(`${projectRoot(folder)}/`) && relativePath.startsWith('..')
+  const path = resolve(folder, file)
+  const relativePath = relative(folder, path)
+  if (isAbsolute(file) || !isWithin(path, resolve(root))) {
+    const isInRepository = isWithin(path, projectRoot(folder)) && !isWithin(path, resolve(folder))
     throw new UsageError(
       `${file} is outside the working directory ${folder}, so it is not uploaded to the providers`,
       isInRepository

@@ -6,6 +6,7 @@ import type { Runner } from '../../../lease/environment/project/extras.ts'
 import { SandboxPaths } from '../../../lease/sandbox/spec.ts'
 import { UsageError } from '../../command/errors.ts'
 import { refuseTask } from './runner-tasks.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 /** Runners: tools that run a program in its project's environment, as in `uv run`. A job has those packages already. */
 const RUNNERS = /^(uv|poetry|pdm|pipenv|pixi|rye|hatch|conda|mamba|micromamba)$/
@@ -102,8 +103,7 @@ export function toSandboxPath(word: string, folder: string): string {
     [word, folder],
     [realpathSync(word), realpathSync(folder)]
   ] as const) {
-    const relativePath = relative(root, path)
-    if (!relativePath.startsWith('..') && !isAbsolute(relativePath)) return join(SandboxPaths.work, relativePath)
+    if (isWithin(path, resolve(root))) return join(SandboxPaths.work, relative(root, path))
   }
   return word
 }

@@ -9,6 +9,7 @@ import { pytorchOptions } from '../project/declared.ts'
 import { programNeeds } from '../project/program/imports.ts'
 import { type CondaOptions, checkChannels, pipLines } from './project.ts'
 import type { CondaSpec } from './spec.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 const LOCK_VERSIONS = ['4', '5', '6', '7']
 const SUBDIRS = ['linux-64', 'linux-aarch64']
@@ -44,10 +45,9 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
   const root = dirname(path)
   const manifest = ['pixi.toml', 'pyproject.toml'].map((name) => join(root, name)).find(existsSync)
   if (manifest === undefined) throw new Error('it has no pixi.toml or pyproject.toml beside it')
-  if (dir === '' || relative(dir, path).startsWith('..')) throw new Error('it is outside the working directory')
+  if (dir === '' || !isWithin(resolve(path), resolve(dir))) throw new Error('it is outside the working directory')
   const files = await listFiles(dir, without)
-  const isUploaded = (target: string): boolean =>
-    files.some((file) => `${resolve(dir, file)}/`.startsWith(`${target}/`))
+  const isUploaded = (target: string): boolean => files.some((file) => isWithin(resolve(dir, file), target))
   for (const file of [path, manifest].map((each) => relative(dir, each)))
     if (!files.includes(file)) throw new Error(`${file} is not uploaded; add !${file} to .swarmignore`)
 
@@ -61,7 +61,7 @@ export async function readPixiLock(path: string, options: CondaOptions & { pytho
     if (pypi === undefined) return []
     if (!pypi.includes('://')) {
       const target = resolve(root, pypi)
-      if (!relative(dir, target).startsWith('..') && isUploaded(target)) return []
+      if (isWithin(target, resolve(dir)) && isUploaded(target)) return []
       throw new Error(`${name} is in ${pypi}, which is not uploaded`)
     }
     const index = pytorchOptions(dirname(pypi).replace('//download-r2.', '//download.'))

@@ -7,7 +7,7 @@
  * the working directory. `Terms` is metadata for the provider, in a comment line of the requirements file.
  */
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { join, relative, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { LayerError, LayerErrorCode } from '../errors.ts'
 import { declaredRayLines } from '../packages/ray/declared-ray.ts'
 import { normalName } from '../packages/requirements.ts'
@@ -33,6 +33,7 @@ import {
   REMOVED_MODULES,
   UNLOCKED_MODULES
 } from './program/python-modules.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 const CUSTOM_RAY_PROBLEM = 'it is a custom build, and jobs use only releases of Ray'
 /** The files in which a project's build usually finds its dependencies. */
@@ -333,7 +334,7 @@ function isImportableFromWorkingDir(
   dir: string,
   { roots, changesPath }: ProgramNeeds
 ): boolean {
-  const rootsInWorkingDir = rootsOf(declared, dir).filter((root) => !relative(dir, root).startsWith('..'))
+  const rootsInWorkingDir = rootsOf(declared, dir).filter((root) => isWithin(root, resolve(dir)))
   const isOnImportPath = (root: string): boolean => root === resolve(dir) || roots.includes(root)
   // Trust a modified `sys.path` only for packages that the base lacks. If the path is wrong, the base's package would
   // silently be imported instead.

@@ -27,6 +27,7 @@ import { checkOut } from './fetch/git-source.ts'
 import { PrivateIndexes } from './private-indexes.ts'
 import { readPyproject, refuseBuildSources } from './pyproject.ts'
 import { entriesIn, SourceStore } from './fetch/source-store.ts'
+import { isWithin } from '../../../machine/privileged/host/within.ts'
 
 export interface SupplyOptions {
   /** The user's environment variables, including credentials. */
@@ -196,7 +197,7 @@ class Supplier {
   }
 
   #checkoutContaining(path: string): PackageLocation | undefined {
-    return [...this.#checkouts.values()].find(({ localPath }) => !relative(localPath, path).startsWith('..'))
+    return [...this.#checkouts.values()].find(({ localPath }) => isWithin(resolve(path), resolve(localPath)))
   }
 
   async #locate({ git, ref = 'HEAD', url, path = '', subdirectory = '', hashes }: Origin): Promise<PackageLocation> {
