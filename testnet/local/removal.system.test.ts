@@ -169,7 +169,8 @@ it(`${NEEDS} a removal ends a user's job, replica, transfer, shell and keys, als
   t.not((await withTimeout(shell.ended, () => 'the shell to end')).code, 0)
   const { code, stderr } = await withTimeout(run.ended, () => `the job to end:\n${run.stderr}`)
   t.not(code, 0)
-  t.regex(stderr, /the machine that submitted it was removed from the network/)
+  // The laptop and the desk are both eve's. If the desk leads the job and learns of the removal first, it ends the job.
+  t.regex(stderr, new RegExp(`(?:the machine that submitted it|${desk.name}: it) was removed from the network`))
   await eventually('the relay to delete its allocation', async () => (await relayedPairs()) === 0)
   await waitForExit(program)
   const { t: endedAt } = await endOfLease(ben, job)
