@@ -24,7 +24,7 @@ def folders() -> Iterator[str]:
     # Outside of a sandbox, all such folders belong to others.
     if not __file__.startswith(f"{ROOT}/swarm/"):
         return
-    for parent in sorted(set(map(os.path.realpath, _PARENTS))):
+    for parent in _parents():
         with contextlib.suppress(OSError):
             for root in filter(_is_stray, [f"{parent}/{name}" for name in os.listdir(parent)]):
                 yield from filter(os.path.isdir, (f"{root}/ray/output", f"{root}/work"))
@@ -35,6 +35,12 @@ def written(folder: str, **handlers: Any) -> Iterator[tuple[str, os.stat_result]
     since = os.lstat(f"{ROOT}/swarm").st_ctime_ns if ROOT else 0
     found = changes.changed(folder, "", "", onerror=handlers["onerror"])
     return ((path, info) for path, info in found if info.st_ctime_ns >= since)
+
+
+def _parents() -> list[str]:
+    """Each directory once: /var/tmp can be a link to /tmp, or a second mount of it."""
+    parents = sorted(set(map(os.path.realpath, filter(os.path.isdir, _PARENTS))))
+    return parents[:1] if len(parents) == 2 and os.path.samefile(*parents) else parents
 
 
 def _is_stray(root: str) -> bool:
