@@ -66,9 +66,14 @@ async function setUp(t: ExecutionContext, names: string[], clone?: string) {
       const status = store.answer(url)
       if (status !== false) return void from.resume().on('end', () => to.writeHead(status, { etag: '"0"' }).end())
     }
-    const passed = request(login.endpoint + url, { method, headers }, (answer) =>
+    const passed = request(login.endpoint + url, { method, headers }, (answer) => {
+      // A new SeaweedFS sometimes fails an upload, which is then repeated. Count it once.
+      if (method === 'PUT' && answer.statusCode! >= 500) {
+        if (headers.authorization === undefined) store.direct = store.direct.filter((each) => each !== from)
+        else store.relayed -= 1
+      }
       answer.pipe(to.writeHead(answer.statusCode!, answer.headers))
-    )
+    })
     from.on('error', () => passed.destroy()).pipe(passed.on('error', () => to.destroy()))
   })
   t.teardown(proxy.close)
