@@ -15,7 +15,8 @@ const RELEASES = {
   '0.4.0': '79889712',
   '0.5.0': 'ecfb8f60',
   '0.6.0': '894a05f0f',
-  '0.7.0': 'd23ff9646'
+  '0.7.0': 'd23ff9646',
+  '0.8.0': '8a892270f'
 }
 export type Release = keyof typeof RELEASES
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url))
