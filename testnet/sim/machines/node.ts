@@ -24,7 +24,6 @@ import { HeartbeatFastPath } from './steady.ts'
 import type { TimedLease, TimerTable } from './timers.ts'
 import { EPOCH_AT, JOURNAL_MS, SUSPEND_GAP_MS } from './times.ts'
 import { isCurrent } from '../scenario/revision.ts'
-import type { Revision } from '../../../protocol/revision.ts'
 
 /** A message between two nodes. */
 export interface Packet {
@@ -129,7 +128,6 @@ export class MachineNode {
   settings: ProviderSettings
   #host: Host
   #stateMachine: PeerStateMachine
-  #revision: Revision | undefined
   #journal: Journal | undefined
   #timers = new Map<string, number>()
   #driver: Driver<PeerState, PeerRecord>
@@ -150,7 +148,6 @@ export class MachineNode {
     this.rng = rng
     this.settings = settings
     this.#host = host
-    this.#revision = peer.revision
     this.#stateMachine = factory({ ...peer, self })
     const initial = this.#stateMachine.initial()
     this.#driver = this.#createDriver(reputation === undefined ? initial : { ...initial, standing: reputation })
@@ -374,8 +371,7 @@ export class MachineNode {
         this.#lastWriteAt = Math.max(this.#lastWriteAt, this.#host.kernel.now) + JOURNAL_MS
         this.#pendingWrites.push({ writtenAt: this.#lastWriteAt, records, message: this.#currentMessageNumber })
       },
-      world: (effect) => this.#runEffect(effect),
-      revision: this.#revision
+      world: (effect) => this.#runEffect(effect)
     })
   }
 

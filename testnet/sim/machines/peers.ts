@@ -8,7 +8,6 @@ import { EQUAL_SPEED } from '../../../protocol/market/speeds.ts'
 import type { Hash } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PeerStateMachineOptions } from '../../../protocol/peer.ts'
-import { Revision } from '../../../protocol/revision.ts'
 import type { World } from '../part.ts'
 import { Purpose } from '../math/random.ts'
 import { factoryOf, type Role } from './adversaries.ts'
@@ -16,7 +15,7 @@ import type { MachineModels } from './models.ts'
 import { type Host, MachineNode } from './node.ts'
 import type { Offers } from './offers.ts'
 import { SimRng } from './rng.ts'
-import { isOldNode, protocolOptionsOf } from '../scenario/revision.ts'
+import { protocolOptionsOf } from '../scenario/revision.ts'
 
 export class Peers {
   /** The number of nodes whose state machine has been created. */
@@ -101,7 +100,7 @@ export class Peers {
       self,
       host: this.#host,
       rng: new SimRng(seedStream.uint32(), seedStream.uint32(), seedStream.uint32()),
-      peer: { ...this.#options, self, ...(isOldNode(this.#world, node) && { revision: Revision.queues }) },
+      peer: { ...this.#options, self },
       settings: this.#offers.settingsOf(node, self),
       crashes: this.#canCrash,
       reputation: this.#models.ledgerOf?.(node),

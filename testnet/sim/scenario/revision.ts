@@ -1,7 +1,6 @@
 /** Which revision of the protocol a scenario runs, and with which options. */
 import { DEFAULT_TERMS, MAX_RESTARTS, MAX_RETENTION_MS } from '../../../protocol/limits.ts'
 import type { PeerStateMachineOptions } from '../../../protocol/peer.ts'
-import { Revision } from '../../../protocol/revision.ts'
 import type { Scenario } from './scenario.ts'
 
 const RESULT_BYTES = 64 * 1024 ** 3
@@ -21,8 +20,6 @@ export function isOldNode(world: { scenario: Scenario; classOf: ArrayLike<number
 
 /** The options of a scenario's state machines. The current ones are those of a node with default settings. */
 export function protocolOptionsOf(scenario: Scenario): Omit<PeerStateMachineOptions, 'self' | 'hash' | 'commitDigest'> {
-  if (!isCurrent(scenario))
-    return { revision: scenario.workload.jobs?.calls === true ? Revision.queues : Revision.polling }
   const { phaseTimeoutMs, orphanMs } = DEFAULT_TERMS
   return {
     maxRestarts: MAX_RESTARTS,
