@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import { errorsNamed } from '../../../protocol/errors.ts'
-import { PAID_STORE_VERSION, STORE_VERSION } from '../../core/store/store.ts'
+import { STORE_VERSION } from '../../core/store/version.ts'
 import { tryParseJsonObject } from '../../core/text/json.ts'
 
 export const FORMAT_VERSION = 1
@@ -44,8 +44,7 @@ export type OnProgress = (doneBytes: number, totalBytes?: number) => void
 
 export function readManifest(text: string, file: string): Manifest {
   const fields = tryParseJsonObject(text)
-  const maxStoreVersion = Math.max(STORE_VERSION, PAID_STORE_VERSION)
-  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > maxStoreVersion)
+  if (Number(fields?.['format']) > FORMAT_VERSION || Number(fields?.['storeVersion']) > STORE_VERSION)
     throw new BackupError('ERR_BACKUP_NEWER', `${file} was written by a newer Swarm: run \`swarm update\` first`)
   const { data } = ManifestSchema.safeParse(fields)
   if (data === undefined) throw notABackupError(file)

@@ -41,7 +41,7 @@ export const SectionName = {
   journal: 'journal',
   /** sequence number → state after that entry */
   snapshots: 'snapshots',
-  /** `version`, and values that are written once */
+  /** See `version.ts`. */
   meta: 'meta',
   /** receipt id → receipt with its envelopes */
   receipts: 'receipts',

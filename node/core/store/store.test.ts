@@ -9,7 +9,8 @@ import test from 'ava'
 import type { ExecutionContext } from 'ava'
 import { createDatabase, section } from './database.ts'
 import { sequenceKey } from './entry.ts'
-import { openStore, PAID_STORE_VERSION, type StoreOptions, STORE_VERSION } from './store.ts'
+import { openStore, type StoreOptions } from './store.ts'
+import { STORE_VERSION } from './version.ts'
 
 interface State {
   sum: number
@@ -175,48 +176,41 @@ test('the previous snapshot is used if the last one is damaged', async (t) => {
   await third.close()
 })
 
-test('an older store is migrated, and a newer or unknown version is refused', async (t) => {
+test('a newer or unknown version is refused', async (t) => {
   const dir = await folder(t)
   await filled({ dir }, 2)
-  const rename = async (db: ReturnType<typeof createDatabase>): Promise<void> =>
-    section(db, 'meta').put('migrated', Buffer.from('yes'))
-  const next = PAID_STORE_VERSION + 1
-  const newer = await openStore({
-    dir,
-    version: next,
-    migrations: new Map([
-      [STORE_VERSION, rename],
-      [PAID_STORE_VERSION, rename]
-    ])
-  })
-  t.is((await newer.recover(fold)).state.sum, 3)
-  await newer.close()
-  const { db } = await raw(dir)
-  t.is(Buffer.from((await section(db, 'meta').get('migrated'))!).toString(), 'yes')
-  await db.close()
+  const stamp = async (version: string): Promise<void> => {
+    const { db } = await raw(dir)
+    await section(db, 'meta').put('version', Buffer.from(version))
+    await db.close()
+  }
+  await stamp(String(STORE_VERSION + 1))
   await t.throwsAsync(openStore({ dir }), {
     code: 'ERR_STORE_NEWER',
-    message: new RegExp(`store version ${next}, this one reads up to ${PAID_STORE_VERSION}\\).*SWARM_DATA_DIR`)
+    message: new RegExp(`store version ${STORE_VERSION + 1}, this one reads up to ${STORE_VERSION}\\).*SWARM_DATA_DIR`)
   })
-  const again = await raw(dir)
-  await section(again.db, 'meta').put('version', Buffer.from('teapot'))
-  await again.db.close()
+  await stamp('teapot')
   await t.throwsAsync(openStore({ dir }), { code: 'ERR_STORE_DAMAGED', message: /"teapot"/ })
 })
 
-test('only a paid entry gives the store a version that 0.4.0 refuses, and it keeps that', async (t) => {
+test("a half-migrated store has this release's stamp, and remembers the version of its data", async (t) => {
   const dir = await folder(t)
-  const versions: string[] = []
-  for (const isPaid of [false, true, false]) {
+  const seen: Array<[stamp: string, data: number]> = []
+  for (const version of [2, STORE_VERSION]) {
     const store = await openStore({ dir })
-    await store.recover(fold)
-    await store.journal.append([], isPaid ? [store.paidStamp] : [])
+    await store.setDataVersion(version)
     await store.close()
+    const again = await openStore({ dir })
+    const dataVersion = await again.dataVersion()
+    await again.close()
     const { db } = await raw(dir)
-    versions.push(Buffer.from((await section(db, 'meta').get('version'))!).toString())
+    seen.push([Buffer.from((await section(db, 'meta').get('version'))!).toString(), dataVersion])
     await db.close()
   }
-  t.deepEqual(versions, ['2', '3', '3'])
+  t.deepEqual(seen, [
+    [String(STORE_VERSION), 2],
+    [String(STORE_VERSION), STORE_VERSION]
+  ])
 })
 
 test('an error names a missing database file', async (t) => {

@@ -3,21 +3,14 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { makeFolder } from '../disk/folder.ts'
 import { compact, flush } from './compact.ts'
-import {
-  type Change,
-  createDatabase,
-  type Database,
-  section,
-  type Section,
-  SectionName,
-  writeSynced
-} from './database.ts'
+import { type Change, createDatabase, type Database, section, type Section, SectionName } from './database.ts'
 import { dumpDatabase } from './dump.ts'
 import { codeOf, damagedStore, StoreError, StoreErrorCode, storeFolder } from './errors.ts'
 import { holderOf } from './holder.ts'
 import { Journal, type Replay } from './journal.ts'
 import { type Fold, foldAll, latestSnapshot, replaceHistory, writeSnapshot } from './snapshot.ts'
 import { checkContent, checkFiles } from './damage.ts'
+import { readDataVersion, writeDataVersion } from './version.ts'
 
 /** The number of records between snapshots. 10,000 replay within a second (benchmark `recover_10k_ms`). */
 export const SNAPSHOT_EVERY = 10_000
@@ -30,8 +23,6 @@ const LAST_WRITE_KEY = `!${SectionName.meta}!closed`
 /** All options except `dir` are for tests. */
 export interface StoreOptions {
   dir: string
-  version?: number
-  migrations?: Migrations
   snapshotEvery?: number
 }
 
@@ -54,9 +45,9 @@ export class Store {
   readonly paidReceipts: Section
   readonly blobs: Section
   readonly data: Section
-  /** The write that raises the store's version to `PAID_STORE_VERSION`, for the first lease that is paid with money. */
   readonly paidStamp: Change
   #db: Database
+  #dir: string
   #snapshots: Section
   #pidFile: string
   #snapshotEvery: number
@@ -65,6 +56,7 @@ export class Store {
 
   constructor(db: Database, dir: string, pidFile: string, snapshotEvery: number) {
     this.#db = db
+    this.#dir = dir
     this.#pidFile = pidFile
     this.#snapshotEvery = snapshotEvery
     this.#snapshots = section(db, SectionName.snapshots)
@@ -78,11 +70,21 @@ export class Store {
     this.audit = section(db, SectionName.audit)
     this.blobs = section(db, SectionName.blobs)
     this.data = section(db, SectionName.data)
-    this.paidStamp = versionChange(section(db, SectionName.meta), PAID_STORE_VERSION)
+    this.paidStamp = { type: 'del', key: LAST_WRITE_KEY }
     this.journal = new Journal(db, section(db, SectionName.journal), dir)
   }
 
-  /** Loads the newest snapshot and the journal after it. Call this once, before the first append. */
+  /** The store version whose shapes the data has. A node starts only once `node/jobs/migrations/` has raised it. */
+  async dataVersion(): Promise<number> {
+    return await readDataVersion(this.#db, this.#dir)
+  }
+
+  /** Also makes older releases refuse the store, whatever `version` is. */
+  async setDataVersion(version: number): Promise<void> {
+    await writeDataVersion(this.#db, version)
+  }
+
+  /** Loads the newest snapshot and the journal after it. Call this before the first append. */
   async recover<S>(fold: Fold<S>): Promise<Recovered<S>> {
     const snapshot = await latestSnapshot(this.#snapshots, fold)
     let { state } = snapshot
@@ -122,6 +124,11 @@ export class Store {
     await this.journal.settled()
     const [previous = '0'] = await this.#snapshots.keys({ reverse: true, limit: 1 }).all()
     await writeSnapshot(this.#db, this.#snapshots, this.journal, { position, state }, Number(previous))
+  }
+
+  /** Replaces the journal and all snapshots by the state after the journal's last entry. Call `recover` first. */
+  async replaceHistory(state: unknown): Promise<void> {
+    await replaceHistory(this.#db, this.#snapshots, this.journal, { position: this.journal.position, state })
   }
 
   /**
@@ -203,7 +210,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   }
   try {
     await writeFile(pidFile, String(process.pid))
-    await ensureVersion(db, dir, options.version, options.migrations)
+    await readDataVersion(db, dir)
     await checkContent(db, dir)
   } catch (error) {
     await db.close()
@@ -211,64 +218,4 @@ export async function openStore(options: StoreOptions): Promise<Store> {
     throw codeOf(error).startsWith('LEVEL_') ? openFailure(error, dir) : error
   }
   return new Store(db, dir, pidFile, options.snapshotEvery ?? SNAPSHOT_EVERY)
-}
-
-/** For each version, the function that migrates a store to the next one. It must be safe to rerun after a crash. */
-export type Migrations = ReadonlyMap<number, (db: Database) => Promise<void>>
-
-/** The version that this code writes. Raise it and add a migration whenever an older Swarm could misread the store. */
-export const STORE_VERSION = 2
-
-/**
- * A store is raised to this version with its first paid lease, because 0.4.0 would mistake money for credits, and drop
- * the accounts from its snapshots. Nodes that never use money can still be downgraded. The next `STORE_VERSION` must be
- * higher than this.
- */
-export const PAID_STORE_VERSION = 3
-
-/** Version 2 adds kinds of journal entries, whose jobs Swarm 0.1.0 would lose. Version 1 data needs no conversion. */
-export const MIGRATIONS: Migrations = new Map([[1, async () => {}]])
-
-const VERSION_KEY = 'version'
-
-/** The version's key in a dump. */
-export const VERSION_DUMP_KEY: string = `!${SectionName.meta}!${VERSION_KEY}`
-
-function versionChange(meta: Section, version: number): Change {
-  return { type: 'put', sublevel: meta, key: VERSION_KEY, value: Buffer.from(String(version)) }
-}
-
-/** Checks the version of a store, and migrates it if needed. Throws ERR_STORE_NEWER or ERR_STORE_DAMAGED. */
-export async function ensureVersion(
-  db: Database,
-  dir: string,
-  version = STORE_VERSION,
-  migrations = MIGRATIONS
-): Promise<void> {
-  const meta = section(db, SectionName.meta)
-  const put = (storeVersion: number): Promise<void> => writeSynced(db, [versionChange(meta, storeVersion)])
-  const stamp = await meta.get(VERSION_KEY)
-  const text = stamp === undefined ? undefined : Buffer.from(stamp).toString()
-  if (text === undefined) return put(version)
-  const storedVersion = Number(text)
-  if (!Number.isSafeInteger(storedVersion) || storedVersion < 1) {
-    throw damagedStore(dir, `its version stamp is ${JSON.stringify(text)}, which no version of Swarm writes`)
-  }
-  const newest = Math.max(version, PAID_STORE_VERSION)
-  if (storedVersion > newest) {
-    throw new StoreError(
-      StoreErrorCode.newer,
-      `${dir} was written by a newer Swarm (store version ${storedVersion}, this one reads up to ${newest}). Update Swarm, or use another data directory (SWARM_DATA_DIR)`
-    )
-  }
-  for (let storeVersion = storedVersion; storeVersion < version; storeVersion++) {
-    const migrate = migrations.get(storeVersion)
-    if (migrate === undefined)
-      throw new StoreError(
-        StoreErrorCode.damaged,
-        `there is no migration from store version ${storeVersion} to ${storeVersion + 1} (${dir})`
-      )
-    await migrate(db)
-    await put(storeVersion + 1)
-  }
 }

@@ -18,7 +18,7 @@ import { remainingLimitMicro } from '../../../protocol/requester/payment/allowan
 
 const PREFIX = 'cost/'
 
-interface Account {
+export interface Account {
   /** The jobs that are not in `settled` yet. */
   jobs: JobId[]
   /** The summed cost of the jobs that have left the protocol's state. */
@@ -150,7 +150,7 @@ export class CostLedger {
       if (workloads.length === 0) return
       this.#unsaved.clear()
       const changes = workloads.map((workload) => {
-        const key = PREFIX + workload
+        const key = accountKey(workload)
         const account = this.#accounts.get(workload)
         return account === undefined
           ? { type: 'del' as const, key }
@@ -164,6 +164,10 @@ export class CostLedger {
       }
     })
   }
+}
+
+export function accountKey(workload: string): string {
+  return PREFIX + workload
 }
 
 /** How long the rest of the monthly limit lasts. All jobs of the node share it, so this uses their combined rate. */

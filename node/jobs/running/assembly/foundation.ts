@@ -18,6 +18,7 @@ import { NO_METRICS } from '../../../core/events/metrics.ts'
 import { networkOpenedBy } from '../../../network/members/tickets.ts'
 import { restrictKeyFile, createVerify, loadOrCreateIdentity } from '../../../network/p2p/identity.ts'
 import { type Host, probeHost } from '../host/host.ts'
+import { migrate } from '../../migrations/migrate.ts'
 import { openStore } from '../../../core/store/store.ts'
 import { updateLastGoodCopy, recoverAll, takeMissingFileWarnings } from '../../../core/state/last-good.ts'
 import { checkNotRestoring } from '../../../core/disk/restored.ts'
@@ -95,6 +96,9 @@ export async function openFoundation(
     (typeof hostOverride === 'function' ? hostOverride() : hostOverride) ?? (await probeHost(settings, self, previous))
   const host = await probe(config)
   if (host.swept.length > 0) events.emit({ event: 'host:swept', names: host.swept })
+  const verify = createVerify()
+  const { dataDir, network } = config
+  await migrate({ dataDir, store, self, network, verify, units: host.resources?.units ?? [], wallMs: startedAt })
   return {
     config,
     closedNetwork,
@@ -106,7 +110,7 @@ export async function openFoundation(
     identity,
     self,
     sign,
-    verify: createVerify(),
+    verify,
     events,
     metrics,
     traffic,
