@@ -11,6 +11,7 @@ import type { SeenRun } from './market/speeds.ts'
 import type { HeldArchive } from './messages/held-archives.ts'
 import type {
   Blob,
+  Diagnosis,
   EndCause,
   Endpoint,
   JobId,
@@ -171,6 +172,7 @@ export type Report =
       cause: EndCause
       detail: string
       reasonCode?: string
+      diagnosis?: Diagnosis
       lastLines: string[]
       unbilled?: true
     }

@@ -41,6 +41,13 @@ export const OutcomeSchema: z.ZodType<Outcome> = z.object({
   ...all(z.string(), 'signal', 'peer', 'detail'),
   lastLines: z.array(z.string()),
   reasonCode: z.string().optional().describe('refines `cause`; newer versions may add codes'),
+  diagnosis: z
+    .object({
+      differences: z.array(z.string()).optional().describe('how a strict job differs from its project'),
+      setupSummary: z.string().optional().describe('how the setup script ended'),
+      isTorchBuild: z.boolean().optional().describe('the failure concerns a CUDA build of torch')
+    })
+    .optional(),
   ...all(z.string().optional(), 'apart', 'restriction')
 })
 

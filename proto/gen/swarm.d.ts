@@ -5872,6 +5872,89 @@ export namespace swarm {
     }
 
     /**
+     * Properties of a Diagnosis.
+     * @deprecated Use swarm.Diagnosis.$Properties instead.
+     */
+    interface IDiagnosis extends swarm.Diagnosis.$Properties {
+    }
+
+    /** Represents a Diagnosis. */
+    class Diagnosis {
+
+        /**
+         * Constructs a new Diagnosis.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: swarm.Diagnosis.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** Diagnosis differences. */
+        differences: string[];
+
+        /** Diagnosis setupSummary. */
+        setupSummary?: (string|null);
+
+        /** Diagnosis isTorchBuild. */
+        isTorchBuild?: (boolean|null);
+
+        /**
+         * Encodes the specified Diagnosis message. Does not implicitly {@link swarm.Diagnosis.verify|verify} messages.
+         * @param message Diagnosis message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: swarm.Diagnosis.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a Diagnosis message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {swarm.Diagnosis & swarm.Diagnosis.$Shape} Diagnosis
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): swarm.Diagnosis & swarm.Diagnosis.$Shape;
+
+        /**
+         * Creates a plain object from a Diagnosis message. Also converts values to other types if specified.
+         * @param message Diagnosis
+         * @param [options] Conversion options
+         * @returns Plain object
+         */
+        static toObject(message: swarm.Diagnosis, options?: $protobuf.IConversionOptions): { [k: string]: any };
+
+        /**
+         * Converts this Diagnosis to JSON.
+         * @returns JSON object
+         */
+        toJSON(): { [k: string]: any };
+    }
+
+    namespace Diagnosis {
+
+        /** Properties of a Diagnosis. */
+        interface $Properties {
+
+            /** Diagnosis differences */
+            differences?: (string[]|null);
+
+            /** Diagnosis setupSummary */
+            setupSummary?: (string|null);
+
+            /** Diagnosis isTorchBuild */
+            isTorchBuild?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a Diagnosis. */
+        type $Shape = swarm.Diagnosis.$Properties;
+    }
+
+    /**
      * Properties of an Outcome.
      * @deprecated Use swarm.Outcome.$Properties instead.
      */
@@ -5913,6 +5996,9 @@ export namespace swarm {
 
         /** Outcome reasonCode. */
         reasonCode?: (string|null);
+
+        /** Outcome diagnosis. */
+        diagnosis?: (swarm.Diagnosis.$Properties|null);
 
         /**
          * Encodes the specified Outcome message. Does not implicitly {@link swarm.Outcome.verify|verify} messages.
@@ -5975,6 +6061,9 @@ export namespace swarm {
 
             /** Outcome reasonCode */
             reasonCode?: (string|null);
+
+            /** Outcome diagnosis */
+            diagnosis?: (swarm.Diagnosis.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -7520,6 +7609,9 @@ export namespace swarm {
         /** LeaseEnd observed. */
         observed?: (swarm.Observed.$Properties|null);
 
+        /** LeaseEnd diagnosis. */
+        diagnosis?: (swarm.Diagnosis.$Properties|null);
+
         /**
          * Encodes the specified LeaseEnd message. Does not implicitly {@link swarm.LeaseEnd.verify|verify} messages.
          * @param message LeaseEnd message or plain object to encode
@@ -7590,6 +7682,9 @@ export namespace swarm {
 
             /** LeaseEnd observed */
             observed?: (swarm.Observed.$Properties|null);
+
+            /** LeaseEnd diagnosis */
+            diagnosis?: (swarm.Diagnosis.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

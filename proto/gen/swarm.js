@@ -11728,6 +11728,149 @@ return LeaseRenew.toObject(this, $protobuf.util.toJSONOptions);
 return LeaseRenew;
 })();
 
+swarm.Diagnosis = (function() {
+
+const Diagnosis = function (properties) {
+this.differences = [];
+if (properties)
+for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+if (properties[keys[i]] != null && keys[i] !== "__proto__")
+this[keys[i]] = properties[keys[i]];
+};
+
+Diagnosis.prototype.differences = $util.emptyArray;
+Diagnosis.prototype.setupSummary = null;
+Diagnosis.prototype.isTorchBuild = null;
+
+let $oneOfFields;
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Diagnosis.prototype, "_setupSummary", {
+get: $util.oneOfGetter($oneOfFields = ["setupSummary"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Diagnosis.prototype, "_isTorchBuild", {
+get: $util.oneOfGetter($oneOfFields = ["isTorchBuild"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+Diagnosis.encode = function (message, writer, _depth) {
+if (!writer)
+writer = $Writer.create();
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+if (message.differences != null && message.differences.length)
+for (let i = 0; i < message.differences.length; ++i)
+writer.uint32(10).string(message.differences[i]);
+if (message.setupSummary != null && $Object.hasOwnProperty.call(message, "setupSummary"))
+writer.uint32(18).string(message.setupSummary);
+if (message.isTorchBuild != null && $Object.hasOwnProperty.call(message, "isTorchBuild"))
+writer.uint32(24).bool(message.isTorchBuild);
+if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+for (let i = 0; i < message.$unknowns.length; ++i)
+writer.raw(message.$unknowns[i]);
+return writer;
+};
+
+Diagnosis.decode = function (reader, length, _end, _depth, _target) {
+if (!(reader instanceof $Reader))
+reader = $Reader.create(reader);
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $Reader.recursionLimit)
+throw $Error("max depth exceeded");
+let end, message;
+if (length === $undefined)
+end = reader.len;
+else {
+end = reader.pos + length;
+if (end > reader.len)
+throw $RangeError("index out of range");
+length = reader.len;
+reader.len = end;
+}
+message = _target || new $root.swarm.Diagnosis();
+while (reader.pos < end) {
+let start = reader.pos;
+let tag = reader.tag();
+if (tag === _end) {
+_end = $undefined;
+break;
+}
+let wireType = tag & 7;
+switch (tag >>>= 3) {
+case 1: {
+if (wireType !== 2)
+break;
+if (!(message.differences && message.differences.length))
+message.differences = [];
+message.differences.push(reader.stringVerify());
+continue;
+}
+case 2: {
+if (wireType !== 2)
+break;
+message.setupSummary = reader.stringVerify();
+message._setupSummary = "setupSummary";
+continue;
+}
+case 3: {
+if (wireType !== 0)
+break;
+message.isTorchBuild = reader.bool();
+message._isTorchBuild = "isTorchBuild";
+continue;
+}
+}
+reader.skipType(wireType, _depth, tag);
+if (!reader.discardUnknown) {
+$util.makeProp(message, "$unknowns", false);
+(message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+}
+}
+if (length !== $undefined) {
+if (reader.pos !== end)
+throw $RangeError("index out of range");
+reader.len = length;
+}
+if (_end !== $undefined)
+throw $Error("missing end group");
+return message;
+};
+
+Diagnosis.toObject = function (message, options, _depth) {
+if (!options)
+options = {};
+if (_depth === $undefined)
+_depth = 0;
+if (_depth > $util.recursionLimit)
+throw $Error("max depth exceeded");
+let object = {};
+if (options.arrays || options.defaults)
+object.differences = [];
+if (message.differences && message.differences.length) {
+object.differences = $Array(message.differences.length);
+for (let j = 0; j < message.differences.length; ++j)
+object.differences[j] = message.differences[j];
+}
+if (message.setupSummary != null && $Object.hasOwnProperty.call(message, "setupSummary"))
+object.setupSummary = message.setupSummary;
+if (message.isTorchBuild != null && $Object.hasOwnProperty.call(message, "isTorchBuild"))
+object.isTorchBuild = message.isTorchBuild;
+return object;
+};
+
+Diagnosis.prototype.toJSON = function() {
+return Diagnosis.toObject(this, $protobuf.util.toJSONOptions);
+};
+
+return Diagnosis;
+})();
+
 swarm.Outcome = (function() {
 
 const Outcome = function (properties) {
@@ -11746,12 +11889,19 @@ Outcome.prototype.detail = "";
 Outcome.prototype.lastLines = $util.emptyArray;
 Outcome.prototype.apart = "";
 Outcome.prototype.reasonCode = null;
+Outcome.prototype.diagnosis = null;
 
 let $oneOfFields;
 
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(Outcome.prototype, "_reasonCode", {
 get: $util.oneOfGetter($oneOfFields = ["reasonCode"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(Outcome.prototype, "_diagnosis", {
+get: $util.oneOfGetter($oneOfFields = ["diagnosis"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -11779,6 +11929,8 @@ if (message.apart != null && $Object.hasOwnProperty.call(message, "apart") && me
 writer.uint32(58).string(message.apart);
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 writer.uint32(66).string(message.reasonCode);
+if (message.diagnosis != null && $Object.hasOwnProperty.call(message, "diagnosis"))
+$root.swarm.Diagnosis.encode(message.diagnosis, writer.uint32(74).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -11881,6 +12033,13 @@ message.reasonCode = reader.stringVerify();
 message._reasonCode = "reasonCode";
 continue;
 }
+case 9: {
+if (wireType !== 2)
+break;
+message.diagnosis = $root.swarm.Diagnosis.decode(reader, reader.size(), $undefined, _depth + 1, message.diagnosis);
+message._diagnosis = "diagnosis";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -11935,6 +12094,8 @@ if (message.apart != null && $Object.hasOwnProperty.call(message, "apart"))
 object.apart = message.apart;
 if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCode"))
 object.reasonCode = message.reasonCode;
+if (message.diagnosis != null && $Object.hasOwnProperty.call(message, "diagnosis"))
+object.diagnosis = $root.swarm.Diagnosis.toObject(message.diagnosis, options, _depth + 1);
 return object;
 };
 
@@ -14817,6 +14978,7 @@ LeaseEnd.prototype.apart = "";
 LeaseEnd.prototype.lost = "";
 LeaseEnd.prototype.reasonCode = null;
 LeaseEnd.prototype.observed = null;
+LeaseEnd.prototype.diagnosis = null;
 
 let $oneOfFields;
 
@@ -14829,6 +14991,12 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 $Object.defineProperty(LeaseEnd.prototype, "_observed", {
 get: $util.oneOfGetter($oneOfFields = ["observed"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+
+// Virtual OneOf for proto3 optional field
+$Object.defineProperty(LeaseEnd.prototype, "_diagnosis", {
+get: $util.oneOfGetter($oneOfFields = ["diagnosis"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 
@@ -14861,6 +15029,8 @@ if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCo
 writer.uint32(82).string(message.reasonCode);
 if (message.observed != null && $Object.hasOwnProperty.call(message, "observed"))
 $root.swarm.Observed.encode(message.observed, writer.uint32(90).fork(), _depth + 1).ldelim();
+if (message.diagnosis != null && $Object.hasOwnProperty.call(message, "diagnosis"))
+$root.swarm.Diagnosis.encode(message.diagnosis, writer.uint32(98).fork(), _depth + 1).ldelim();
 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
 for (let i = 0; i < message.$unknowns.length; ++i)
 writer.raw(message.$unknowns[i]);
@@ -14986,6 +15156,13 @@ message.observed = $root.swarm.Observed.decode(reader, reader.size(), $undefined
 message._observed = "observed";
 continue;
 }
+case 12: {
+if (wireType !== 2)
+break;
+message.diagnosis = $root.swarm.Diagnosis.decode(reader, reader.size(), $undefined, _depth + 1, message.diagnosis);
+message._diagnosis = "diagnosis";
+continue;
+}
 }
 reader.skipType(wireType, _depth, tag);
 if (!reader.discardUnknown) {
@@ -15059,6 +15236,8 @@ if (message.reasonCode != null && $Object.hasOwnProperty.call(message, "reasonCo
 object.reasonCode = message.reasonCode;
 if (message.observed != null && $Object.hasOwnProperty.call(message, "observed"))
 object.observed = $root.swarm.Observed.toObject(message.observed, options, _depth + 1);
+if (message.diagnosis != null && $Object.hasOwnProperty.call(message, "diagnosis"))
+object.diagnosis = $root.swarm.Diagnosis.toObject(message.diagnosis, options, _depth + 1);
 return object;
 };
 

@@ -1,5 +1,4 @@
 /** An advance is lease time that the requester commits to paying for without renewals (README, section 6.4). */
-import { Feature } from './features.ts'
 import type { Bid } from '../messages/messages.ts'
 import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from './absence.ts'
 import { DEFAULT_TERMS } from '../limits.ts'
@@ -11,8 +10,8 @@ export const ADVANCE_USED_UP = 'the advance is used up'
  * Whether a provider accepts an advance. One that uses a payment channel does not, because a voucher for unused time
  * could not be revoked.
  */
-export function takesAdvance({ payment, versions }: Pick<Bid, 'payment' | 'versions'>): boolean {
-  return payment !== undefined && payment.chain === undefined && versions.features?.includes(Feature.advance) === true
+export function takesAdvance({ payment }: Pick<Bid, 'payment'>): boolean {
+  return payment !== undefined && payment.chain === undefined
 }
 
 /**

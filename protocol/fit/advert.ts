@@ -1,8 +1,6 @@
 /** Whether a provider's advert (the description of its resources that it publishes in the DHT) fits a job. */
-import { Feature, featureMismatch } from './features.ts'
-import { forgetMismatch } from './forget.ts'
+import { featureMismatch } from './features.ts'
 import { imageMismatch, noteMismatch, hubMismatch } from './image.ts'
-import { indexSupportMismatch } from './indexes.ts'
 import { driverMismatch, mismatchText, needsAtPool } from './nvidia.ts'
 import { fitsGpu, unitMismatch } from './units.ts'
 import { type Mismatch, mismatch, type RefusalExample } from './mismatch.ts'
@@ -57,9 +55,7 @@ export function advertMismatch(requested: Requirements, advert: ResourceAdvert):
     diskMismatch(needs, advert) ??
     unitMismatch(needs, advert.units) ??
     driverMismatch(needs.gpus, advert.versions, advert.units) ??
-    indexSupportMismatch(needs, advert.versions) ??
     hubMismatch(needs, advert.versions) ??
-    forgetMismatch(needs, advert.versions) ??
     isolationMismatch(needs, advert.versions) ??
     featureMismatch(needs, advert.versions) ??
     imageMismatch(needs, advert.versions) ??
@@ -73,11 +69,10 @@ export function areEnough(needs: SizeNeeds, adverts: readonly ResourceAdvert[]):
   return adverts.reduce((sum, advert) => sum + gpusForTotal(needs, advert), 0) >= needs.totalGpus
 }
 
-/** A pool starts no providers for a total. An older provider, or one with only MIG slices, leases one GPU. */
-function gpusForTotal(needs: SizeNeeds, { notes, versions, units }: ResourceAdvert): number {
+/** A pool starts no providers for a total. A provider with only MIG slices leases one GPU. */
+function gpusForTotal(needs: SizeNeeds, { notes, units }: ResourceAdvert): number {
   const { gpus } = needs
   if (gpus === undefined || notes[POOL_NOTE] !== undefined) return 0
-  if (versions.features?.includes(Feature.totalGpus) !== true) return 1
   return Math.max(1, units.filter((unit) => fitsGpu(needs, { ...gpus, count: 2 }, unit)).length)
 }
 

@@ -1,58 +1,52 @@
-/**
- * Features that a job needs and that not every provider has, such as a setup command.
- * - `advance`: lease time that the requester agrees up front to pay for, without renewals
- * - `packing`: several jobs in one CPU unit
- * - `paidGrace`: renewals during a paid lease's grace period
- * - `shared`: directories of the lead that the other members mount
- * - `split`: a model divided by layers across members
- * - `streams`: TCP connections over libp2p streams, where WireGuard does not work
- */
+/** The names in `needs.features`: what only some providers have, and options of the job that every provider reads. */
 import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
 import { type Mismatch, mismatch } from './mismatch.ts'
 
+/** Providers list these in `Versions.features` if they have them. A job runs only where those that it needs are listed. */
+const ListedFeature = {
+  conda: 'conda',
+  /** The job starts at its project's path on the user's machine, and has the user's home. */
+  inPlace: 'pwd',
+  mpi: 'mpi',
+  /** Several jobs share one CPU unit. */
+  packing: 'packing',
+  pixi: 'pixi',
+  setup: 'setup',
+  /** The other members mount directories of the lead. */
+  shared: 'shared',
+  sourceBuilds: 'builds',
+  /** TCP connections go over libp2p streams where WireGuard does not work. */
+  streams: 'streams',
+  volumes: 'volumes'
+} as const
+
+const LISTED_FEATURES: readonly string[] = Object.values(ListedFeature)
+
 /** Keep new values short: the largest offer has no byte to spare. */
 export const Feature = {
-  advance: 'advance',
-  conda: 'conda',
+  ...ListedFeature,
   dev: 'dev',
-  /** Workers can join and leave a running Ray job. */
-  elasticRay: 'elastic-ray',
-  /** The job starts at its project's path on the user's machine, and has the user's home. Implies `subdir`. */
-  inPlace: 'pwd',
   /** Datasets are placed in the working directory. */
   include: 'incl',
-  /** No job needs it. The members of a restartable job save their files at one moment if all list it. */
-  jointBackups: 'joint',
-  /** No job needs it. Ray's libraries use the lead's files, and `~/ray_results` is backed up, if all members list it. */
-  leadFiles: 'lead-files',
-  mpi: 'mpi',
   otherRay: 'other-ray',
-  /** The members of a job wait minutes for each other if all list it. */
-  outages: 'outages',
-  packing: 'packing',
-  paidGrace: 'paid-grace',
-  pixi: 'pixi',
-  /** No job needs it. Ray starts on demand only if all members list it. */
-  rayOnDemand: 'ray-on-demand',
-  setup: 'setup',
-  shared: 'shared',
   slurm: 'slurm',
-  slurmSignal: 'slurm-signal',
-  sourceBuilds: 'builds',
+  /** A model is divided by layers across the members. */
   split: 'split',
-  streams: 'streams',
-  /**
-   * Providers that list this feature check each job's installed packages. A job that requires it fails if they differ
-   * from its project's.
-   */
+  /** The job fails if its installed packages differ from its project's. */
   strict: 'strict',
-  /** The program starts in a subdirectory of the upload. */
+  // Unread, and about to go.
+  advance: 'advance',
+  elasticRay: 'elastic-ray',
+  jointBackups: 'joint',
+  leadFiles: 'lead-files',
+  outages: 'outages',
+  paidGrace: 'paid-grace',
+  rayOnDemand: 'ray-on-demand',
+  slurmSignal: 'slurm-signal',
   subdir: 'cwd',
   sync: 'sync',
-  /** Ranks follow from all members' counts of GPUs, which may differ. */
   totalGpus: 'total',
-  urls: 'urls',
-  volumes: 'volumes'
+  urls: 'urls'
 } as const
 export type Feature = (typeof Feature)[keyof typeof Feature]
 
@@ -63,9 +57,7 @@ export function withFeature<N extends Pick<Requirements, 'features'>>(needs: N, 
 /** A converted Slurm script needs the provider's `_swarm_slurm` module. */
 export function withSlurm<N extends Pick<Requirements, 'features'>>(needs: N, command: readonly string[]): N {
   const isScript = command.some((arg) => arg.includes('-m _swarm_slurm '))
-  if (!isScript) return needs
-  const hasSignal = command.some((arg) => arg.includes('-m _swarm_slurm sbatch --signal='))
-  return withFeature(hasSignal ? withFeature(needs, Feature.slurmSignal) : needs, Feature.slurm)
+  return isScript ? withFeature(needs, Feature.slurm) : needs
 }
 
 /** The provider's module that the job of `swarm dev` runs. */
@@ -79,12 +71,11 @@ export function withDev<N extends Pick<Requirements, 'features'>>(needs: N, comm
   return isDevSession(command) ? withFeature(needs, Feature.dev) : needs
 }
 
-/** Older providers ignore `needs.features`, so an advert, bid or grant has to confirm each one. */
 export function featureMismatch(
   needs: Pick<Requirements, 'features'>,
   { features = [] }: Pick<Versions, 'features'>
 ): Mismatch | undefined {
-  const missing = needs.features?.find((feature) => !features.includes(feature))
+  const missing = needs.features?.find((feature) => LISTED_FEATURES.includes(feature) && !features.includes(feature))
   return missing === undefined
     ? undefined
     : mismatch(RefusalCode.feature, 'features', missing, features.join() || 'none')

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { allowedIndex, forbiddenIndex, isIndex, isIndexEntry, indexSupportMismatch } from './indexes.ts'
+import { allowedIndex, forbiddenIndex, isIndex, isIndexEntry } from './indexes.ts'
 
 const CU130 = 'https://download.pytorch.org/whl/cu130'
 
@@ -44,7 +44,4 @@ test('a provider says which index it does not allow, and one of an older version
   const needs = { index: CU130, extraIndexes: ['https://pypi.example/simple'] }
   t.like(forbiddenIndex(needs, ['pytorch']), { field: 'index', asked: 'https://pypi.example/simple', have: 'pytorch' })
   t.is(forbiddenIndex({}, []), undefined)
-  t.like(indexSupportMismatch(needs, {}), { asked: CU130, have: 'an older version of Swarm' })
-  t.is(indexSupportMismatch(needs, { indexes: true }), undefined)
-  t.is(indexSupportMismatch({ index: '', extraIndexes: [] }, {}), undefined)
 })

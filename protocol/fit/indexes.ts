@@ -2,7 +2,7 @@
  * Package indexes named in a job's requirements file. A provider installs from such an index only if its owner allows
  * it, so a job cannot choose arbitrary hosts.
  */
-import { RefusalCode, type Requirements, type Versions } from '../messages/messages.ts'
+import { RefusalCode, type Requirements } from '../messages/messages.ts'
 import type { Mismatch } from './mismatch.ts'
 
 /** An allowlist entry that covers all of PyTorch's indexes: one per CUDA version, and one for CPUs. */
@@ -54,16 +54,6 @@ export function forbiddenIndex(needs: IndexNeeds, entries: readonly string[]): M
   const url = indexesOf(needs).find((each) => allowedIndex(entries, each) === undefined)
   if (url === undefined) return undefined
   return { code: RefusalCode.environment, field: 'index', asked: url, have: entries.join(',') || 'only its own index' }
-}
-
-/** Returns a mismatch if the job names an index and the provider is so old that it would ignore it. */
-export function indexSupportMismatch(
-  needs: IndexNeeds,
-  { indexes = false }: Pick<Versions, 'indexes'>
-): Mismatch | undefined {
-  const [asked] = indexesOf(needs)
-  if (asked === undefined || indexes) return undefined
-  return { code: RefusalCode.environment, field: 'index', asked, have: 'an older version of Swarm' }
 }
 
 function withoutSlash(url: string): string {

@@ -52,16 +52,3 @@ export function isolationMismatch(
     ? undefined
     : mismatch(RefusalCode.isolation, 'isolation', unmet.join(' and '), `the ${sandbox} sandbox`)
 }
-
-/**
- * Requesters up to 0.3.0 send no `isolation`. They assume the full sandbox with WireGuard, and cannot warn about a
- * weaker one.
- */
-export function olderRequesterMismatch(
-  { isolation }: IsolationNeeds,
-  { sandbox }: Pick<Versions, 'sandbox'>
-): Mismatch | undefined {
-  if (isolation !== undefined || sandbox === undefined) return undefined
-  const have = 'less, which only newer versions of Swarm can use: run `swarm update`'
-  return mismatch(RefusalCode.isolation, 'sandbox', 'root and WireGuard', have)
-}

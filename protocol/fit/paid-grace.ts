@@ -2,7 +2,6 @@
  * The grace period is the time that a stopped program has to save its work. This module says how it is billed for a
  * lease that is paid in a currency (README, section 6.4).
  */
-import { Feature } from './features.ts'
 import { DEFAULT_TERMS, MAX_GRACE_MS } from '../limits.ts'
 import type { Bid } from '../messages/messages.ts'
 import { MAX_UNPAID_MS } from '../payment/channel.ts'
@@ -17,11 +16,11 @@ export const KILL_UNPAID_MS: number = MAX_UNPAID_MS - KILL_MS
 export const FREE_GRACE_MS: number = KILL_UNPAID_MS - DEFAULT_TERMS.renewEveryMs
 
 /** A bid, a grant or a row of a plan. */
-export type GraceOffer = Pick<Bid, 'payment' | 'versions'>
+export type GraceOffer = Pick<Bid, 'payment'>
 
-/** Whether the provider charges money, and accepts renewals during a grace period. */
-export function sellsGrace({ payment, versions }: GraceOffer): boolean {
-  return payment !== undefined && versions.features?.includes(Feature.paidGrace) === true
+/** Whether the provider charges money, and so accepts renewals during a grace period. */
+export function sellsGrace({ payment }: GraceOffer): boolean {
+  return payment !== undefined
 }
 
 /** The billed part of a grace period. */

@@ -3,16 +3,10 @@
  * `nodes` 1 and one GPU. Each Award and claim has the gang's size and that member's count instead.
  */
 import type { Commit, Requirements } from '../messages/messages.ts'
-import { Feature, withFeature } from './features.ts'
 
-/** Older providers would derive wrong ranks from their own count, so a job with ranks needs the feature. */
-export function withTotalGpus<Needs extends Pick<Requirements, 'gpus' | 'perNode' | 'features'>>(
-  needs: Needs,
-  totalGpus: number
-): Needs {
+export function withTotalGpus<Needs extends Pick<Requirements, 'gpus'>>(needs: Needs, totalGpus: number): Needs {
   const gpus = { models: [], minMemoryGb: 0, maxMemoryGb: 0, ...needs.gpus, count: 1 }
-  const total = { ...needs, nodes: 1, gpus, totalGpus }
-  return needs.perNode ? withFeature(total, Feature.totalGpus) : total
+  return { ...needs, nodes: 1, gpus, totalGpus }
 }
 
 /** The number of GPUs of each member, in the order of ranks. Undefined unless the job asks for a total. */

@@ -3,11 +3,8 @@ import { unitMismatch } from '../fit/units.ts'
 import { type Mismatch, mismatch } from '../fit/mismatch.ts'
 import { type Bid, type PeerId, type Requirements, RefusalCode } from '../messages/messages.ts'
 import { featureMismatch } from '../fit/features.ts'
-import { forgetMismatch } from '../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../fit/image.ts'
-import { indexSupportMismatch } from '../fit/indexes.ts'
 import { driverMismatch } from '../fit/nvidia.ts'
-import { relayCommitMismatch } from '../fit/relay-commit.ts'
 import { satisfiesMinor } from '../fit/versions.ts'
 import { isolationMismatch } from '../fit/isolation.ts'
 import { priceMismatch } from '../fit/price.ts'
@@ -39,7 +36,7 @@ export function bidFault(needs: Requirements, bid: OfferedTerms): RefusalCode | 
 
 /**
  * Why a bid or grant does not fit the job, or undefined if it does. The requester checks this again, because the bidder
- * may be wrong, dishonest, or too old to know all requirements.
+ * may be wrong or dishonest.
  */
 export function bidMismatch(jobNeeds: Requirements, bid: OfferedTerms): Mismatch | undefined {
   const { units, versions } = bid
@@ -51,12 +48,9 @@ export function bidMismatch(jobNeeds: Requirements, bid: OfferedTerms): Mismatch
   const firstMismatch =
     unitMismatch(needs, units) ??
     driverMismatch(needs.gpus, versions, units) ??
-    indexSupportMismatch(needs, versions) ??
     hubMismatch(needs, versions) ??
-    forgetMismatch(needs, versions) ??
     isolationMismatch(needs, versions) ??
     featureMismatch(needs, versions) ??
-    relayCommitMismatch(needs, versions) ??
     imageMismatch(needs, versions) ??
     priceMismatch(needs, bid)
   if (firstMismatch !== undefined) return firstMismatch

@@ -75,8 +75,19 @@ export const LEAD_GIVEN_UP: readonly unknown[] = [
 export interface Reason {
   /** Only for display. */
   detail: string
-  /** A `ReasonCode`, or a newer version's. Older nodes send none, so read it with `reasonCodeOf`. */
+  /** A `ReasonCode`, or a newer version's. */
   reasonCode?: string
+  diagnosis?: Diagnosis
+}
+
+/** What a provider found out about a failed preparation. Outcomes and lease ends carry it, but losses do not. */
+export interface Diagnosis {
+  /** With the code `strict`: how the job differs from its project. */
+  differences?: string[]
+  /** With the code `setup-script`: how the script ended. */
+  setupSummary?: string
+  /** The failure concerns a CUDA build of torch, such as `torch==2.13.0+cu126`. */
+  isTorchBuild?: boolean
 }
 
 /** How the program or the attempt ended. `peer` is the provider where it happened, or empty. */

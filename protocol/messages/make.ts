@@ -17,5 +17,10 @@ export function outcomeOf(cause: EndCause, why: string | Reason, peer: PeerId = 
 /** Copies only the reason from an outcome, a loss or a report. A plain sentence has no code. */
 export function reasonFrom(why: string | Reason): Reason {
   if (typeof why === 'string') return { detail: why }
-  return { detail: why.detail, ...(why.reasonCode !== undefined && { reasonCode: why.reasonCode }) }
+  return { ...briefReason(why), ...(why.diagnosis && { diagnosis: why.diagnosis }) }
+}
+
+/** The sentence and the code alone, for events and losses. */
+export function briefReason({ detail, reasonCode }: Reason): Omit<Reason, 'diagnosis'> {
+  return { detail, ...(reasonCode !== undefined && { reasonCode }) }
 }

@@ -7,7 +7,7 @@ import { type LeaseEvent, LeasePhase, nextPhase } from './lease-phases.ts'
 import { type Blob, EndCause, type LeaseEnd, type Loss } from '../messages/messages.ts'
 import { CopyPhase, COPY_TRANSITIONS, type GangEvent, GangPhase, GANG_TRANSITIONS } from './gang-phases.ts'
 import { withAccount, withEarnings } from './channels.ts'
-import { reasonFrom } from '../messages/make.ts'
+import { briefReason, reasonFrom } from '../messages/make.ts'
 import { addedMembers, isLossOf } from '../messages/roster.ts'
 
 /**
@@ -206,7 +206,7 @@ function applyGangRecord(gang: Gang, record: DurableRecord): Gang | undefined {
     case 'provider/gangHeld':
       return gang.held === undefined ? { ...gang, held: { outcome: record.outcome, mono: record.mono } } : gang
     case 'provider/gangMemberLost':
-      return withLoss(gang, { peer: record.peer, cause: record.cause, ...reasonFrom(record) })
+      return withLoss(gang, { peer: record.peer, cause: record.cause, ...briefReason(record) })
     case 'provider/leaseAmended': {
       const ends = addedMembers(gang.commit, record.commit).reduce((rest, { peer }) => without(rest, peer), gang.ends)
       return { ...gang, commit: record.commit, ends }

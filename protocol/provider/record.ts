@@ -9,6 +9,7 @@ import type { JournalRecord } from '../state-machine.ts'
 import type {
   Blob,
   Commit,
+  Diagnosis,
   Digest,
   EndCause,
   JobId,
@@ -88,6 +89,7 @@ export type DurableRecord = LeaseRecordBase &
         cause: EndCause
         detail: string
         reasonCode?: string
+        diagnosis?: Diagnosis
         /** The member that this one could not connect to, if that was the cause. */
         apart?: PeerId
         usage?: Usage

@@ -1,6 +1,6 @@
 /** Removes a job's name, command and log lines from the provider's table. */
 import type { LeaseKey } from '../effects.ts'
-import type { Commit, JobId, Outcome, PeerId, Result } from '../messages/messages.ts'
+import type { Commit, JobId, Outcome, PeerId, Reason, Result } from '../messages/messages.ts'
 import type { Gang, LeaseRow, ProviderTable } from './state.ts'
 
 /** Identifies a job. Requesters choose job ids, so an id alone says nothing about ownership. */
@@ -61,7 +61,11 @@ function redactResult({ lastReport: _, sync: _sync, scalars: _scalars, ...result
 }
 
 function redactOutcome<T extends { outcome: Outcome }>(entry: T): T {
-  return { ...entry, outcome: { ...entry.outcome, detail: '', lastLines: [] } }
+  return { ...entry, outcome: { ...redactReason(entry.outcome), lastLines: [] } }
+}
+
+function redactReason<T extends Reason>({ diagnosis: _, ...reason }: T): Omit<T, 'diagnosis'> {
+  return { ...reason, detail: '' }
 }
 
 function redactCommit({ image: _, amendment: _amendment, ...commit }: Commit): Commit {
@@ -82,10 +86,10 @@ function redactRow({ exited: _exited, ...row }: LeaseRow): LeaseRow {
   const erased: LeaseRow = { ...row, name: '', needs, copied: true, erased: true }
   if (row.commit) erased.commit = redactCommit(row.commit)
   if (row.refusal) erased.refusal = { ...row.refusal, asked: '', have: '' }
-  if (row.ending) erased.ending = { ...row.ending, detail: '' }
+  if (row.ending) erased.ending = redactReason(row.ending)
   if (row.end) {
     const { observed: _observed, ...end } = row.end
-    erased.end = { ...end, detail: '', ...(end.lost ? { lost: 'deleted' } : {}) }
+    erased.end = { ...redactReason(end), ...(end.lost ? { lost: 'deleted' } : {}) }
   }
   return erased
 }

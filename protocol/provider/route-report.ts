@@ -155,8 +155,8 @@ function onScalarsLogged(
   row: LeaseRow,
   { curves, summary }: LeaseReport & { type: 'scalarsLogged' }
 ): void {
-  const { lease, job, attempt, epoch, requester, phase, commit } = row
-  if (commit?.readsScalars !== true || !(isRunning(phase) || phase === LeasePhase.stopping)) return
+  const { lease, job, attempt, epoch, requester, phase } = row
+  if (!isRunning(phase) && phase !== LeasePhase.stopping) return
   const number = (transition.member(lease).scalars?.number ?? 0) + 1
   transition.updateMember(lease, { scalars: { number, curves: summary } })
   transition.send(requester, { type: 'scalars', job, attempt, epoch, number, curves })

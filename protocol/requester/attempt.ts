@@ -11,7 +11,7 @@ import { withGiveUpReason } from './headway.ts'
 import { type Exclusion, gangOf, type Job, memberOf, endKey, hasJoined } from './job.ts'
 import { JobState } from './job-states.ts'
 import { lastStarted } from './losses.ts'
-import { outcomeOf, reasonFrom } from '../messages/make.ts'
+import { briefReason, outcomeOf, reasonFrom } from '../messages/make.ts'
 import { dropPackages, relax, relaxUnsolved, takeAlternative } from './relax.ts'
 import type { Transition } from './transition.ts'
 import { payingNeeds } from './payment/allowance.ts'
@@ -124,10 +124,10 @@ export function retryAttempt(transition: Transition, id: JobId, retry: Retry): v
   const lostToOtherJobs = failure === undefined || failure.cause === EndCause.noProvider
   if (!lostToOtherJobs && takeAlternative(transition, id, last.detail, funnel)) return
   // A job that ran but could not restart ends with the cause of its original loss.
-  const { cause, peer, reasonCode } = job.loss ?? last
-  const { reasonCode: _, ...rest } = last
+  const origin = job.loss ?? last
+  const { reasonCode: _code, diagnosis: _diagnosis, ...rest } = last
   const detail = `${failuresText(job, failures)}, the last: ${last.detail}`
-  endJob(transition, id, { ...rest, cause, peer, ...reasonFrom({ detail, reasonCode }) })
+  endJob(transition, id, { ...rest, cause: origin.cause, peer: origin.peer, ...reasonFrom({ ...origin, detail }) })
 }
 
 function failuresText(job: Job, failures: number): string {
@@ -192,7 +192,7 @@ export function outcomeFields(outcome: Outcome): Record<string, unknown> {
     exitCode: outcome.exitCode,
     signal: outcome.signal,
     failedPeer: outcome.peer,
-    ...reasonFrom(outcome)
+    ...briefReason(outcome)
   }
 }
 

@@ -11,7 +11,7 @@ import {
   type Output
 } from '../messages/messages.ts'
 import { type Gang, type Job, memberOf, endKey, formerEndKey, type GangMember } from './job.ts'
-import { reasonFrom } from '../messages/make.ts'
+import { briefReason } from '../messages/make.ts'
 import { reasonCodeOf } from '../older-texts.ts'
 import { isReturned } from '../messages/roster.ts'
 
@@ -80,7 +80,7 @@ export function withLosses(
 ): Pick<Gang, 'lost'> {
   const added = losses
     .filter(({ peer }) => gang.lost?.[peer] === undefined && memberOf(gang, peer) !== undefined)
-    .map(({ peer, cause, ...why }) => [peer, { cause, ...reasonFrom(why), at, ...replaced }] as const)
+    .map(({ peer, cause, ...why }) => [peer, { cause, ...briefReason(why), at, ...replaced }] as const)
   return { lost: { ...gang.lost, ...Object.fromEntries(added) } }
 }
 

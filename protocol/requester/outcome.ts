@@ -4,7 +4,7 @@ import { EndCause, type Outcome, ReasonCode } from '../messages/messages.ts'
 import { outcomeOf } from '../messages/make.ts'
 import type { Job } from './job.ts'
 import { unpaidReason } from './payment/obstacles.ts'
-import { namesTorchBuild, reasonCodeOf } from '../older-texts.ts'
+import { reasonCodeOf } from '../older-texts.ts'
 
 const ATTEMPT_CAUSES: readonly EndCause[] = [
   EndCause.notStarted,
@@ -30,10 +30,10 @@ export function neverStarted({ cause }: Outcome): boolean {
  * Whether the job's own packages, image or data are at fault, so that a retry would fail too. The claim is ignored if
  * the job has no such input.
  */
-export function isFinalFault({ cause, detail }: Pick<Outcome, 'cause' | 'detail'>, spec: JobSpec): boolean {
+export function isFinalFault({ cause, diagnosis }: Pick<Outcome, 'cause' | 'diagnosis'>, spec: JobSpec): boolean {
   const { requirements, image, data = [], needs, alternatives = [] } = spec
   // An index or its mirror may lack the user's build of torch.
-  if (namesTorchBuild(detail) && alternatives.some(({ concessions }) => concessions.pypiTorch)) return false
+  if (diagnosis?.isTorchBuild === true && alternatives.some(({ concessions }) => concessions.pypiTorch)) return false
   if (cause === EndCause.environmentFailed && hasOptionalPackages(spec)) return false
   if (cause === EndCause.environmentFailed)
     return requirements !== undefined || image !== undefined || (needs.features ?? []).length > 0

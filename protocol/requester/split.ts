@@ -45,7 +45,6 @@ export function asSplit(job: Job, nodes = 2): Job {
     nodes,
     perNode: true,
     ray: NO_RAY,
-    relayCommit: true,
     dataBytes: model.otherBytes,
     gpus: { ...unsplitNeeds.gpus, minMemoryGb: memberMemoryGb(model) },
     minNodes: unsplitNeeds.minNodes > 0 ? nodes : 0

@@ -426,6 +426,16 @@ export interface Outcome {
   lastLines: Array<string>
   /** refines `cause`; newer versions may add codes */
   reasonCode?: string | undefined
+  diagnosis?:
+    | {
+        /** how a strict job differs from its project */
+        differences?: Array<string> | undefined
+        /** how the setup script ended */
+        setupSummary?: string | undefined
+        /** the failure concerns a CUDA build of torch */
+        isTorchBuild?: boolean | undefined
+      }
+    | undefined
   apart?: string | undefined
   restriction?: string | undefined
 }

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { isolationMismatch, olderRequesterMismatch } from '../../../protocol/fit/isolation.ts'
+import { isolationMismatch } from '../../../protocol/fit/isolation.ts'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import { isWelcome } from '../../../protocol/provider/bidding/offer.ts'
 import { FULL_ISOLATION, type Isolation } from '../../machine/privileged/isolation.ts'
@@ -38,13 +38,6 @@ test('a job fits the sandboxes that give what it requires', (t) => {
     ['any', 'files'],
     ['any']
   ])
-})
-
-test('older requesters get only the full sandbox with WireGuard', (t) => {
-  t.deepEqual(
-    [FULL_ISOLATION, STREAMS, USERNS, BARE].filter((host) => !olderRequesterMismatch({}, advertisedSandbox(host))),
-    [FULL_ISOLATION]
-  )
 })
 
 test('in user namespaces, internet access rules out network isolation and images', (t) => {

@@ -6,9 +6,8 @@ import { responderFilter } from '../../market/answers.ts'
 import { NO_PROVIDER_FIELD } from '../../market/funnel.ts'
 import { Feature, featureMismatch, needsSplit, SHARED_FOR_TRUSTED } from '../../fit/features.ts'
 import { heldArchiveBytes } from '../../messages/held-archives.ts'
-import { forgetMismatch } from '../../fit/forget.ts'
 import { imageMismatch, hubMismatch } from '../../fit/image.ts'
-import { isolationMismatch, olderRequesterMismatch } from '../../fit/isolation.ts'
+import { isolationMismatch } from '../../fit/isolation.ts'
 import { mismatch } from '../../fit/mismatch.ts'
 import { pythonMismatch, satisfiesMinor, versionsFor } from '../../fit/versions.ts'
 import {
@@ -347,7 +346,6 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
     return mismatch(RefusalCode.term, 'termMs', needs.termMs, maxTermMs)
   if (!satisfiesMinor(needs.ray, versions.ray)) return mismatch(RefusalCode.versions, 'ray', needs.ray, versions.ray)
   return (
-    olderRequesterMismatch(needs, versions) ??
     isolationMismatch(needs, versions) ??
     pythonMismatch(needs, versions) ??
     egressProblem(settings, needs) ??
@@ -355,7 +353,6 @@ export function needsProblem(settings: ProviderSettings, requested: Requirements
     archiveProblem(settings, needs.archiveBytes) ??
     dataProblem(settings, needs) ??
     hubMismatch(needs, versions) ??
-    forgetMismatch(needs, versions) ??
     featureMismatch(needs, versions) ??
     attachProblem(settings, needs) ??
     imageMismatch(needs, versions) ??

@@ -6,7 +6,15 @@
 import { outcomeOf } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, RANK_START_MS } from '../../limits.ts'
 import type { Report } from '../../inputs.ts'
-import { EndCause, type MessageOf, type Outcome, type PeerId, ReasonCode } from '../../messages/messages.ts'
+import {
+  type Diagnosis,
+  EndCause,
+  type MessageOf,
+  type Outcome,
+  type PeerId,
+  type Reason,
+  ReasonCode
+} from '../../messages/messages.ts'
 import type { Gang, LeaseRow } from '../state.ts'
 import { isRunning } from '../lease-phases.ts'
 import { timerKey, type Transition } from '../transition.ts'
@@ -152,10 +160,29 @@ const MAX_LINES = 30
 const MAX_LINE_CHARS = 500
 const MAX_DETAIL_CHARS = 1000
 
-export function truncateOutput(output: { detail: string; lastLines: string[] }): {
-  detail: string
-  lastLines: string[]
-} {
-  const lastLines = output.lastLines.slice(-MAX_LINES).map((line) => line.slice(0, MAX_LINE_CHARS))
-  return { detail: output.detail.slice(0, MAX_DETAIL_CHARS), lastLines }
+type Printed = Reason & { lastLines: string[] }
+
+export function truncateOutput({ detail, diagnosis, lastLines }: Printed): Omit<Printed, 'reasonCode'> {
+  return {
+    detail: detail.slice(0, MAX_DETAIL_CHARS),
+    ...(diagnosis && { diagnosis: truncateDiagnosis(diagnosis) }),
+    lastLines: lastLines.slice(-MAX_LINES).map((line) => line.slice(0, MAX_LINE_CHARS))
+  }
+}
+
+/** The texts of a diagnosis together are no longer than a detail. Each difference also takes a few bytes to frame. */
+function truncateDiagnosis(diagnosis: Diagnosis): Diagnosis {
+  const setupSummary = diagnosis.setupSummary?.slice(0, MAX_DETAIL_CHARS)
+  let leftChars = MAX_DETAIL_CHARS - (setupSummary?.length ?? 0)
+  const differences: string[] = []
+  for (const difference of diagnosis.differences ?? []) {
+    if (leftChars <= 0) break
+    differences.push(difference.slice(0, leftChars))
+    leftChars -= difference.length + 1
+  }
+  return {
+    ...diagnosis,
+    ...(setupSummary !== undefined && { setupSummary }),
+    ...(diagnosis.differences && { differences })
+  }
 }

@@ -119,12 +119,13 @@ export function onWorkFailed(transition: Transition, row: LeaseRow, report: Repo
   const isStartupCause = report.cause === EndCause.preparing || report.cause === EndCause.notStarted
   const isRuntimeFailure = isRunning(row.phase) && isStartupCause
   const cause = isRuntimeFailure ? EndCause.runtimeFailed : report.cause
-  const { detail, lastLines } = truncateOutput(report)
-  if (row.phase === LeasePhase.held) return dropHold(transition, row, RefusalCode.noRuntime, 'hold:released', detail)
+  const { lastLines, ...truncated } = truncateOutput(report)
+  if (row.phase === LeasePhase.held)
+    return dropHold(transition, row, RefusalCode.noRuntime, 'hold:released', truncated.detail)
   if (!isLive(row.phase)) return
   const gang = transition.gang(row.lease)
   const { self } = transition.options
-  const why = reasonFrom({ ...report, detail })
+  const why = reasonFrom({ ...report, ...truncated })
   if (gang !== undefined && !isRunning(row.phase)) failBeforeStart(transition, gang, { cause, ...why, lastLines }, self)
   else if (gang !== undefined && !othersContinueWithoutSelf(transition, row, cause))
     decideOutcome(transition, gang, outcomeOf(cause, why, self, lastLines))
@@ -233,7 +234,7 @@ function finalOutcome(gang: Gang, outcome: Outcome): Outcome {
   const canBeCausedByOom = outcome.cause === EndCause.failed || outcome.cause === EndCause.runtimeFailed
   if (oomMember === undefined || !canBeCausedByOom) return outcome
   const { peer } = oomMember
-  const { reasonCode: _, ...exit } = outcome
+  const { reasonCode: _code, diagnosis: _diagnosis, ...exit } = outcome
   return { ...exit, cause: EndCause.outOfMemory, peer, detail: ends[peer]?.detail ?? outcome.detail }
 }
 

@@ -2,7 +2,7 @@
  * The lead's decisions for a gang (a job's members): it collects their Ready messages, starts or ends the attempt, and
  * notifies them.
  */
-import { outcomeOf, reasonFrom } from '../../messages/make.ts'
+import { outcomeOf, briefReason } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, STRAGGLERS_MS } from '../../limits.ts'
 import { EndCause, type MessageOf, type Outcome, type PeerId, type Reason } from '../../messages/messages.ts'
 import type { Gang } from '../state.ts'
@@ -155,7 +155,7 @@ export function decideOutcome(transition: Transition, gang: Gang, proposed: Outc
   transition.clearTimers(lease, 'started', 'members', 'inspection')
   transition.setTimer(timerKey('gang', lease), STRAGGLERS_MS + graceMs(gang.commit, outcome.cause))
   transition.updateMember(lease, { answered: false })
-  transition.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, ...reasonFrom(outcome) })
+  transition.emit('gang:decided', gang, { cause: outcome.cause, peer: outcome.peer, ...briefReason(outcome) })
   if (gang.startedMono !== undefined && transition.member(lease).joinedMono !== undefined)
     transition.span(gang, 'driver', gang.startedMono)
   sendFinish(transition, lease)

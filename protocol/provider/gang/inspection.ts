@@ -41,5 +41,15 @@ export function inspectionField(transition: Transition, { lease }: LeaseRow): Pi
   if (gang?.held === undefined || gang.outcome !== undefined) return {}
   const { outcome, mono } = gang.held
   const leftMs = Math.max(0, mono + (gang.commit.terms.holdMs ?? 0) - transition.at.monoMs)
-  return { held: { outcome: { ...outcome, detail: outcome.detail.slice(0, MAX_DETAIL_CHARS), lastLines: [] }, leftMs } }
+  return { held: { outcome: shortened(outcome), leftMs } }
+}
+
+function shortened({ diagnosis, ...outcome }: Outcome): Outcome {
+  const setupSummary = diagnosis?.setupSummary?.slice(0, MAX_DETAIL_CHARS)
+  return {
+    ...outcome,
+    detail: outcome.detail.slice(0, MAX_DETAIL_CHARS),
+    ...(setupSummary !== undefined && { diagnosis: { setupSummary } }),
+    lastLines: []
+  }
 }

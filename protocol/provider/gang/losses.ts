@@ -4,6 +4,7 @@
  * close their tunnels too. A lost member that comes back finds itself in the list and ends its lease. A `Gang` is the
  * lead's state for the attempt.
  */
+import { briefReason } from '../../messages/make.ts'
 import { BACKOFF_END_CAP_MS, MAX_LOSS_CHARS } from '../../limits.ts'
 import { EndCause, type Loss, type MessageOf, type PeerId, type Reason, ReasonCode } from '../../messages/messages.ts'
 import { endLease } from '../lease/ending.ts'
@@ -100,7 +101,7 @@ export function canContinueWithout(transition: Transition, gang: Gang, peer: Pee
 /** Journals the loss of a member, and retransmits the new member list until all peers have echoed it. */
 export function recordLoss(transition: Transition, gang: Gang, peer: PeerId, cause: EndCause, why: Reason): void {
   const { lease, epoch, commit } = gang
-  const loss = { peer, cause, ...why, detail: why.detail.slice(0, MAX_LOSS_CHARS) }
+  const loss = { peer, cause, ...briefReason(why), detail: why.detail.slice(0, MAX_LOSS_CHARS) }
   transition.record({ type: 'provider/gangMemberLost', lease, epoch, ...loss })
   closeTunnelTo(transition, lease, peer)
   const updatedGang = transition.gang(lease) ?? gang

@@ -1,14 +1,14 @@
 /** The lease terms that apply while the providers and the requester cannot reach each other. */
 import { type AbsenceTerms, survivesAbsenceMs, UNATTENDED_TERMS } from '../../fit/absence.ts'
 import { DEFAULT_TERMS } from '../../limits.ts'
-import type { PeerId, Terms, Versions } from '../../messages/messages.ts'
+import type { PeerId, Terms } from '../../messages/messages.ts'
 import type { Gang, Job, PlanRow } from '../job.ts'
 import { isKnownProvider } from '../payment/allowance.ts'
 import type { Transition } from '../transition.ts'
 import { advanceAbsenceMs } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import type { ReceivedBid } from '../../market/bid.ts'
-import { OUTAGE_MS, ridesOutOutages } from '../../fit/outage.ts'
+import { OUTAGE_MS } from '../../fit/outage.ts'
 
 /** Whether the job waits for any silent provider. Giving up gains nothing for a job that cannot restart. */
 function alwaysWaits({ spec }: Job): boolean {
@@ -28,11 +28,10 @@ export function absenceTerms(transition: Transition, job: Job, members: PeerId[]
   return isUnattended ? UNATTENDED_TERMS : { orphanMs }
 }
 
-/** Lets the members wait for each other, if the job cannot restart and all of them support that. */
-export function outageTerms(job: Job, members: ReadonlyArray<{ versions: Versions }>): Pick<Terms, 'outageMs'> {
-  const hasLinks = (job.spec.needs.maxNodes ?? members.length) > 1
-  const applies = hasLinks && alwaysWaits(job) && members.every(({ versions }) => ridesOutOutages(versions))
-  return applies ? { outageMs: OUTAGE_MS } : {}
+/** Lets the members wait for each other, if the job cannot restart. */
+export function outageTerms(job: Job, memberCount: number): Pick<Terms, 'outageMs'> {
+  const hasLinks = (job.spec.needs.maxNodes ?? memberCount) > 1
+  return hasLinks && alwaysWaits(job) ? { outageMs: OUTAGE_MS } : {}
 }
 
 /** How long to wait for a silent lead. For an unattended job, that is as long as its result could still arrive. */

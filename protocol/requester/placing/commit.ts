@@ -35,7 +35,6 @@ import { billedGraceMs, sellsGrace } from '../../fit/paid-grace.ts'
 import { takesAdvance } from '../../fit/advance.ts'
 import { advanceFor } from '../payment/max-cost.ts'
 import { unpaidReason } from '../payment/obstacles.ts'
-import { Feature } from '../../fit/features.ts'
 import { gpusByRank, maySpanNodes, memberNeeds, totalField } from '../../fit/total.ts'
 
 /**
@@ -60,10 +59,8 @@ export function commitGang(transition: Transition, id: JobId, grants: Array<Sign
   }
   const commit = commitOf(transition, uncommittedJob, grants)
   // Members present the Commit to relays. If the job's audience is restricted, they get a redacted copy for that
-  // (`relayCommit`). All must present the same one, so redact it only if all support that. If the job was restricted
-  // after submission, some may be too old.
-  const canRedact = grants.length > 1 && grants.every(({ body }) => body.versions.relayCommit === true)
-  if (canRedact && transition.audience(uncommittedJob) !== undefined)
+  // (`relayCommit`).
+  if (grants.length > 1 && transition.audience(uncommittedJob) !== undefined)
     commit.relayCommit = redactForRelays(transition, commit)
   transition.record({
     type: 'requester/committed',
@@ -165,12 +162,6 @@ function formWhenLeased(transition: Transition, id: JobId): void {
   leaveQueues(transition, job, Object.keys(leased))
 }
 
-/** Any bidder may take over after a loss, so all of them must be able to read the backup. */
-function backupTerms({ spec, plan }: Job): { packsBackups?: true } {
-  const areAllNew = plan.every(({ versions }) => versions.features?.includes(Feature.jointBackups))
-  return spec.needs.minNodes > 0 && areAllNew ? { packsBackups: true } : {}
-}
-
 function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGrant>>): Commit {
   const rows = new Map(job.plan.map((row) => [row.peer, row]))
   const members = grants.map((grant, position) => ({
@@ -184,8 +175,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   const head = peers[0] ?? ''
   const bodies = grants.map(({ body }) => body)
   const { minNodes, nodes, maxNodes = nodes, totalGpus } = memberNeeds(job.spec.needs, 1, members.length)
-  const isElastic =
-    addsWorkers(job.spec.needs) && bodies.every(({ versions }) => versions.features?.includes(Feature.elasticRay))
+  const isElastic = addsWorkers(job.spec.needs)
   const driver = minNodes > 0 || isElastic || totalGpus !== undefined ? head : (peers[1] ?? head)
   const { split } = job.spec
   const layers = peers.map((peer) => rows.get(peer)?.layers ?? 0)
@@ -208,8 +198,8 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
       ...terms,
       ...(paysGrace && { paysGrace }),
       ...advanceFor(job, bodies),
-      ...outageTerms(job, bodies),
-      ...backupTerms(job)
+      ...outageTerms(job, members.length),
+      ...(minNodes > 0 && { packsBackups: true })
     },
     command: job.spec.command,
     readsScalars: true,
@@ -228,7 +218,7 @@ function commitOf(transition: Transition, job: Job, grants: Array<Signed<LeaseGr
   }
 }
 
-/** A redacted Commit for relays. Relays of all versions accept any valid Commit, and need only its grants and terms. */
+/** A redacted Commit for relays. They accept any valid Commit, and need only its grants and terms. */
 export function redactForRelays(
   { context, at }: Transition,
   { job, attempt, members, head, driver, terms }: Commit

@@ -13,7 +13,7 @@ import { redactForRelays, gangFrom } from '../placing/commit.ts'
 import type { Transition } from '../transition.ts'
 import { hasSeenEnd, recordLosses } from './recovery.ts'
 import { openChannels } from '../payment/deposits.ts'
-import { reasonFrom } from '../../messages/make.ts'
+import { briefReason } from '../../messages/make.ts'
 
 export type Amendable = Gang & { commit: Commit }
 
@@ -62,7 +62,11 @@ export function failOver(transition: Transition, job: Job, why: Reason | undefin
   if (detail === undefined || !canSpare(recentlyHeardMembers(transition, job, gang), peer, job.spec.needs.minNodes))
     return false
   amend(transition, job, gang, {
-    loss: { peer, cause: EndCause.providerLost, ...reasonFrom({ detail: detail.slice(0, MAX_LOSS_CHARS), reasonCode }) }
+    loss: {
+      peer,
+      cause: EndCause.providerLost,
+      ...briefReason({ detail: detail.slice(0, MAX_LOSS_CHARS), reasonCode })
+    }
   })
   return true
 }

@@ -6,7 +6,7 @@ import { attemptOver, endUnrunnable, salvageWhenDone } from './finishing.ts'
 import { endKey, type Gang, gangOf, type Job } from '../job.ts'
 import { JobState } from '../job-states.ts'
 import { isFinalFault, isHardFailure } from '../outcome.ts'
-import { outcomeOf, reasonFrom } from '../../messages/make.ts'
+import { outcomeOf, briefReason } from '../../messages/make.ts'
 import { acknowledgeEnd, emitReceipt, journalEnd, sendAck, noteStart } from './receipts.ts'
 import type { Transition } from '../transition.ts'
 
@@ -32,7 +32,7 @@ export function onLeaseEnd(transition: Transition, message: Signed<LeaseEnd>): v
     peer: from,
     epoch: end.epoch,
     cause: end.cause,
-    ...reasonFrom(end)
+    ...briefReason(end)
   })
   emitReceipt(transition, job, ended)
   acknowledgeEnd(transition, job, ended)

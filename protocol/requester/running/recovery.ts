@@ -18,7 +18,7 @@ import type { Judged } from '../records.ts'
 import type { Transition } from '../transition.ts'
 import { isOriginal, isLossOf, isReturned } from '../../messages/roster.ts'
 import { hasRevision, Revision } from '../../revision.ts'
-import { reasonFrom } from '../../messages/make.ts'
+import { briefReason } from '../../messages/make.ts'
 import { reasonCodeOf } from '../../older-texts.ts'
 import { isOwnerStop } from '../../messages/owner-stop.ts'
 
@@ -166,7 +166,7 @@ export function recordLosses(
       peer,
       name,
       cause,
-      ...reasonFrom(why),
+      ...briefReason(why),
       left,
       nodes
     })

@@ -22,7 +22,7 @@ import { requestBenchmarks } from '../payment/benchmarks.ts'
 import { payingNeeds, paymentMismatch } from '../payment/allowance.ts'
 import { REPLACED } from '../losses.ts'
 import { missingWorkers, mayRejoin, canKeep, remainingTermMs, notePassedOver } from './workers.ts'
-import { Feature, needsOtherRay } from '../../fit/features.ts'
+import { needsOtherRay } from '../../fit/features.ts'
 import { DEMAND_EVERY_MS } from '../../pool/state.ts'
 import { poolProvidersOf } from '../state.ts'
 import { poolsOf, allocateToPools } from '../placing/pools.ts'
@@ -124,7 +124,6 @@ function forNewcomer(transition: Transition, job: Job, gang: Amendable): Job {
   const { python = '', ray = '' } = commit.members[0]?.grant.body.versions ?? {}
   const needs = { ...job.spec.needs, python: minorVersion(python) }
   if (commit.maxNodes !== undefined) {
-    needs.features = [...new Set([...(needs.features ?? []), Feature.elasticRay])]
     if (!needsOtherRay(needs)) needs.ray ||= ray
     // Providers accept the default term even if they leave soon, which would end a job that cannot lose them.
     if (needs.minNodes === 0 || needs.termMs !== DEFAULT_TERM_MS) needs.termMs = remainingTermMs(transition, job, gang)
