@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { PeerServices } from '../../jobs/peer-services.ts'
-import { encodeJsonLine, readOneLine } from '../../jobs/people/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../../jobs/one-line.ts'
 import { type HostRequest, type HostResponse, MAX_LINE_CHARS, ResponseSchema, SERVICE_KEY } from '../wire.ts'
 
 const OLD_RELEASE: HostResponse = { refusal: { code: 'off', message: 'has a release of Swarm without deputies' } }

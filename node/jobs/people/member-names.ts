@@ -12,7 +12,7 @@ import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { encodeJsonLine, readOneLine } from './one-line.ts'
+import { encodeJsonLine, readOneLine } from '../one-line.ts'
 import { MAX_NAME_CHARS } from './people.ts'
 
 const SERVICE_KEY = 'member-name'

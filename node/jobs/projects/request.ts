@@ -3,7 +3,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
-import { encodeJsonLine, readOneLine } from '../people/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../one-line.ts'
 import type { Machine } from '../people/people.ts'
 import type { Pass } from './grant.ts'
 

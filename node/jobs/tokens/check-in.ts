@@ -11,7 +11,7 @@ import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Roster, RosterSchema } from '../../core/config/membership.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { EvidenceSchema } from '../attestation/evidence/schema.ts'
-import { encodeJsonLine, readOneLine } from '../people/one-line.ts'
+import { encodeJsonLine, readOneLine } from '../one-line.ts'
 
 /** These two keys are sent in place of an invitation key. Versions without token support reject them. */
 export const CHECK_IN_KEY = 'token-check-in'
