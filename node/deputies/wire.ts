@@ -7,7 +7,7 @@ import { Count } from '../core/schema.ts'
 import { MandateSchema } from '../jobs/projects/mandate.ts'
 import { DeputyReportSchema } from './report.ts'
 
-/** Selects this protocol in a `service` request between nodes. Releases without deputies refuse it. */
+/** Selects this protocol in a `service` request between nodes. */
 export const SERVICE_KEY = 'deputy'
 /** Enough for a mandate with thousands of friends, and for a report. */
 export const MAX_LINE_CHARS = 4 << 20

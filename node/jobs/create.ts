@@ -24,6 +24,7 @@ import { progressIn } from '../files/data/progress.ts'
 import { Alerts } from './alerts/watch.ts'
 import { ServiceInvitations } from './invitations/invited.ts'
 import type { SwarmNode } from './node.ts'
+import { routePeerRequests } from './peer-service-table.ts'
 import { PeerServices } from './peer-services.ts'
 import { People } from './people/people.ts'
 import { shownNameIn } from '../core/networks/networks.ts'
@@ -63,10 +64,9 @@ import { isOwnerOnly } from '../core/state/recoveries.ts'
 import { reportDatasetRules } from './running/requester/dataset-guard.ts'
 import { poolMaxOf } from './pool-listing.ts'
 import type { PoolAction } from '../../protocol/pool/types.ts'
-import { admitNeededCheck } from './pool/needed.ts'
 import { openPoolRole, type PoolOverrides } from './pool/open.ts'
 import type { PoolRole } from './running/pool-role.ts'
-import { refundHandlerFor, askRefund } from './wallet/refund-request.ts'
+import { askRefund } from './wallet/refund-request.ts'
 import { openMachines } from './machines/open.ts'
 import { MemberAdmin } from './members/admin.ts'
 import { followRemovals } from './members/removal.ts'
@@ -191,10 +191,11 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
   const name = (): string => adopted?.current?.name ?? stateOf().provider.live.settings?.name ?? base.config.name
   const shownName = (): string | undefined =>
     adopted?.current?.shownName ?? (base.closedNetwork && shownNameIn(base.config.dataDir, base.closedNetwork))
+  const isPrivate = base.closedNetwork !== undefined
   const members = new MemberNames({
     section: base.store.hosted,
     self: base.self,
-    isPrivate: base.closedNetwork !== undefined,
+    isPrivate,
     ownName: name,
     shownName,
     unrestrictedJobs: () => unrestrictedJobs(stateOf().requester),
@@ -213,7 +214,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     mandate: adopted,
     onOnlyChange: () => lateBound.mandates?.refresh(),
     network: base.config.network,
-    isPrivate: base.closedNetwork !== undefined,
+    isPrivate,
     secret: base.closedNetwork?.secret,
     tickets: base.managed,
     name,
@@ -311,24 +312,25 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     now
   })
   const peerServices = new PeerServices(client)
-  // Handles streams from other nodes. For a `service` request, each component's `admit` is tried in turn until one
-  // accepts the key. `letsIn` says whether requesters may attach to their jobs here.
+  // Handles streams from other nodes. `letsIn` says whether requesters may attach to their jobs here.
   const server = new TransferServer({
     ...parts,
     measure: async (from) => hosting.measure(from),
     promises: (request, from) => promises.handleRequest(request, from),
-    service: async (key, from) =>
-      tokens.admit(key, from) ??
-      ownerLink.admit(key, from) ??
-      poolRole?.admit(key, from) ??
-      admitNeededCheck(parts, key, from) ??
-      refundHandlerFor(parts, key, from) ??
-      projects.admit(key, from) ??
-      peerServices.admit(key, from) ??
-      (parts.managed.isNonMember(from) && !isOwnOrFriend(from) ? undefined : members.admit(key)) ??
-      reporter.admit(key, from) ??
-      people.admit(key, from) ??
-      (await invited.admit(key, from)),
+    service: routePeerRequests({
+      ...parts,
+      isPrivate,
+      isOwnOrFriend,
+      tokens,
+      ownerLink,
+      poolRole,
+      projects,
+      members,
+      reporter,
+      peerServices,
+      people,
+      invited
+    }),
     letsIn: () => stateOf().provider.live.settings?.attach ?? config.attach,
     spans: async (job, attempt) => await ownSpans(events, job, attempt),
     async data(job, attempt) {
@@ -359,7 +361,7 @@ export async function createNode(options: CreateNodeOptions): Promise<SwarmNode>
     peers: () => [...people.friendly, ...p2p.peers().map(({ peer }) => peer)]
   })
   wallet.start()
-  const limit = openMonthlyLimit({ config, isPrivate: base.closedNetwork !== undefined, stateOf, report, now })
+  const limit = openMonthlyLimit({ config, isPrivate, stateOf, report, now })
   cleanup.adopt(new Deleter(parts), async (component) => await component.stop()).start()
   report({ type: 'contacts', contacts: people.contacts })
   reportDatasetRules(parts)

@@ -64,7 +64,7 @@ class Bench {
     const [near, far] = duplexPair()
     near.once('close', () => far.destroy())
     this.#service(far, user)
-    return await askHost({ open: async () => near }, 'host', { type, mandate }, AbortSignal.timeout(30_000))
+    return await askHost({ open: async () => near }, 'host', { type, mandate }, { timeoutMs: 30_000 })
   }
 
   async refusal(type: HostRequest['type'], user = 'anna'): Promise<string | undefined> {

@@ -26,12 +26,7 @@ export async function findOffers(node: Node, waitMs = LIST_TIMEOUT_MS): Promise<
 
 export async function askOffer(node: Node, { peer, name }: Host, waitMs = OFFER_TIMEOUT_MS): Promise<HostOffer> {
   try {
-    const { response } = await askHost(
-      node.peerServices,
-      peer,
-      { type: 'offer' },
-      AbortSignal.timeout(Math.ceil(waitMs))
-    )
+    const { response } = await askHost(node.peerServices, peer, { type: 'offer' }, { timeoutMs: Math.ceil(waitMs) })
     return response.terms === undefined || response.refusal !== undefined
       ? { peer, name, why: response.refusal?.message ?? 'runs no deputies' }
       : { peer, name, terms: response.terms }

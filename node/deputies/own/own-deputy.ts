@@ -192,14 +192,9 @@ export class OwnDeputy {
   }
 
   async #ask(host: Host, request: HostRequest): Promise<HostReply> {
-    const timeout = AbortSignal.timeout(request.type === 'session' ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS)
+    const timeoutMs = request.type === 'session' ? SESSION_TIMEOUT_MS : REQUEST_TIMEOUT_MS
     try {
-      return await askHost(
-        this.#node.peerServices,
-        host.peer,
-        request,
-        AbortSignal.any([timeout, this.#closing.signal])
-      )
+      return await askHost(this.#node.peerServices, host.peer, request, { timeoutMs, signal: this.#closing.signal })
     } catch (cause) {
       if (host.peer === this.#saved.deputy?.host.peer) this.#status = { state: 'silent', why: 'does not respond' }
       throw new DeputyError(DeputyErrorCode.unreachable, `${host.name} does not respond`, { cause })

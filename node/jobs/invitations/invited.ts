@@ -87,8 +87,6 @@ function reasonOf(error: unknown): string {
   if (error instanceof TransferError) {
     if (error.code === TransferErrorCode.refused)
       return 'the invitation is no longer valid, or another node is using it; ask for a new one'
-    if (error.code === TransferErrorCode.badRequest)
-      return 'it runs a version of Swarm that does not support invitations; its owner must update it'
     if (error.code === TransferErrorCode.busy) return 'it accepts no more connections from this node'
   }
   return error instanceof Error ? error.message : String(error)

@@ -1,9 +1,7 @@
 /** Serves this machine's status report to other machines, and decides how much detail each of them gets. */
-import type { Duplex } from 'node:stream'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { Tickets } from '../../network/members/tickets.ts'
 import type { Earnings } from '../bills/earnings.ts'
-import { encodeJsonLine } from '../one-line.ts'
 import type { PeopleNode } from '../people/people-node.ts'
 import { type OwnState, ownerReport, publicReport, sharedReport } from './report.ts'
 import type { QueueReport, SentReport } from '../machine-schema.ts'
@@ -33,21 +31,6 @@ export class Reporter {
     this.#options = options
   }
 
-  /**
-   * Returns the connection handler if `key` is `REPORT_KEY` and the peer may have a report. Returns undefined for other
-   * keys, and for strangers.
-   */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== REPORT_KEY || !this.#isAuthorized(from)) return undefined
-    return (connection) => {
-      connection.on('error', () => {})
-      this.reportFor(from).then(
-        (report) => connection.resume().end(encodeJsonLine(report)),
-        (error: Error) => connection.destroy(error)
-      )
-    }
-  }
-
   async reportFor(peer: PeerId): Promise<SentReport> {
     const { self, people, sharesStatus, state, queueFor, now } = this.#options
     const ownState = await state()
@@ -60,7 +43,7 @@ export class Reporter {
     return report.use === undefined ? report : { ...report, queue: await queueFor(peer) }
   }
 
-  #isAuthorized(peer: PeerId): boolean {
+  isAuthorized(peer: PeerId): boolean {
     const { people, isPrivate, managed, isBanned } = this.#options
     const { friends, banned } = people.contacts
     if (isBanned(peer) || banned.includes(peer)) return false

@@ -1,6 +1,7 @@
 import { duplexPair } from 'node:stream'
 import test from 'ava'
 import type { Section } from '../../core/store/database.ts'
+import { respondTo } from '../peer-services.ts'
 import { MemberNames, type MemberNamesOptions } from './member-names.ts'
 
 const JOB = { requester: 'anna', job: 'j-1' }
@@ -15,11 +16,10 @@ function setUp(isPrivate = true) {
     shownName: () => anna.shownName,
     unrestrictedJobs: () => anna.jobs,
     client: {
-      async service(_peer, key) {
-        const serve = requester.admit(key)
-        if (!anna.isOnline || serve === undefined) throw new Error('no connection')
+      async service() {
+        if (!anna.isOnline) throw new Error('no connection')
         const [near, far] = duplexPair()
-        serve(far)
+        respondTo('ben', { respond: () => requester.ownNames() })(far)
         return near
       }
     }

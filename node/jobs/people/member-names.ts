@@ -2,7 +2,6 @@
  * The self-reported names of a private network's members: those of their nodes, and those that they agreed to show in
  * the queue. They are not verified.
  */
-import type { Duplex } from 'node:stream'
 import * as z from 'zod'
 import type { JobId, Message, PeerId, Signed } from '../../../protocol/messages/messages.ts'
 import { JobState } from '../../../protocol/requester/job-states.ts'
@@ -12,14 +11,13 @@ import type { Section } from '../../core/store/database.ts'
 import { Queue } from '../../core/queues.ts'
 import { settleWithin } from '../../core/waiting.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { encodeJsonLine, readOneLine } from '../one-line.ts'
+import { askPeer } from '../peer-services.ts'
 import { MAX_NAME_CHARS } from './people.ts'
 
-const SERVICE_KEY = 'member-name'
+export const MEMBER_NAME_KEY = 'member-name'
 /** The key prefix. The names share a database section with the records of hosted jobs. */
 const PREFIX = 'name/'
 const MAX_MEMBERS = 10_000
-const REQUEST_TIMEOUT_MS = 10_000
 const REFRESH_WAIT_MS = 1000
 /** More would not fit into the line that peers read. Further jobs stay anonymous. */
 const MAX_NAMED_JOBS = 300
@@ -27,6 +25,7 @@ const MAX_NAMED_JOBS = 300
 /** A provider cannot tell that a job is restricted, so the requester lists the jobs that may carry its name. */
 const ConsentSchema = z.object({ name: z.string().transform(safeName), jobs: z.array(z.string()) })
 type Consent = z.infer<typeof ConsentSchema>
+const NamesSchema = z.object({ name: z.string(), consent: ConsentSchema.optional().catch(undefined) })
 
 export interface MemberNamesOptions {
   section: Section
@@ -92,14 +91,9 @@ export class MemberNames {
     if (peer !== undefined) void this.#requestOnce(peer)
   }
 
-  /** Returns the handler for a request for this node's name. Returns undefined for other keys. */
-  admit(key: string): ((connection: Duplex) => void) | undefined {
-    const { isPrivate, ownName } = this.#options
-    if (key !== SERVICE_KEY || !isPrivate) return undefined
-    return (connection) => {
-      connection.on('error', () => {})
-      connection.resume().end(encodeJsonLine({ name: ownName(), consent: this.#ownConsent() }))
-    }
+  /** The response to a member who asks for this node's names. */
+  ownNames(): z.infer<typeof NamesSchema> {
+    return { name: this.#options.ownName(), consent: this.#ownConsent() }
   }
 
   async close(): Promise<void> {
@@ -120,7 +114,6 @@ export class MemberNames {
 
   async #requestOnce(peer: PeerId): Promise<void> {
     if (!this.#options.isPrivate || peer === this.#options.self) return
-    // Releases up to 0.5.0 refuse, and stay known by their peer IDs.
     const pending =
       this.#inFlight.get(peer) ??
       this.#requestName(peer)
@@ -131,14 +124,10 @@ export class MemberNames {
   }
 
   async #requestName(peer: PeerId): Promise<void> {
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)])
-    const connection = await this.#options.client.service(peer, SERVICE_KEY, signal)
-    connection.on('error', () => {})
-    const response = await readOneLine(connection, signal).finally(() => connection.resume().end())
-    const { name, consent } = response as { name?: unknown; consent?: unknown }
-    if (this.#consents.has(peer) || this.#consents.size < MAX_MEMBERS)
-      this.#consents.set(peer, ConsentSchema.safeParse(consent).data)
-    if (typeof name === 'string') this.#recordName(peer, name)
+    const request = { peer, key: MEMBER_NAME_KEY, schema: NamesSchema, signal: this.#closing.signal }
+    const { name, consent } = await askPeer(this.#options.client, request)
+    if (this.#consents.has(peer) || this.#consents.size < MAX_MEMBERS) this.#consents.set(peer, consent)
+    this.#recordName(peer, name)
   }
 
   #recordName(peer: PeerId, claimed: string): void {

@@ -2,7 +2,7 @@
  * The API for friends and bans: creates and accepts invitations, and provides the contact lists for the node's other
  * components.
  */
-import type { Duplex } from 'node:stream'
+import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { ATTESTED, type Contacts, type Relation } from '../../../protocol/contacts.ts'
 import type { AudienceRule } from '../../../protocol/job-spec.ts'
@@ -19,11 +19,11 @@ import type { P2p } from '../../network/p2p/p2p.ts'
 import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { TransferClient } from '../../files/transfer/client.ts'
 import { InvitationError } from '../invitations/invitation.ts'
+import { askPeer, type ConnectionHandler, respondTo } from '../peer-services.ts'
 import { checkRule, parseRule } from './audience-rules.ts'
 import { PeopleError, PeopleErrorCode } from './errors.ts'
 import { type ClaimedName, claimantsOf } from './claimed-names.ts'
 import { type FriendInvitation, decodeFriendInvitation, encodeFriendInvitation, membersOnly } from './friend-text.ts'
-import { encodeJsonLine, readOneLine } from '../one-line.ts'
 import type { MemberNames } from './member-names.ts'
 import { Parties } from './parties.ts'
 import { type Ban, type Friend, FRIEND_NAME, MAX_NAME_CHARS, type People, type PeopleView } from './people.ts'
@@ -79,10 +79,11 @@ interface Guests {
 }
 
 /** The message that two machines exchange when their owners become friends. */
-interface Greeting {
-  name: string
-  addrs: string[]
-}
+const GreetingSchema = z.object({
+  name: z.string().transform((name) => name.slice(0, MAX_NAME_CHARS)),
+  addrs: z.array(z.string()).transform((addrs) => addrs.slice(0, MAX_ADDRS))
+})
+type Greeting = z.infer<typeof GreetingSchema>
 
 export class PeopleNode {
   readonly #options: PeopleNodeOptions
@@ -155,7 +156,7 @@ export class PeopleNode {
     return people.befriend(friendName, { peer: invitation.peer, addrs: greeting.addrs })
   }
 
-  /** After an upgrade, the nodes of older releases still invite with the secret. @throws InvitationError */
+  /** Members that have not confirmed an upgrade still invite with the secret. @throws InvitationError */
   #checkNetwork(invitation: FriendInvitation): void {
     const { network, secret, tickets, p2p } = this.#options
     if (invitation.network !== network)
@@ -191,16 +192,15 @@ export class PeopleNode {
   }
 
   async #handshake({ peer, key }: FriendInvitation): Promise<Greeting> {
-    const signal = AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS)
     try {
-      const connection = await this.#options.client.service(peer, key, signal)
-      connection.write(this.#greeting())
-      return await readGreeting(connection, signal)
+      const request = { peer, key, body: this.#greeting(), schema: GreetingSchema, timeoutMs: HANDSHAKE_TIMEOUT_MS }
+      return await askPeer(this.#options.client, request)
     } catch (cause) {
       const isRefused = cause instanceof TransferError && cause.code === TransferErrorCode.refused
+      const problem = cause instanceof z.ZodError ? 'it sent an unexpected response' : (cause as Error).message
       const message = isRefused
         ? 'this invitation is no longer valid, or another machine has used it: ask for a new one'
-        : `your friend's machine cannot be reached (${(cause as Error).message}): it must be online while you join`
+        : `your friend's machine cannot be reached (${problem}): it must be online while you join`
       throw new InvitationError(message, { cause })
     }
   }
@@ -209,7 +209,7 @@ export class PeopleNode {
    * Handles a machine that presents a friend invitation's key: adds it as a friend, and returns the handler for its
    * connection. Returns undefined for other keys.
    */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
+  admit(key: string, from: PeerId): ConnectionHandler | undefined {
     const { people, p2p, ownTokens, tickets } = this.#options
     if (tickets.isNonMember(from)) return undefined
     const isUnused = people.isUnused(key)
@@ -217,16 +217,14 @@ export class PeopleNode {
     if (friend === undefined) return undefined
     // Only a new invitation readmits a machine whose token was revoked.
     if (isUnused) ownTokens.readmit(from)
-    return (connection) => {
-      connection.on('error', () => {})
-      readGreeting(connection, AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS))
-        .then(({ addrs }) => {
-          people.seen(from, addrs)
-          p2p.learn(from, addrs)
-        })
-        .then(() => connection.end(this.#greeting()))
-        .catch((error: Error) => connection.destroy(error))
-    }
+    return respondTo(from, {
+      schema: GreetingSchema,
+      respond: ({ addrs }) => {
+        people.seen(from, addrs)
+        p2p.learn(from, addrs)
+        return this.#greeting()
+      }
+    })
   }
 
   removeFriend(name: string): Friend {
@@ -441,19 +439,11 @@ export class PeopleNode {
     return [...banned, ...this.#dependentsOf(banned), ...this.#options.ownerLink.roster.banned]
   }
 
-  #greeting(): string {
-    return encodeJsonLine({ name: this.#options.name(), addrs: this.#addrs() } satisfies Greeting)
+  #greeting(): Greeting {
+    return { name: this.#options.name(), addrs: this.#addrs() }
   }
 
   #addrs(): string[] {
     return this.#options.p2p.addrs('invitation').slice(0, MAX_ADDRS).map(withoutPeer)
   }
-}
-
-/** Reads the other machine's greeting. @throws Error if it is malformed */
-async function readGreeting(connection: Duplex, signal: AbortSignal): Promise<Greeting> {
-  const { name, addrs } = (await readOneLine(connection, signal)) as Partial<Greeting>
-  const isList = Array.isArray(addrs) && addrs.every((address) => typeof address === 'string')
-  if (typeof name !== 'string' || !isList) throw new Error('it sent an unexpected response')
-  return { name: name.slice(0, MAX_NAME_CHARS), addrs: addrs.slice(0, MAX_ADDRS) }
 }

@@ -16,6 +16,8 @@ export const MAX_REASON_CHARS = 500
 export const MAX_LEASES = 64
 /** Large enough for the maximum number of units and leases. */
 export const MAX_REPORT_CHARS = 2 ** 16
+/** Large enough for the addresses of all requesters. */
+export const MAX_REPLY_CHARS = 8 * 2 ** 20
 
 const ShortText = z.string().max(128)
 const ShortTextList = z.array(ShortText).max(64)
@@ -52,12 +54,9 @@ const CapabilitiesSchema = z.object({
     dataFiles: ShortText.exactOptional(),
     pythons: ShortTextList.exactOptional(),
     features: ShortTextList.exactOptional(),
-    indexes: Flag,
     mixedArch: Flag,
     hub: Flag,
-    images: Flag,
-    forgets: Flag,
-    relayCommit: Flag
+    images: Flag
   }),
   isolation: z.object({
     sandbox: z.enum(LEVEL_NAMES),

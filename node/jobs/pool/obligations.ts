@@ -8,7 +8,6 @@ import { GangPhase } from '../../../protocol/provider/gang-phases.ts'
 import { takesUnits } from '../../../protocol/provider/lease-phases.ts'
 import type { LeaseRow, ProviderTable } from '../../../protocol/provider/state.ts'
 import type { LogEvent } from '../../core/events/events.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { NodeParts } from '../running/parts.ts'
 import { askIfNeeded } from './needed.ts'
 
@@ -96,12 +95,7 @@ export class Obligations {
   async #pollRequester(ended: EndedLease): Promise<void> {
     const { client, clock } = this.#parts
     ended.nextPollAt = Infinity
-    ended.hasFiles = await askIfNeeded(client, ended.row, this.#signal).catch((error: unknown) => {
-      // Requesters on 0.3.0 do not support this request. For them, keep the files as long as the protocol has the
-      // lease's row.
-      const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
-      return !isUnsupported || this.#table.leases[ended.row.lease] !== undefined
-    })
+    ended.hasFiles = await askIfNeeded(client, ended.row, this.#signal).catch(() => true)
     const nowAt = clock.wallMs()
     ended.nextPollAt = nowAt + Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, (nowAt - ended.endedAt) / 10))
   }

@@ -2,12 +2,22 @@
  * Selects a node's role from its settings: pool, pool provider or neither. The code for a role is loaded only if
  * needed.
  */
+import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { ConfigError } from '../../core/config/errors.ts'
 import { TOKEN_VARIABLE } from '../../core/config/membership.ts'
 import type { PoolBackend } from './backend.ts'
+import type { Reply, Report } from './messages.ts'
 import type { PoolNodeParts } from './pool-node.ts'
 import type { PoolProviderParts } from './pool-provider.ts'
 import type { PoolRole } from '../running/pool-role.ts'
+
+/** A role, with its side of the requests between a pool and its providers. */
+export interface PoolPeer extends PoolRole {
+  /** Only a pool has it. */
+  handleReport?: (report: Report, from: PeerId) => Promise<Reply>
+  /** Only a provider has it. */
+  reportSoon?: () => void
+}
 
 /** For tests. */
 export interface PoolOverrides {
@@ -20,7 +30,7 @@ export interface PoolOverrides {
 export async function openPoolRole(
   parts: PoolNodeParts & PoolProviderParts,
   { poolBackend, poolAbsenceMs }: PoolOverrides
-): Promise<PoolRole | undefined> {
+): Promise<PoolPeer | undefined> {
   const { pool, poolSlot, poolNode } = parts.config
   const isProvider = poolSlot !== undefined || poolNode.length > 0
   if (pool === undefined && !isProvider) return undefined

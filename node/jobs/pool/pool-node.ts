@@ -2,9 +2,9 @@
  * A pool: connects its state machine to the cluster, its providers and its owner. Each provider runs in a numbered
  * slot, and periodically reports its phase and its capabilities (`offer`), which the pool advertises.
  */
-import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import * as z from 'zod'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type PoolAction, type PoolInput, type PoolView, REPORT_EVERY_MS } from '../../../protocol/pool/types.ts'
@@ -15,18 +15,10 @@ import { omitUndefined } from '../../core/given.ts'
 import { MINUTE_MS } from '../../core/text/duration.ts'
 import type { Isolation } from '../../machine/privileged/isolation.ts'
 import type { NodeParts } from '../running/parts.ts'
-import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
+import { askPeer } from '../peer-services.ts'
 import { Cluster } from './cluster.ts'
 import type { PoolFile } from './file.ts'
-import {
-  MAX_REPORT_CHARS,
-  type PoolProviderCapabilities,
-  POOL_REPORT_KEY,
-  POOL_PROMPT_KEY,
-  type Reply,
-  type Report,
-  ReportSchema
-} from './messages.ts'
+import { type PoolProviderCapabilities, POOL_PROMPT_KEY, type Reply, type Report } from './messages.ts'
 import { expectedCapabilities } from './offer.ts'
 import type { PoolRole, RoleNode } from '../running/pool-role.ts'
 
@@ -124,12 +116,6 @@ export class PoolNode implements PoolRole {
     this.#cluster.act(action)
   }
 
-  /** Returns the connection handler for a provider's report, or undefined if `key` selects another kind of request. */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== POOL_REPORT_KEY) return undefined
-    return lineRequestHandler(async (body) => await this.#onReport(ReportSchema.parse(body), from), MAX_REPORT_CHARS)
-  }
-
   /** Stops the idle providers. The others exit on their own once idle, unless a pool has returned by then. */
   async release(): Promise<void> {
     const { clock } = this.#parts
@@ -166,11 +152,12 @@ export class PoolNode implements PoolRole {
 
   /** Asks the provider to report now. Otherwise it learns of the change with its next report. */
   #requestReport(peer: PeerId): void {
-    sendLineRequest(this.#parts.client, { peer, key: POOL_PROMPT_KEY, body: {} }, this.#stopped.signal).catch(() => {})
+    const request = { peer, key: POOL_PROMPT_KEY, body: {}, schema: z.unknown(), signal: this.#stopped.signal }
+    askPeer(this.#parts.client, request).catch(() => {})
   }
 
   /** Handles a provider's report. `pass` proves that it joined with the same token as the pool. */
-  async #onReport({ pass, offer, ...report }: Report, peer: PeerId): Promise<Reply> {
+  async handleReport({ pass, offer, ...report }: Report, peer: PeerId): Promise<Reply> {
     const { ownerLink, clock, p2p } = this.#parts
     if (!ownerLink.hasSameToken(peer, pass)) throw new Error('it has another join token')
     const { slot, phase } = report

@@ -2,11 +2,12 @@ import { EventEmitter, on, once } from 'node:events'
 import { duplexPair } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
+import * as z from 'zod'
 import { POOL_OF_NOTE } from '../../../protocol/pool/types.ts'
 import { SETTINGS } from '../../../protocol/provider/_fixtures.ts'
 import type { RoleNode } from '../running/pool-role.ts'
-import { lineRequestHandler } from '../tokens/check-in.ts'
-import { POOL_PROMPT_KEY, type Report } from './messages.ts'
+import { respondTo } from '../peer-services.ts'
+import type { Report } from './messages.ts'
 import { PoolProvider, type PoolProviderParts } from './pool-provider.ts'
 
 /** Starts a provider whose pool always gives the same reply. `calls` emits what it asks of its node. */
@@ -17,10 +18,11 @@ function start(t: ExecutionContext, { view = {}, settings = {}, reply = {}, isBu
   const clock = { now: 0, monoMs: () => clock.now, wallMs: () => 1e12 }
   const service = async () => {
     const [near, far] = duplexPair()
-    lineRequestHandler((body) => {
+    const respond = (body: unknown): object => {
       calls.emit('report', body)
       return { pass: 'same', drain: false, requesters: [], ...reply }
-    })(far)
+    }
+    respondTo('provider', { schema: z.unknown(), respond })(far)
     return near
   }
   const subscribe = (listener: () => void) => {
@@ -95,9 +97,8 @@ test('a provider takes jobs once it has reached its pool, and reports each lease
   for (const event of ['hold:granted', 'lease:granted'])
     calls.emit('event', { event, job: 'job', attempt: 1, peer: 'far' })
   t.deepEqual((await nextReport()).leases, [{ job: 'job', attempt: 1, requester: 'far' }])
-  t.falsy(provider.admit(POOL_PROMPT_KEY, 'far'))
-  t.falsy(provider.admit('other', 'pool'))
-  t.truthy(provider.admit(POOL_PROMPT_KEY, 'pool'))
+  t.is(provider.about.poolOf, 'pool', 'the only peer that may prompt it')
+  provider.reportSoon()
   t.deepEqual((await nextReport()).leases, [])
 })
 
@@ -120,6 +121,6 @@ test('a provider that was suspended for longer than the timeout answers its pool
   const { provider, called, clock } = start(t, {})
   await called('refresh')
   clock.now = 1001
-  provider.admit(POOL_PROMPT_KEY, 'pool')
+  provider.reportSoon()
   t.like(await Promise.race([called('report'), setImmediate([])]), [{ phase: 'idle' }])
 })

@@ -1,5 +1,4 @@
 /** A provider started by a pool. It reports to the pool, drains on request, and exits if the pool is gone. */
-import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -13,13 +12,13 @@ import { FULL_ISOLATION } from '../../machine/privileged/isolation.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { ProviderView } from '../node.ts'
 import type { NodeParts } from '../running/parts.ts'
-import { lineRequestHandler, sendLineRequest } from '../tokens/check-in.ts'
+import { askPeer } from '../peer-services.ts'
 import {
   MAX_LEASES,
   MAX_REASON_CHARS,
+  MAX_REPLY_CHARS,
   type PoolProviderCapabilities,
   POOL_REPORT_KEY,
-  POOL_PROMPT_KEY,
   type Reply,
   ReplySchema,
   type Report
@@ -88,12 +87,9 @@ export class PoolProvider implements PoolRole {
       : [`the pool cannot be reached (${this.#problem}); without it, this provider exits once idle`]
   }
 
-  /** Handles the pool's request for an immediate report. Returns undefined for other keys and peers. */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== POOL_PROMPT_KEY || from !== this.#pool) return undefined
+  reportSoon(): void {
     this.#lastSentStatus = ''
     this.#wakeUp.tell()
-    return lineRequestHandler(() => ({}))
   }
 
   start(node: RoleNode): void {
@@ -201,9 +197,14 @@ export class PoolProvider implements PoolRole {
     const { client, ownerLink } = this.#parts
     const leases = pool === this.#pool ? [...this.#leases] : []
     const body: Report = { ...status, pass: ownerLink.pass, slot: this.#slot, leases }
-    const reply = ReplySchema.parse(
-      await sendLineRequest(client, { peer: pool, key: POOL_REPORT_KEY, body }, this.#stopped.signal)
-    )
+    const reply = await askPeer(client, {
+      peer: pool,
+      key: POOL_REPORT_KEY,
+      body,
+      schema: ReplySchema,
+      maxChars: MAX_REPLY_CHARS,
+      signal: this.#stopped.signal
+    })
     if (!ownerLink.hasSameToken(pool, reply.pass)) throw new Error('it has not joined with the same token')
     this.#leases.splice(0, leases.length)
     return { ...reply, pool }

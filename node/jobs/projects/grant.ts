@@ -30,12 +30,13 @@ const GrantSchema = z.object({
 export type Grant = z.infer<typeof GrantSchema>
 
 /** The credentials that an ephemeral node sends to a machine. */
-export interface Pass {
-  grant: string
-  signature: string
+export const PassSchema = z.object({
+  grant: z.string(),
+  signature: z.string(),
   /** The project key's signature over this node's peer ID. */
-  pass: string
-}
+  pass: z.string()
+})
+export type Pass = z.infer<typeof PassSchema>
 
 /** The prefixes are domain separators, so that one kind of signature cannot be used as another. */
 const grantBytes = (grant: string): Uint8Array => new Uint8Array(Buffer.from(`swarm/project/1/${grant}`))

@@ -3,7 +3,6 @@
  * friends: a signature that proves that they hold the key. The friends then accept these nodes as guests, and run their
  * jobs within the project's limits. The owner's node notifies those friends when a key is revoked.
  */
-import type { Duplex } from 'node:stream'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import { EndCause, type PeerId } from '../../../protocol/messages/messages.ts'
 import type { Refusal } from '../../../protocol/network/members/access.ts'
@@ -20,18 +19,16 @@ import { createIdentity } from '../../network/p2p/identity.ts'
 import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { PeopleError, PeopleErrorCode } from '../people/errors.ts'
-import { encodeJsonLine, readOneLine } from '../one-line.ts'
 import type { Machine, People } from '../people/people.ts'
-import { MAX_ADDRS, MAX_MACHINES, type Pass, passOf, readGrant, signGrant, verifyPass } from './grant.ts'
+import { MAX_ADDRS, MAX_MACHINES, passOf, readGrant, signGrant, verifyPass } from './grant.ts'
 import type { Guests } from './guests.ts'
 import type { OwnProject, OwnProjects } from './own-projects.ts'
 import {
   CHECK_INTERVAL_MS,
   isPassDue,
   type PassResponse,
-  REQUEST_TIMEOUT_MS,
+  type ProjectRequest,
   type Revocation,
-  SERVICE_KEY,
   sendRequest
 } from './request.ts'
 
@@ -165,39 +162,23 @@ export class ProjectNode {
 
   /** Tells a machine, which may be this one. @returns the reason for a refusal or failure */
   async sendRevocation(machine: Machine, revocation: Revocation): Promise<string | undefined> {
-    if (machine.peer === this.#options.p2p.self) return this.#handleRequest(revocation, machine.peer).why
+    if (machine.peer === this.#options.p2p.self) return this.handleRequest(revocation, machine.peer).why
     return await sendRequest(this.#options, machine, revocation)
   }
 
-  /** Returns the handler for a node that presents a pass or revokes a key. Returns undefined for other requests. */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== SERVICE_KEY) return undefined
-    return (connection) => {
-      connection.on('error', () => {})
-      readOneLine(connection, AbortSignal.timeout(REQUEST_TIMEOUT_MS))
-        .then((request) =>
-          connection.end(encodeJsonLine(this.#handleRequest((request ?? {}) as Partial<Pass & Revocation>, from)))
-        )
-        .catch((error: Error) => connection.destroy(error))
-    }
-  }
-
-  #handleRequest(
-    { grant, signature, pass, withdraw, endsAt }: Partial<Pass & Revocation>,
-    from: PeerId
-  ): { why?: string } {
+  /** Handles a node that presents a pass or revokes a key. `why` is the reason for a refusal. */
+  handleRequest(request: ProjectRequest, from: PeerId): { why?: string } {
     const { guests, verify, onChange } = this.#options
-    if (typeof withdraw === 'string' && Number.isSafeInteger(endsAt)) {
+    if ('withdraw' in request) {
+      const { withdraw, endsAt } = request
       // Strangers could fill the disk with revocations.
       if (!guests.mayWithdraw(withdraw, from)) return { why: 'you are not a friend of this machine' }
-      const peers = guests.withdraw(withdraw, from, Number(endsAt))
+      const peers = guests.withdraw(withdraw, from, endsAt)
       onChange()
       this.#endGuestJobs(peers)
       return {}
     }
-    if (typeof grant !== 'string' || typeof signature !== 'string' || typeof pass !== 'string')
-      return { why: 'this is not a valid project pass' }
-    const verifiedGrant = verifyPass({ grant, signature, pass }, from, verify)
+    const verifiedGrant = verifyPass(request, from, verify)
     if (verifiedGrant === undefined) return { why: 'the project key is damaged' }
     const why = guests.admit(verifiedGrant, from)
     // A revoked deputy is recorded too, so that it is refused even where everyone is allowed.

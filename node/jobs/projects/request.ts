@@ -1,15 +1,12 @@
 /** The requests about project keys that one node sends to another. */
-import type { PeerId } from '../../../protocol/messages/messages.ts'
+import * as z from 'zod'
 import type { TransferClient } from '../../files/transfer/client.ts'
-import { TransferError, TransferErrorCode } from '../../files/transfer/errors.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
-import { encodeJsonLine, readOneLine } from '../one-line.ts'
+import { askPeer } from '../peer-services.ts'
 import type { Machine } from '../people/people.ts'
-import type { Pass } from './grant.ts'
+import { PassSchema } from './grant.ts'
 
-/** Selects this protocol in a `service` request between nodes. Versions without projects refuse it. */
-export const SERVICE_KEY = 'project'
-export const REQUEST_TIMEOUT_MS = 10_000
+export const PROJECT_KEY = 'project'
 /** The interval of the periodic check, which enforces the projects' hours and retries pending messages. */
 export const CHECK_INTERVAL_MS = 10_000
 /**
@@ -23,10 +20,13 @@ export const UNREACHABLE = 'a machine cannot be reached'
  * The message with which a project's owner revokes its key. `withdraw` is the project's ID. The connection
  * authenticates the sender.
  */
-export interface Revocation {
-  withdraw: PeerId
-  endsAt: number
-}
+const RevocationSchema = z.object({ withdraw: z.string(), endsAt: z.int() })
+export type Revocation = z.infer<typeof RevocationSchema>
+
+export const ProjectRequestSchema = z.union([RevocationSchema, PassSchema])
+export type ProjectRequest = z.infer<typeof ProjectRequestSchema>
+
+const ResponseSchema = z.object({ why: z.string().optional() })
 
 /** A machine's response to this node's pass. `why` is the reason if it refused. */
 export interface PassResponse {
@@ -48,19 +48,13 @@ export function isPassDue(response: PassResponse | undefined, monoMs: number): b
 export async function sendRequest(
   { p2p, client }: Sender,
   { peer, addrs }: Machine,
-  request: Pass | Revocation
+  body: ProjectRequest
 ): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
   try {
     if (addrs.length > 0) p2p.learn(peer, addrs)
-    const connection = await client.service(peer, SERVICE_KEY, signal)
-    connection.on('error', () => {})
-    connection.write(encodeJsonLine(request))
-    const { why } = (await readOneLine(connection, signal)) as { why?: unknown }
-    connection.end()
-    return typeof why === 'string' ? why.slice(0, 200) : undefined
-  } catch (error) {
-    const isUnsupported = error instanceof TransferError && error.code === TransferErrorCode.refused
-    return isUnsupported ? 'a machine has an older version of Swarm' : UNREACHABLE
+    const { why } = await askPeer(client, { peer, key: PROJECT_KEY, body, schema: ResponseSchema })
+    return why?.slice(0, 200)
+  } catch {
+    return UNREACHABLE
   }
 }

@@ -1,5 +1,4 @@
 /** A node's role in a pool: it is the pool, or one of its providers. */
-import type { Duplex } from 'node:stream'
 import type { ProviderSettings } from '../../../protocol/provider-settings.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import type { PoolAction, PoolView } from '../../../protocol/pool/types.ts'
@@ -22,8 +21,6 @@ export interface PoolRole {
   /** Pool details that the node includes in its check-in with its owner. */
   readonly about: { pool?: PoolView; poolOf?: PeerId }
   readonly warnings?: string[]
-  /** Returns the handler for a connection between a pool and its provider, or undefined for any other connection. */
-  admit: (key: string, from: PeerId) => ((connection: Duplex) => void) | undefined
   /** Performs an action of the pool's state machine. Only a pool has it. */
   act?: (action: PoolAction) => void
   start: (node: RoleNode) => void

@@ -5,22 +5,17 @@
  * peer IDs.
  */
 import { hash } from 'node:crypto'
-import type { Duplex } from 'node:stream'
 import * as z from 'zod'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { type Roster, RosterSchema } from '../../core/config/membership.ts'
-import type { TransferClient } from '../../files/transfer/client.ts'
 import { EvidenceSchema } from '../attestation/evidence/schema.ts'
-import { encodeJsonLine, readOneLine } from '../one-line.ts'
 
-/** These two keys are sent in place of an invitation key. Versions without token support reject them. */
 export const CHECK_IN_KEY = 'token-check-in'
 export const CHECK_IN_PROMPT_KEY = 'token-prompt'
 
 export const CHECK_IN_MS = 15_000
-const RESPONSE_TIMEOUT_MS = 10_000
 /** Large enough for the maximum number of friends' machines. */
-const MAX_RESPONSE_CHARS = 8 * 2 ** 20
+export const MAX_RESPONSE_CHARS = 8 * 2 ** 20
 /** Large enough for the maximum number of providers in a pool. */
 export const MAX_CHECK_IN_CHARS = 2 ** 15
 
@@ -74,33 +69,6 @@ export type CheckInResponse = z.infer<typeof CheckInResponseSchema>
 
 export function rosterDigest({ name, own, friends, banned }: Roster): string {
   return hash('sha256', JSON.stringify([name, own, friends, banned]))
-}
-
-/** Sends a one-line JSON request, and reads the one-line response. */
-export async function sendLineRequest(
-  client: Pick<TransferClient, 'service'>,
-  { peer, key, body }: { peer: PeerId; key: string; body: object },
-  stop: AbortSignal
-): Promise<unknown> {
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)])
-  const connection = await client.service(peer, key, signal)
-  connection.on('error', () => {})
-  connection.write(encodeJsonLine(body))
-  return await readOneLine(connection, signal, MAX_RESPONSE_CHARS).finally(() => connection.resume().end())
-}
-
-/** The server side of `sendLineRequest`. Returns a connection handler. */
-export function lineRequestHandler(
-  respond: (body: unknown) => object | Promise<object>,
-  maxChars?: number
-): (connection: Duplex) => void {
-  return (connection) => {
-    connection.on('error', () => {})
-    readOneLine(connection, AbortSignal.timeout(RESPONSE_TIMEOUT_MS), maxChars)
-      .then(respond)
-      .then((body) => connection.resume().end(encodeJsonLine(body)))
-      .catch((error: Error) => connection.destroy(error))
-  }
 }
 
 /**

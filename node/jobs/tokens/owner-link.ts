@@ -3,7 +3,6 @@
  * bans for when that node is offline. After the first check-in, a pass signed by the owner replaces the token's key.
  */
 import type * as z from 'zod'
-import type { Duplex } from 'node:stream'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
@@ -16,16 +15,15 @@ import { withoutPeer } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import { qualifyingData } from '../attestation/evidence/quote.ts'
 import { takeQuote } from '../attestation/evidence/tpm.ts'
+import { askPeer } from '../peer-services.ts'
 import {
   type CheckInResponse,
-  lineRequestHandler,
   CheckInResponseSchema,
-  sendLineRequest,
   CHECK_IN_KEY,
   type CheckIn,
   MAX_PROBLEM_CHARS,
+  MAX_RESPONSE_CHARS,
   passBytes,
-  CHECK_IN_PROMPT_KEY,
   rosterDigest
 } from './check-in.ts'
 import { JoinTokenError, NEW_TOKEN_HINT, OTHER_IDENTITY_REFUSAL } from './token.ts'
@@ -168,13 +166,6 @@ export class OwnerLink {
       await this.#checkIn(this.#membership, AbortSignal.timeout(LEAVE_TIMEOUT_MS), { isLeaving: true })
   }
 
-  /** Returns the handler for the owner's request for a check-in, or undefined for any other connection. */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    if (key !== CHECK_IN_PROMPT_KEY || from !== this.#options.membership?.owner) return undefined
-    this.#wakeUp.abort()
-    return lineRequestHandler(() => ({}))
-  }
-
   async #run(): Promise<void> {
     const { checkInMs } = this.#options
     const { signal } = this.#stopped
@@ -218,9 +209,14 @@ export class OwnerLink {
         p2p.learn(owner, bootstrap.filter((address) => address.endsWith(owner)).map(withoutPeer))
       const about = { name: config.name, addrs: p2p.addrs().map(withoutPeer), ...extraFields, ...this.#options.about() }
       const body: CheckIn = { token, key, pass, roster: roster && rosterDigest(roster), ...about }
-      return CheckInResponseSchema.parse(
-        await sendLineRequest(client, { peer: owner, key: CHECK_IN_KEY, body }, signal)
-      )
+      return await askPeer(client, {
+        peer: owner,
+        key: CHECK_IN_KEY,
+        body,
+        schema: CheckInResponseSchema,
+        maxChars: MAX_RESPONSE_CHARS,
+        signal
+      })
     } catch {
       return this.#endOfTicket(membership) ?? UNREACHABLE
     }

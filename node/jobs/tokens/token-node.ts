@@ -4,8 +4,8 @@
  * token ID and the machine's peer ID.
  */
 import { hash } from 'node:crypto'
-import type { Duplex } from 'node:stream'
 import { multiaddr } from '@multiformats/multiaddr'
+import * as z from 'zod'
 import type { Sign, Verify } from '../../../protocol/messages/envelope.ts'
 import type { PeerId } from '../../../protocol/messages/messages.ts'
 import { END_OF_TIME } from '../../../protocol/network/members/records.ts'
@@ -22,20 +22,10 @@ import type { Tickets } from '../../network/members/tickets.ts'
 import { addressKind } from '../../network/p2p/addresses.ts'
 import type { P2p } from '../../network/p2p/p2p.ts'
 import type { Attestation } from '../attestation/attestation.ts'
+import { askPeer } from '../peer-services.ts'
 import type { FriendInvitation } from '../people/friend-text.ts'
 import type { Machine, People } from '../people/people.ts'
-import {
-  type CheckInResponse,
-  lineRequestHandler,
-  sendLineRequest,
-  CHECK_IN_KEY,
-  type CheckIn,
-  CheckInSchema,
-  MAX_CHECK_IN_CHARS,
-  passBytes,
-  CHECK_IN_PROMPT_KEY,
-  rosterDigest
-} from './check-in.ts'
+import { type CheckIn, CHECK_IN_PROMPT_KEY, type CheckInResponse, passBytes, rosterDigest } from './check-in.ts'
 import type { OwnerLink } from './owner-link.ts'
 import type { OwnTokens, TokenView } from './own-tokens.ts'
 import { idOf, JoinTokenError, NEW_TOKEN_HINT, newTokenKey, OTHER_IDENTITY_REFUSAL, writeToken } from './token.ts'
@@ -196,14 +186,7 @@ export class TokenNode {
     return !this.#options.p2p.peers().some((view) => view.peer === peer && view.connected)
   }
 
-  /** Returns the handler for a machine's check-in, or undefined for any other connection. */
-  admit(key: string, from: PeerId): ((connection: Duplex) => void) | undefined {
-    return key === CHECK_IN_KEY
-      ? lineRequestHandler((body) => this.#handleCheckIn(CheckInSchema.parse(body), from), MAX_CHECK_IN_CHARS)
-      : undefined
-  }
-
-  #handleCheckIn(checkIn: CheckIn, peer: PeerId): CheckInResponse {
+  handleCheckIn(checkIn: CheckIn, peer: PeerId): CheckInResponse {
     const { own, p2p, sign } = this.#options
     const { token, name, addrs, pool, poolOf, isLeaving = false } = checkIn
     const isAttested = own.find(token)?.attested === true
@@ -311,7 +294,13 @@ export class TokenNode {
     const responses = await Promise.allSettled(
       machines.map(async ({ peer, addrs }) => {
         p2p.learn(peer, addrs)
-        await sendLineRequest(client, { peer, key: CHECK_IN_PROMPT_KEY, body: {} }, this.#stopped.signal)
+        await askPeer(client, {
+          peer,
+          key: CHECK_IN_PROMPT_KEY,
+          body: {},
+          schema: z.unknown(),
+          signal: this.#stopped.signal
+        })
       })
     )
     return machines.filter((_, at) => responses[at]?.status === 'rejected').map(({ peer }) => peer)

@@ -26,7 +26,6 @@ test.serial('without a refund the withdrawal starts, and a later refund ends it'
   earn(400_000)
   for (const [status, reason] of [
     ['offline', /offline/],
-    ['unsupported', /version/],
     ['refused', /refused/],
     ['capped', /daily cap/],
     ['failed', /could not send/]

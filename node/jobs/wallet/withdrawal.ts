@@ -14,7 +14,6 @@ const POLL_INTERVAL_MS = 1_000
 
 const REASONS: Record<RefundStatus | 'unknown', string> = {
   offline: 'the provider is offline, or does not answer',
-  unsupported: "the provider's version of Swarm has no immediate refunds",
   refused: 'the provider refused',
   capped: 'the provider has reached its daily cap for refund fees',
   failed: 'the provider could not send the transaction',
